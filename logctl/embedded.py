@@ -82,7 +82,7 @@ class Node:
 
     def start(self) -> Node:
         """Start it and wait until it answers. Raises LogctlError when it does not come up."""
-        assert self._runner is None, "the embedded node is already running"
+        assert self._runner is None, "the logctl.embedded node is already running"
         runner = _Process() if self.mode == "process" else _Thread()
         try:
             self._addresses = runner.start(self._port, self._settings, self._timeout_s)
@@ -90,7 +90,7 @@ class Node:
             log = runner.node_log
             runner.stop(self._timeout_s)
             if isinstance(failure, LogctlError):
-                raise _with_log("the embedded node did not start", failure, log) from None
+                raise _with_log("the logctl.embedded node did not start", failure, log) from None
             raise
         self._runner = runner
         self._end = weakref.finalize(self, _end_of, os.getpid(), runner)
@@ -113,7 +113,8 @@ class Node:
         self.stop()
 
     def __repr__(self) -> str:
-        return f"<logctl node at {self.bootstrap_servers}>" if self._runner else "<embedded logctl node, not running>"
+        state = f"running at {self.bootstrap_servers}" if self._runner else "not running"
+        return f"<logctl.embedded.Node, {state}>"
 
     # -- what a test needs ---------------------------------------------------------------------------------------------
 
@@ -125,7 +126,7 @@ class Node:
     @property
     def bootstrap_servers(self) -> str:
         """Where clients reach it: host:port."""
-        assert self._runner is not None, "the embedded node is not running"
+        assert self._runner is not None, "the logctl.embedded node is not running"
         return ",".join(self._addresses)
 
     @property
@@ -180,7 +181,7 @@ class Node:
             with Client(parse_addresses(self.bootstrap_servers), "logctl-embedded") as client:
                 yield Cluster(client), Deadline(self._timeout_s)
         except Unreachable as failure:
-            raise _with_log("the embedded node does not answer", failure, self.node_log) from None
+            raise _with_log("the logctl.embedded node does not answer", failure, self.node_log) from None
 
 
 class SchemaRegistry:
@@ -374,7 +375,7 @@ class _Thread:
         self._thread = threading.Thread(target=self._run, args=(checked,), name="logctl-node", daemon=True)
         self._thread.start()
         if not self._ready.wait(timeout_s):
-            raise DeadlineExceeded(f"the embedded node is not ready after {timeout_s:g} s")
+            raise DeadlineExceeded(f"the logctl.embedded node is not ready after {timeout_s:g} s")
         if self._failure is not None:
             raise self._failure
         return self._addresses

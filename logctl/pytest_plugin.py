@@ -41,7 +41,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         action="append",
         default=[],
         metavar="NAME=VALUE",
-        help="broker setting for the kafka_node fixture; can be repeated",
+        help="broker setting for the pytest fixture kafka_node; can be repeated",
     )
     group.addoption(
         "--kafka-mode",
@@ -50,16 +50,20 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     )
     parser.addini(
         "kafka_settings",
-        "broker settings for the kafka_node fixture, one NAME=VALUE per line",
+        "broker settings for the pytest fixture kafka_node, one NAME=VALUE per line",
         type="linelist",
         default=[],
     )
-    parser.addini("kafka_mode", "where the kafka_node fixture's broker runs: process or thread", default="process")
+    parser.addini(
+        "kafka_mode", "where the pytest fixture kafka_node runs its broker: process or thread", default="process"
+    )
 
 
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line(
-        "markers", "kafka_topic(partitions=1, configs={}): partitions and configs of the kafka_topic fixture"
+        "markers",
+        "kafka_topic(partitions=1, configs={}): mark a test to set the partition count and configs of the topic "
+        "that the kafka_topic fixture creates",
     )
 
 

@@ -42,7 +42,8 @@ def _deletions(cluster: Cluster, topics: list[str]) -> tuple[str, ...]:
     lines = [f"topic {name} {sizes[name]}; {readers.get(name, without_readers)}" for name in topics[:_TOPICS_SHOWN]]
     if rest := topics[_TOPICS_SHOWN:]:
         read_count = sum(name in readers for name in rest)
-        lines.append(f"{counted(len(rest), 'more topic')} to delete, {read_count:,} of them read by consumer groups")
+        unlisted = f"{counted(len(rest), 'topic')} not listed here"
+        lines.append(f"the plan also deletes {unlisted}, {read_count:,} of them read by consumer groups")
     return tuple(lines)
 
 

@@ -84,8 +84,9 @@ def remote_loss_impact(plan: Plan, cluster: Cluster, deadline: Deadline) -> list
     lines = [_remote_loss_line(cluster, tier, deadline) for tier in tiered[:_TOPICS_SHOWN]]
     if rest := tiered[_TOPICS_SHOWN:]:
         together = rest[0]._replace(partitions=tuple(partition for tier in rest for partition in tier.partitions))
-        lost = f"{remote_only_text(together)} of {counted(len(rest), 'more topic')}"
-        lines.append(f"disabling tiered storage also loses {lost}")
+        names = listed([tier.name for tier in rest])
+        losing = f"topic {names} loses" if len(rest) == 1 else f"topics {names} together lose"
+        lines.append(f"if tiered storage is disabled, {losing} {remote_only_text(together)}")
     if any(one.shortest is None for tier in tiered for one in tier.partitions):
         lines.append(
             "some followers do not report where their local log starts, so disabling tiered storage may lose more "

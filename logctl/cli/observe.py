@@ -39,7 +39,7 @@ def observe_command(
     every: Annotated[
         str,
         typer.Option(
-            "--every", metavar="DURATION", help="Minimum interval between the recorded reads of the cluster's state."
+            "--every", metavar="DURATION", help="Minimum interval at which the cluster's state is read and recorded."
         ),
     ] = "5s",
     length: Annotated[
@@ -57,7 +57,7 @@ def observe_command(
       logctl observe --record monday.rec --for 1h
     """
     if record is None:
-        raise UsageError("no file was given for the dashboard recording: add --record FILE")
+        raise UsageError("no file was given to record the cluster's state to: add --record FILE")
     every_s = parse_duration_s(every)
     length_s = None if length is None else parse_duration_s(length)
     from logctl.admin.contexts.target import ClusterTarget, approach

@@ -37,7 +37,8 @@ Secrets = Annotated[
         "-p",
         "--parameter",
         metavar="NAME=VALUE",
-        help="A secret parameter of the playbook run, needed again because secrets are not saved. May be repeated.",
+        help="Give a secret parameter again to resume or roll back the playbook run; secrets are not saved. "
+        "May be repeated.",
     ),
 ]
 Approve = Annotated[
@@ -249,7 +250,7 @@ def rehearse(
         typer.Option(
             "--fault",
             metavar="STEP=kill:NODE",
-            help="Kill node NODE of the temporary test cluster when playbook step STEP begins; "
+            help="STEP=kill:NODE kills that node of the temporary test cluster when that playbook step begins; "
             "STEP=start:NODE starts the node again.",
         ),
     ] = None,
@@ -318,7 +319,7 @@ def _recorded_values(playbook: Playbook, record: PlaybookRecord, pairs: list[str
     secrets = {one.name: one for one in playbook.parameters if one.type == SECRET and record.parameters[one.name]}
     if others := sorted(given.keys() - secrets.keys()):
         raise UsageError(
-            f"{others[0]!r} is not a secret parameter of playbook run {record.run_id}",
+            f"cannot set {others[0]!r}: playbook run {record.run_id} uses no secret parameter of that name",
             "pass only secret parameters when you resume or roll back a playbook run; the other parameters keep "
             "the values that the run started with",
         )

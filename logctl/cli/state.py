@@ -55,7 +55,7 @@ def export_command(
     ] = None,
     owner: Annotated[
         str,
-        typer.Option("--owner", metavar="NAME", help="Team or application to write into the state file as its owner."),
+        typer.Option("--owner", metavar="NAME", help="Team or application to name as owner of the exported resources."),
     ] = "exported",
     topic: Annotated[
         list[str] | None,

@@ -229,7 +229,7 @@ def need(cluster: Cluster, api: str, deadline: Deadline) -> None:
             f"versions {ours}",
             f"upgrade logctl: a newer release may support the cluster's versions of the {api} API"
             if lowest > ours.highest
-            else f"the cluster is too old for logctl's {api} requests",
+            else f"the cluster is too old: it offers no version of the {api} API that logctl supports",
         )
 
 
@@ -323,7 +323,7 @@ class Compared(NamedTuple):
 
     @property
     def name(self) -> str:
-        return API[self.key].name if self.key in API else f"(unknown to logctl: {self.key})"
+        return API[self.key].name if self.key in API else f"(API key {self.key}, unknown to logctl)"
 
     @property
     def differs(self) -> bool:

@@ -45,7 +45,7 @@ class OffsetsGone(OperationFailed):
             message = f"{where} begins at offset {first}: {lost}"
         else:
             message = f"{where} now ends at offset {end}, before the read position {wanted}: records were lost"
-        super().__init__(message, f"read topic {partition[0]} again")
+        super().__init__(message, f"repeat the command to read the records that topic {partition[0]} holds now")
         self.partition, self.wanted, self.first = partition, wanted, first
 
 
@@ -55,7 +55,7 @@ class TopicCreatedAgain(OperationFailed):
     def __init__(self, topic: str) -> None:
         super().__init__(
             f"topic {topic} was deleted and created again while it was read",
-            f"read topic {topic} again",
+            f"repeat the command to read the newly created topic {topic}",
         )
         self.topic = topic
 

@@ -351,7 +351,7 @@ class Consumer:
             if self._options.stop is not None:
                 raise OperationFailed(
                     f"topic {topic} was deleted and created again while it was read",
-                    f"read topic {topic} again",
+                    f"repeat the command to read the newly created topic {topic}",
                 )
             self.note(f"topic {topic} was deleted and created again: reading continues at its beginning")
             self.drop(partitions)

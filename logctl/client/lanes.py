@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from logctl.client.deadline import Deadline
@@ -81,3 +81,12 @@ def fill_open_batches(
         lane.records.append((key, value, headers, timestamp))
         lane.lines.append(line)
     return None
+
+
+def position_text(unit: str, numbers: Sequence[int]) -> str:
+    """The start of a message about the records with these numbers, such as 'input line 2: '; empty without a unit."""
+    if not unit:
+        return ""
+    if numbers[0] == numbers[-1]:
+        return f"{unit} {numbers[0]}: "
+    return f"{len(numbers)} records of {unit}s {numbers[0]} to {numbers[-1]} failed: "

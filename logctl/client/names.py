@@ -49,7 +49,7 @@ def unknown_topics(names: Sequence[str], existing: Sequence[str]) -> OperationFa
     what = f"topic {names[0]} does not exist" if len(names) == 1 else f"topics do not exist: {', '.join(names)}"
     near = near_names(names[0], existing)
     if near:
-        return OperationFailed(what, f"did you mean {' or '.join(near)}?")
+        return OperationFailed(what, f"did you mean the topic {' or '.join(near)}?")
     return OperationFailed(what, f"run `logctl topic create {names[0]}` to create the topic" if legal(names[0]) else "")
 
 

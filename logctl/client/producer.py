@@ -41,7 +41,7 @@ from typing import Any, Final, NamedTuple, Protocol
 from logctl.client.auto_created import request_creation
 from logctl.client.connections import Lost
 from logctl.client.deadline import Backoff, Deadline, request_timeout_ms
-from logctl.client.lanes import Batch, Flight, Lane, fill_open_batches, record_bytes
+from logctl.client.lanes import Batch, Flight, Lane, fill_open_batches, position_text, record_bytes
 from logctl.client.names import check_name, near_names, unknown_topics
 from logctl.client.partitioner import Sticky, key_hashes, partition_for
 from logctl.client.routing import METADATA_MAX_AGE_S, Cluster, refusal
@@ -85,13 +85,15 @@ _SEQUENCE_LOST: Final = frozenset((errors.OUT_OF_ORDER_SEQUENCE_NUMBER, errors.U
 
 class ProduceOptions(NamedTuple):
     """acks: 0, 1 or -1 (all). `timeout_s`: how long one batch may take, repetitions included. `idempotent`: ask for a
-    producer id where acks and cluster allow it. `batch_bytes`: when a batch is full."""
+    producer id where acks and cluster allow it. `batch_bytes`: when a batch is full. `input_unit`: what a record's
+    number counts, such as 'input line'; without a unit, failures do not show the number."""
 
     acks: int = -1
     compression: str = "none"
     timeout_s: float = 30.0
     idempotent: bool = True
     batch_bytes: int = BATCH_BYTES
+    input_unit: str = ""
 
 
 @dataclass(slots=True)
@@ -148,6 +150,7 @@ class Producer:
         self.created: list[str] | None = None
         self._cluster = cluster
         self._options = options
+        self.acks = options.acks
         self._now_ms = now_ms
         self._sticky = Sticky(now_ms())
         self._sticky_place = -1
@@ -211,7 +214,7 @@ class Producer:
             self._add_new_partitions()
         self._between_batches = False
         key, value, headers, timestamp = record
-        lane = self._lanes[self._place(key, partition, f"line {line}: ")]
+        lane = self._lanes[self._place(key, partition, line)]
         lane.records.append((key, value, headers, self._now_ms()) if timestamp < 0 else record)
         lane.lines.append(line)
         lane.open_bytes += record_bytes(record)
@@ -251,11 +254,12 @@ class Producer:
         identity = self._lanes[0].identity
         self._lanes += [Lane(number, identity) for number in range(len(self._lanes), len(found.partitions))]
 
-    def _place(self, key: bytes | None, partition: int | None, where: str = "") -> int:
+    def _place(self, key: bytes | None, partition: int | None, line: int | None = None) -> int:
         count = len(self._lanes)
         if partition is not None:
             if not 0 <= partition < count:
                 held = f"topic {self.topic} has partitions 0 to {count - 1}"
+                where = "" if line is None else position_text(self._options.input_unit, [line])
                 raise UsageError(f"{where}{held}; there is no partition {partition}")
             return partition
         if key is not None:
@@ -476,7 +480,8 @@ class Producer:
         for lane, batch in flight.loads:
             answer = answers.get(lane.number)
             if answer is None:
-                self._refused(lane, batch, f"write unconfirmed: the produce response omits partition {lane.number}")
+                where = f"partition {lane.number} of {self.topic}"
+                self._refused(lane, batch, f"write unconfirmed: the produce response omits {where}")
             else:
                 self._settle_one(lane, batch, answer)
 
@@ -525,7 +530,7 @@ class Producer:
         for index, message in refused.items():
             if 0 <= index < len(batch.records):
                 reason = message or "the broker refused the record"
-                self._fail(1, f"line {batch.lines[index]}: {reason}", "INVALID_RECORD")
+                self._fail(1, position_text(self._options.input_unit, [batch.lines[index]]) + reason, "INVALID_RECORD")
         kept = [index for index in range(len(batch.records)) if index not in refused]
         if kept and len(kept) < len(batch.records):
             records = [batch.records[index] for index in kept]
@@ -544,9 +549,7 @@ class Producer:
             self._refused(lane, batch, str(error), error.kafka_name)
 
     def _refused(self, lane: Lane, batch: Batch, sentence: str, kafka_name: str = "") -> None:
-        first, last = batch.lines[0], batch.lines[-1]
-        lines = f"line {first}" if first == last else f"{len(batch.records)} records of input lines {first} to {last}"
-        self._fail(len(batch.records), f"{lines}: {sentence}", kafka_name)
+        self._fail(len(batch.records), position_text(self._options.input_unit, batch.lines) + sentence, kafka_name)
 
     def _fail(self, count: int, sentence: str, kafka_name: str = "") -> None:
         self.tally.failed += count

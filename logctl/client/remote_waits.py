@@ -91,6 +91,6 @@ class RemoteWaits:
 def _undelivered(partition: TopicPartition, offset: int) -> DeadlineExceeded:
     topic, number = partition
     return DeadlineExceeded(
-        f"partition {number} of {topic}, offset {offset}: still no records from remote storage",
+        f"partition {number} of {topic}, offset {offset}: the broker is taking too long to read from remote storage",
         f"run `logctl tier status {topic}` to see remote storage errors, or allow more time with --timeout",
     )

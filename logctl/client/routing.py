@@ -110,7 +110,8 @@ class Metadata(NamedTuple):
 
 def _refuse_to_ask(purpose: str) -> str:
     raise UsageError(
-        f"{purpose}: this command cannot prompt for a secret", "give the secret's source as env:NAME or file:PATH"
+        f"{purpose}: a secret is needed, but this command cannot prompt for one",
+        "give the secret's source as env:NAME or file:PATH",
     )
 
 

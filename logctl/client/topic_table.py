@@ -195,7 +195,7 @@ class TableReader:
 
     def _check(self, cluster: Cluster) -> None:
         if self._lifetime.cancelled:
-            raise Cancelled(f"reading topic {self.topic} was stopped")
+            raise Cancelled(f"reading topic {self.topic} was cancelled by a request to stop")
         _check_topic_id(cluster, self.topic, self.topic_id)
         if self._clock() - self._last_read_s > max(_MIN_ABSENCE_S, self._tombstone_retention_s):
             raise TableOutdated(

@@ -265,7 +265,9 @@ class TransactionalProducer:
     def _expect(self, state: TransactionPhase) -> None:
         if self._error is not None:
             raise self._error
-        assert self.state is state, f"the producer is {self.state.value}"
+        assert self.state is state, (
+            f"this call needs a transactional producer that is {state.value}, but the producer is {self.state.value}"
+        )
 
     @contextmanager
     def _writing(self) -> Iterator[Deadline]:

@@ -47,6 +47,6 @@ def check_size(size_bytes: int, source: str, max_bytes: int) -> None:
     if size_bytes > max_bytes:
         limit = f"{max_bytes >> 20} MiB" if max_bytes >> 20 else f"{max_bytes >> 10} KiB"
         raise UsageError(
-            f"{source} is larger than {limit}, the most that logctl reads from this input",
+            f"{source} is larger than {limit}, which is logctl's size limit for this kind of input",
             f"check that {source} is the input that you meant to give",
         )

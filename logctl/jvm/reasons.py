@@ -21,8 +21,8 @@ _FAILURE_LINE: Final = re.compile(
 
 def decisive_line(log: str) -> str:
     """The reason for a failure in a Kafka log; the last line when nothing looks like an error."""
-    last = next((line for line in reversed(log.splitlines()) if line.strip()), "the JVM logged nothing")
-    return failure_line(log) or last
+    last = next((line for line in reversed(log.splitlines()) if line.strip()), "")
+    return failure_line(log) or last or "the cause is unknown, because the JVM logged nothing"
 
 
 def failure_line(log: str) -> str | None:

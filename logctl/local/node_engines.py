@@ -64,8 +64,9 @@ def load_engines(folder: Path) -> NodeEngines:
     except (FileNotFoundError, NotADirectoryError):
         return NodeEngines(engine_of(folder))
     except (OSError, ValueError, KeyError, TypeError, AttributeError) as problem:
+        cause = f"the JSON field {problem} is missing" if isinstance(problem, KeyError) else problem
         raise OperationFailed(
-            f"{path} cannot be read: {problem!r}",
+            f"{path} cannot be read: {cause}",
             f"stop all nodes, delete {path.name} (it names each node's engine), and run `logctl up --engine NAME`",
         ) from None
 

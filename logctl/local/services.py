@@ -73,7 +73,7 @@ def service_folder(name: str) -> Path:
     """Raises UsageError."""
     if not _NAME.fullmatch(name):
         raise UsageError(
-            f"{name!r} cannot be the name of a service",
+            f"{name!r} cannot be the name of a logctl service",
             "a service name has at most 64 letters, digits, dots, hyphens and underscores, and begins with a letter "
             "or a digit",
         )

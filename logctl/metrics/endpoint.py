@@ -157,7 +157,7 @@ class MetricsEndpoint:
             return _sentence(503, error.message)
         except Exception:
             _log.exception("the metrics endpoint failed to answer %s", path)
-            return _sentence(500, "the request failed; the cause is in the log of the process that serves this URL")
+            return _sentence(500, "the metrics endpoint failed to answer; the cause is in its process's log")
         if gzip:
             return _response(200, _gzipped(body), CONTENT_TYPE, "Content-Encoding: gzip\r\n")
         return _response(200, body, CONTENT_TYPE)

@@ -75,7 +75,7 @@ def status_records(status: InstanceStatus) -> dict[str, bytes]:
     }
     problems = [[text[:_MAX_TEXT] for text in problem] for problem in status.problems[:_MAX_PROBLEMS]]
     if (more := len(status.problems) - _MAX_PROBLEMS) > 0:
-        omitted = f"the mirror's status omits {more} more problem{'s' * (more > 1)}"
+        omitted = f"the mirror's status omits {more} of this instance's {len(status.problems)} problems"
         problems.append(["instance", omitted, "find all of the mirror's problems in the log of `logctl mirror run`"])
     seen_ms = min((time_ms for time_ms in times if time_ms >= recent_ms), default=None)
     head = status._asdict() | {"problems": problems, "partitions": len(records), "seen_ms": seen_ms}

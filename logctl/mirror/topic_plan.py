@@ -199,9 +199,9 @@ class _TopicPlanner:
             if name in made_by:
                 plan.problems.append(
                     f"topic {name} is not copied: mirror {made_by[name]} created it with --prefix, and such a mirror "
-                    "cannot be reversed, so records written after that mirror's failover stay on this mirror's source "
-                    f"cluster; leave the topic out with --exclude, or delete mirror {made_by[name]} on that cluster "
-                    "and copy the whole topic without --prefix"
+                    "cannot be reversed, so records written after its failover stay only on the cluster that has "
+                    f"{name}; leave the topic out with --exclude, or delete mirror {made_by[name]} on the cluster "
+                    f"that has {name} and then copy the whole topic without --prefix"
                 )
             elif name in self._definition.topics:
                 plan.problems.append(f"topic {name} is not copied: {reason}")

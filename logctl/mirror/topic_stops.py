@@ -36,8 +36,8 @@ def loop(topic: str, mirror: str) -> PartitionStop:
     return PartitionStop(
         StopCause.TARGET_UNSUITABLE,
         f"mirror {mirror} copies topic {topic} in the other direction, so copying it back would be a loop",
-        f"first end the opposite mirror: run `logctl mirror failover {mirror}` on this mirror's source cluster; "
-        f"or leave topic {topic} out of this mirror with `logctl mirror run --exclude`",
+        f"before copying topic {topic} back, end mirror {mirror}: run `logctl mirror failover {mirror}` on the cluster "
+        f"that {mirror} copies to; or, not to copy the topic back, use `logctl mirror run --exclude`",
     )
 
 

@@ -38,8 +38,8 @@ def opposite_mirrors(
             control = read_control(source, name, deadline)
         except AccessDenied:
             problems.append(
-                f"cannot check whether mirror {name} copies from this mirror's target cluster to its source cluster, "
-                f"which would be a loop: grant Read on topic {control_topic(name)} on the source cluster"
+                f"cannot check whether another mirror, {name}, copies in the opposite direction, which would be a "
+                f"loop: grant Read on topic {control_topic(name)} to this mirror's user on the source cluster"
             )
             continue
         definition = control.definition
@@ -70,7 +70,7 @@ def find_reversed(
     names = sorted(set(newest_by_topic.values()))
     if len(names) > 1:
         raise UsageError(
-            "cannot choose the mirror to reverse: several mirrors copied the topics to the source cluster: "
+            "cannot choose the mirror to reverse: the topics to copy back were copied by several mirrors: "
             f"{', '.join(names)}",
             "reverse one mirror at a time: name it with --mirror NAME, and use the same --topic patterns each time",
         )

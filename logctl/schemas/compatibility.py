@@ -51,7 +51,7 @@ def _differences(reader: Schema, writer: Schema) -> Sequence[Mismatch]:
 
 
 def _incompatibility(version: int, direction: str, difference: Mismatch) -> Incompatibility:
-    new, old = "the new schema", f"version {version}"
+    new, old = "the new schema", f"schema version {version}"
     reader, writer = (new, old) if direction == BACKWARD else (old, new)
     problem = difference.problem.replace(READER, reader).replace(WRITER, writer)
     path = shortened(difference.path, 1000)

@@ -39,10 +39,13 @@ class Need(NamedTuple):
         return all(resource is AclResource.CLUSTER for rights in self.any_of for _, resource in rights)
 
 
-_TOKEN_REFUSAL: Final = "the token request is refused for an anonymous user or after a login with a delegation token"
+_TOKEN_REFUSAL: Final = "this request is refused for an anonymous user or after a login with a delegation token"
 _ROWS: Final[dict[int, tuple[str, str]]] = {
-    0: ("WRITE:TOPIC", "transactional batches always need WRITE:TRANSACTIONAL_ID as well"),
-    1: ("READ:TOPIC", "follower fetches and fetches of the metadata log need CLUSTER_ACTION:CLUSTER instead"),
+    0: ("WRITE:TOPIC", "a transactional producer always needs both WRITE:TOPIC and WRITE:TRANSACTIONAL_ID"),
+    1: (
+        "READ:TOPIC",
+        "follower fetches and fetches of the metadata log need CLUSTER_ACTION:CLUSTER instead of READ:TOPIC",
+    ),
     2: ("DESCRIBE:TOPIC", ""),
     3: (
         "DESCRIBE:TOPIC",
@@ -54,7 +57,10 @@ _ROWS: Final[dict[int, tuple[str, str]]] = {
     7: ("CLUSTER_ACTION:CLUSTER", "ControlledShutdown was removed in Kafka 4.0"),
     8: ("READ:GROUP + READ:TOPIC", ""),
     9: ("DESCRIBE:GROUP + DESCRIBE:TOPIC", ""),
-    10: ("DESCRIBE:GROUP | DESCRIBE:TRANSACTIONAL_ID", "the coordinator type decides the ACL"),
+    10: (
+        "DESCRIBE:GROUP | DESCRIBE:TRANSACTIONAL_ID",
+        "finding a group coordinator needs the group ACL; finding a transaction coordinator, the transactional-id ACL",
+    ),
     11: ("READ:GROUP", ""),
     12: ("READ:GROUP", ""),
     13: ("READ:GROUP", ""),
@@ -63,17 +69,23 @@ _ROWS: Final[dict[int, tuple[str, str]]] = {
     16: ("DESCRIBE:CLUSTER | DESCRIBE:GROUP", "groups that the user may not describe are omitted, without an error"),
     17: ("", "clients send SaslHandshake requests before authentication"),
     18: ("", "clients send ApiVersions requests before authentication"),
-    19: ("CREATE:CLUSTER | CREATE:TOPIC", "configs in a CreateTopics response need DESCRIBE_CONFIGS:TOPIC"),
-    20: ("DELETE:CLUSTER | DELETE:TOPIC", "a deletion by topic id shows the topic's name only with DESCRIBE:TOPIC"),
+    19: (
+        "CREATE:CLUSTER | CREATE:TOPIC",
+        "the response shows a new topic's configs only to a user with the ACL DESCRIBE_CONFIGS:TOPIC",
+    ),
+    20: (
+        "DELETE:CLUSTER | DELETE:TOPIC",
+        "a deletion by topic id shows the topic's name only to a user with the ACL DESCRIBE:TOPIC",
+    ),
     21: ("DELETE:TOPIC", ""),
     22: (
         "WRITE:TRANSACTIONAL_ID | IDEMPOTENT_WRITE:CLUSTER | WRITE:TOPIC",
-        "a producer without a transactional id needs only WRITE:TOPIC, for any one topic",
+        "a producer without a transactional id needs only permission to write to at least one topic",
     ),
     23: ("CLUSTER_ACTION:CLUSTER | DESCRIBE:TOPIC", ""),
     24: (
         "WRITE:TRANSACTIONAL_ID + WRITE:TOPIC",
-        "request versions 4 and later are sent by brokers and need CLUSTER_ACTION:CLUSTER instead",
+        "request versions 4 and later are sent by brokers and need only CLUSTER_ACTION:CLUSTER",
     ),
     25: ("WRITE:TRANSACTIONAL_ID + READ:GROUP", ""),
     26: ("WRITE:TRANSACTIONAL_ID", ""),
@@ -84,9 +96,13 @@ _ROWS: Final[dict[int, tuple[str, str]]] = {
     31: ("ALTER:CLUSTER", ""),
     32: (
         "DESCRIBE_CONFIGS:CLUSTER | DESCRIBE_CONFIGS:TOPIC | DESCRIBE_CONFIGS:GROUP",
-        "the needed ACL depends on the resource type; secrets are never shown",
+        "the user needs the ACL on the topic or group whose configs are read, or on the cluster for other configs; "
+        "secrets are never shown",
     ),
-    33: ("ALTER_CONFIGS:CLUSTER | ALTER_CONFIGS:TOPIC | ALTER_CONFIGS:GROUP", "the ACL depends on the resource type"),
+    33: (
+        "ALTER_CONFIGS:CLUSTER | ALTER_CONFIGS:TOPIC | ALTER_CONFIGS:GROUP",
+        "the user needs the ACL on the topic or group whose configs change, or on the cluster for other configs",
+    ),
     34: ("ALTER:CLUSTER", ""),
     35: ("DESCRIBE:CLUSTER", "an unauthorized DescribeLogDirs request gets an empty response"),
     36: ("", "clients send SaslAuthenticate requests to log in"),
@@ -97,7 +113,10 @@ _ROWS: Final[dict[int, tuple[str, str]]] = {
     41: ("DESCRIBE:DELEGATION_TOKEN | DESCRIBE_TOKENS:USER", "describing the caller's own tokens needs no ACL"),
     42: ("DELETE:GROUP", ""),
     43: ("ALTER:CLUSTER", ""),
-    44: ("ALTER_CONFIGS:CLUSTER | ALTER_CONFIGS:TOPIC | ALTER_CONFIGS:GROUP", "the ACL depends on the resource type"),
+    44: (
+        "ALTER_CONFIGS:CLUSTER | ALTER_CONFIGS:TOPIC | ALTER_CONFIGS:GROUP",
+        "the user needs the ACL on the topic or group whose configs change, or on the cluster for other configs",
+    ),
     45: ("ALTER:CLUSTER", ""),
     46: ("DESCRIBE:CLUSTER", ""),
     47: ("DELETE:GROUP + READ:TOPIC", ""),
@@ -113,7 +132,11 @@ _ROWS: Final[dict[int, tuple[str, str]]] = {
     57: ("ALTER:CLUSTER", ""),
     58: ("CLUSTER_ACTION:CLUSTER", ""),
     59: ("CLUSTER_ACTION:CLUSTER", ""),
-    60: ("", "authorized operations in the response need DESCRIBE:CLUSTER; a controller listener needs ALTER:CLUSTER"),
+    60: (
+        "",
+        "the response lists authorized operations only to a user with the ACL DESCRIBE:CLUSTER; "
+        "on a controller listener, the whole request needs ALTER:CLUSTER",
+    ),
     61: ("READ:TOPIC", ""),
     62: ("CLUSTER_ACTION:CLUSTER", ""),
     63: ("CLUSTER_ACTION:CLUSTER", ""),
@@ -121,15 +144,15 @@ _ROWS: Final[dict[int, tuple[str, str]]] = {
     65: ("DESCRIBE:TRANSACTIONAL_ID", "the response omits topics that the user may not describe"),
     66: ("DESCRIBE:TRANSACTIONAL_ID", "the response omits unauthorized transactional ids, without an error"),
     67: ("CLUSTER_ACTION:CLUSTER", ""),
-    68: ("READ:GROUP", "subscribed topics also need DESCRIBE:TOPIC"),
-    69: ("DESCRIBE:GROUP", "the group's topics also need DESCRIBE:TOPIC"),
+    68: ("READ:GROUP", "besides READ:GROUP, a group member needs DESCRIBE:TOPIC for each topic that it subscribes to"),
+    69: ("DESCRIBE:GROUP", "besides DESCRIBE:GROUP, the user needs DESCRIBE:TOPIC for each of the group's topics"),
     70: ("CLUSTER_ACTION:CLUSTER", ""),
     71: ("", "GetTelemetrySubscriptions needs no ACL; the rate and size of requests are limited"),
     72: ("", "PushTelemetry needs no ACL; the rate and size of requests are limited"),
     73: ("CLUSTER_ACTION:CLUSTER", ""),
     74: ("DESCRIBE_CONFIGS:CLUSTER", ""),
     75: ("DESCRIBE:TOPIC", ""),
-    76: ("READ:GROUP", "subscribed topics also need DESCRIBE:TOPIC"),
+    76: ("READ:GROUP", "besides READ:GROUP, a group member needs DESCRIBE:TOPIC for each topic that it subscribes to"),
     77: ("DESCRIBE:GROUP", ""),
     78: ("READ:GROUP + READ:TOPIC", ""),
     79: ("READ:GROUP + READ:TOPIC", ""),
@@ -142,7 +165,10 @@ _ROWS: Final[dict[int, tuple[str, str]]] = {
     86: ("CLUSTER_ACTION:CLUSTER", "only brokers send DeleteShareGroupState requests"),
     87: ("CLUSTER_ACTION:CLUSTER", "only brokers send ReadShareGroupStateSummary requests"),
     94: ("ALTER:CLUSTER", ""),
-    20000: ("DESCRIBE:TOPIC", "logctl's own API; by design, the response omits unauthorized topics, without an error"),
+    20000: (
+        "DESCRIBE:TOPIC",
+        "this request exists only in logctl; by design, its response omits unauthorized topics, without an error",
+    ),
     20001: ("ALTER:TOPIC", ""),
     20002: ("DESCRIBE_CONFIGS:CLUSTER", ""),
     20003: (

@@ -52,7 +52,7 @@ class Secret:
         return self
 
     def __reduce__(self) -> NoReturn:
-        raise TypeError("a Secret object (such as a password) cannot be serialized with pickle or YAML")
+        raise TypeError("a password or other secret held by logctl cannot be serialized with Python's pickle or YAML")
 
 
 def concealed(value: Any) -> Any:

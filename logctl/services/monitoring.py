@@ -105,7 +105,7 @@ class _ServiceMonitor:
     def obstacle(self) -> str:
         described, own = self._service.description, self._service.metrics
         if described.state == "stopping":
-            return f"service '{described.name}' is stopping"
+            return f"service '{described.name}' is stopping, so it is not ready"
         if self._cluster_error:
             return f"service '{described.name}' cannot use its cluster: {self._cluster_error}"
         if described.state != "running":

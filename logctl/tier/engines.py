@@ -69,7 +69,7 @@ def apache_obstacle(settings: Mapping[str, str], version: str, metadata_level: i
     elif (scheme := parse_url(url).scheme) not in ("file", "s3"):
         return TierObstacle(
             f"logctl cannot set up Apache Kafka's tiered storage for a {scheme}:// store",
-            f"to use a {scheme}:// store, keep the nodes on logctl's broker engine",
+            f"to use a {scheme}:// store, run the nodes with logctl's own broker, not with Apache Kafka",
         )
     elif scheme != "file":
         return TierObstacle(
@@ -97,8 +97,8 @@ def retention_obstacle(metadata_configs: Mapping[str, str | None]) -> TierObstac
         return None
     wanted = " ".join(f"{name}={text}" for name, text in KEEPS_ALL.items())
     return TierObstacle(
-        f"if the nodes ran Apache Kafka, it would remove records of the topic {METADATA_TOPIC}, which is set to "
-        f"{', '.join(losing)}",
+        f"after a switch to Apache Kafka, the nodes would remove records of the topic {METADATA_TOPIC}, which is set "
+        f"to {', '.join(losing)}",
         f"run `logctl config set --topic {METADATA_TOPIC} {wanted}` before switching the nodes to Apache Kafka",
     )
 

@@ -108,8 +108,8 @@ class FolderStore:
         except OSError as error:
             if isinstance(error, FileNotFoundError) and not os.path.isdir(self._root):
                 hint = (
-                    "Mount the volume of the tiered storage folder, or move the folder back. Create an empty folder "
-                    "only if no segment has been uploaded yet"
+                    f"Mount the volume of the tiered storage folder, or move the folder back to {self._root}. "
+                    "Create an empty folder only if no segment has been uploaded yet"
                 )
                 raise StoreFault(f"The folder {self._root} of tiered storage does not exist", hint) from None
             if isinstance(error, FileNotFoundError) and key is not None:

@@ -393,7 +393,7 @@ class DashboardApp(App[None], inherit_bindings=False):
         if action.changes is not None and self.refusal_of_changes:
             return self.refusal_of_changes
         if action.takes != NOTHING and not chosen:
-            return "no row is selected"
+            return "select a row first"
         return ""
 
     @property

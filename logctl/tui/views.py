@@ -8,13 +8,12 @@ from typing import Final, NamedTuple
 
 
 class ViewEntry(NamedTuple):
-    """A view in the list of them. `takes`: what its argument is; `about`: a sentence for help and palette. `named_in`:
-    the views that list what the argument may name, by what stands before the name."""
+    """A view in the list of them. `about`: a sentence for help and palette. `named_in`: the views that list what
+    the argument may name, by what stands before the name."""
 
     module: str
     aliases: tuple[str, ...]
     about: str
-    takes: str = ""
     named_in: Mapping[str, str] = MappingProxyType({})
 
 
@@ -26,49 +25,43 @@ VIEWS: Final[Mapping[str, ViewEntry]] = {
         "partitions",
         ("p",),
         "Partitions with leaders, replicas and faults.",
-        "a topic, or broker=ID",
         {"": "topics", "broker=": "brokers"},
     ),
-    "readers": ViewEntry("readers", (), "The groups that read a topic, with their lag.", "topic", {"": "topics"}),
-    "topic-acls": ViewEntry("topic_acls", (), "The ACLs that apply to a topic.", "topic", {"": "topics"}),
+    "readers": ViewEntry("readers", (), "The groups that read a topic, with their lag.", {"": "topics"}),
+    "topic-acls": ViewEntry("topic_acls", (), "The ACLs that apply to a topic.", {"": "topics"}),
     "brokers": ViewEntry("brokers", ("b",), "Brokers with state, leaders, replicas and disks."),
-    "logdirs": ViewEntry("logdirs", ("ld",), "Log directories of the brokers.", "a broker's id", {"": "brokers"}),
+    "logdirs": ViewEntry("logdirs", ("ld",), "Log directories of the brokers.", {"": "brokers"}),
     "reassignments": ViewEntry("reassignments", ("ra",), "Partitions that are being moved, with their progress."),
     "transactions": ViewEntry("transactions", ("tx",), "Transactions, including open and hanging transactions."),
     "compaction": ViewEntry("compaction", ("co",), "Compacted topics with sizes and compaction settings."),
     "tiers": ViewEntry(
-        "tiers", ("tier",), "Tiered topics with local and remote size, upload lag, errors.", "a topic", {"": "topics"}
+        "tiers", ("tier",), "Tiered topics with local and remote size, upload lag, errors.", {"": "topics"}
     ),
     "groups": ViewEntry("groups", ("g",), "Consumer groups with their lag in records and in time."),
-    "lag": ViewEntry(
-        "lag", ("l",), "The partitions that a group reads, with its lag in each.", "group", {"": "groups"}
-    ),
-    "members": ViewEntry(
-        "members", (), "The members of a group, with their assigned partitions.", "group", {"": "groups"}
-    ),
+    "lag": ViewEntry("lag", ("l",), "The partitions that a group reads, with its lag in each.", {"": "groups"}),
+    "members": ViewEntry("members", (), "The members of a group, with their assigned partitions.", {"": "groups"}),
     "streams": ViewEntry("streams", ("st",), "Kafka Streams applications with instances, lag and internal topics."),
     "subjects": ViewEntry("subjects", ("schemas",), "Subjects of the schema registry with their latest schemas."),
     "versions": ViewEntry(
-        "subject_versions", (), "The schema versions of a subject, with their differences.", "subject", {"": "subjects"}
+        "subject_versions", (), "The schema versions of a subject, with their differences.", {"": "subjects"}
     ),
     "connectors": ViewEntry("connectors", ("cn",), "Connectors with their tasks, lag and causes of failures."),
     "connector-settings": ViewEntry(
-        "connector_settings", (), "The settings and stack traces of a connector.", "connector", {"": "connectors"}
+        "connector_settings", (), "Show a connector's settings and stack traces.", {"": "connectors"}
     ),
-    "sql": ViewEntry("sql", (), "Query the records of topics with SQL.", "a statement"),
+    "sql": ViewEntry("sql", (), "Query the records of topics with SQL."),
     "queries": ViewEntry("queries", (), "Continuous SQL queries with state, lag, and late and unreadable records."),
     "mirrors": ViewEntry("mirrors", (), "Mirrors that copy to this cluster, with state, delay and stopped partitions."),
     "mirror-partitions": ViewEntry(
-        "mirror_partitions", (), "A mirror's partitions, with the reason if copying stopped.", "mirror", {"": "mirrors"}
+        "mirror_partitions", (), "A mirror's partitions, with the reason if copying stopped.", {"": "mirrors"}
     ),
     "mirror-groups": ViewEntry(
-        "mirror_groups", (), "Mirrored groups, with their source and target offsets.", "mirror", {"": "mirrors"}
+        "mirror_groups", (), "Mirrored groups, with their source and target offsets.", {"": "mirrors"}
     ),
     "configs": ViewEntry(
         "configs",
         ("cfg",),
         "Topic, broker or group settings, with each value's source.",
-        "TOPIC | broker ID | group NAME",
         {"": "topics", "broker ": "brokers", "group ": "groups"},
     ),
     "acls": ViewEntry("acls", ("a",), "ACLs by principal and resource."),
@@ -82,7 +75,6 @@ VIEWS: Final[Mapping[str, ViewEntry]] = {
         "messages",
         ("m", "records"),
         "Records of a topic: read, follow, search, write, export.",
-        "TOPIC[:PARTITION[@OFFSET]]",
         {"": "topics"},
     ),
     "more": ViewEntry("more", (), "List the dashboard views that have no numbered tab."),

@@ -181,7 +181,8 @@ def test_a_wildcard_in_a_name_is_no_pattern_unless_the_name_is_meant_literally()
     for kind, given in (("topic", None), ("topic", "literal"), ("group", None), ("group", "prefixed")):
         with pytest.raises(UsageError, match=f"as the literal name of one {kind}") as refused:
             pattern_meant([(kind, "ord*")], given)
-        assert refused.value.hint == f"to match every {kind} with this prefix, use the name ord with --pattern prefixed"
+        hint = f"to match every {kind} whose name starts with ord, use the name ord with --pattern prefixed"
+    assert refused.value.hint == hint
 
 
 def test_hosts_go_with_the_principals_of_their_kind() -> None:

@@ -51,7 +51,8 @@ def test_the_cause_names_id_partition_age_and_records():
     [cause] = causes(view(OPEN))
     assert cause["title"] == "Transaction pay blocks consumers"
     assert cause["detail"] == (
-        "open for 6 min (timeout 15 min); read_committed consumers cannot read 1,200 records in orders-1"
+        "the transaction has been open for 6 min (timeout 15 min); "
+        "read_committed consumers cannot read 1,200 records in orders-1"
     )
 
 

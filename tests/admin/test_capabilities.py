@@ -52,7 +52,7 @@ def test_a_missing_api_is_reported_with_the_release_that_has_it() -> None:
     ("offered", "hint"),
     [
         ((9, 11), "upgrade logctl: a newer release may support the cluster's versions of the DeleteTopics API"),
-        ((0, 0), "the cluster is too old for logctl's DeleteTopics requests"),
+        ((0, 0), "the cluster is too old: it offers no version of the DeleteTopics API that logctl supports"),
     ],
 )
 def test_incompatible_versions_are_reported(offered: tuple[int, int], hint: str) -> None:
@@ -82,4 +82,4 @@ def test_versions_are_compared_broker_by_broker() -> None:
     found = {one.key: one for one in compared({1: {3: (0, 9), 43: (0, 2), 999: (0, 1)}, 2: {3: (1, 13)}})}
     assert (found[3].name, found[3].common, found[3].used, found[3].differs) == ("Metadata", (1, 9), 9, True)
     assert (found[43].common, found[43].used, found[43].ranges[2]) == ((None, None), None, (None, None))
-    assert found[999].name == "(unknown to logctl: 999)"
+    assert found[999].name == "(API key 999, unknown to logctl)"

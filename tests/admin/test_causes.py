@@ -314,7 +314,7 @@ def test_the_forecast_follows_the_newest_rate(steps, rate):
 @pytest.mark.parametrize(("quota", "is_offered"), [(None, True), (GIB, True), (20 * MIB, False)])
 def test_a_quota_comes_first_where_retention_is_too_late_unless_one_is_set(quota, is_offered):
     [cause] = causes(**sampled(*growing(GIB)), retention=RULES, producer_quota=quota and ProducerQuota(quota))
-    late = "the disk would fill before retention frees space"
+    late = "at the current write rate, the disk fills before retention frees space"
     assert (cause["severity"], cause["detail"].split("; ")[1]) == ("critical", late)
     assert labels(cause)[:-2] == ["slow ALL producers to 11MiB/s per client id and broker"] * is_offered
     assert labels(cause)[-2].endswith("(deletes nothing now)")
@@ -373,7 +373,7 @@ def test_growth_that_is_no_forecast(samples, rules):
 
 def test_lasting_growth_of_other_files_is_not_blamed_on_a_topic():
     [cause] = causes(**sampled(*[(GIB, free) for _, free in growing(GIB)], every_s=30.0), retention=RULES)
-    assert "files other than Kafka's logs fill the volume" in cause["detail"]
+    assert "files other than partition data fill the volume" in cause["detail"]
     assert commands(cause) == ["logdir list"]
 
 
@@ -382,7 +382,7 @@ def test_local_nodes_share_one_volume():
     log_dirs = {node: directory(node, {("orders", 0): MIB}, free=10 * GIB + node) for node in BROKERS}
     [cause] = causes(SOUND._replace(brokers=local, log_dirs=log_dirs), retention=RULES)
     assert cause["title"] == "Disk 90% full (brokers 1, 2, 3)"
-    assert cause["detail"] == "Kafka's logs take only 3.0 MiB; 10.0 GiB free on the broker's disk"
+    assert cause["detail"] == "partition data takes only 3.0 MiB; 10.0 GiB free on the broker's disk"
     assert cause["hint"].endswith("leave Kafka's data folders untouched")
 
 
@@ -454,8 +454,8 @@ def test_a_group_name_stays_one_argument():
         (backlog(None, age_ms=1000, rates=(None, None)), []),
         (backlog("stalled", age_ms=1000), []),
         (backlog("warning", rates=(3.0, 4.0)), []),
-        (backlog("stopped", member=None), [("warning", "Group fraud has stopped")]),
-        (backlog("stopped", member=None, rates=(0.0, 0.0)), [("info", "Group fraud has stopped")]),
+        (backlog("stopped", member=None), [("warning", "Group fraud has no members")]),
+        (backlog("stopped", member=None, rates=(0.0, 0.0)), [("info", "Group fraud has no members")]),
         (backlog("stopped")._replace(rebalancing=True), [("warning", "Group fraud is stalled")]),
         (backlog("stopped"), []),
         (backlog("warning", start=5100), [("critical", "Group fraud has lost unread records")]),
@@ -487,7 +487,7 @@ def test_a_group_that_gains_on_retention_loses_nothing():
 
 def test_many_groups_are_merged():
     groups = [backlog("stopped", name=f"g{number}", member=None) for number in range(1200)]
-    assert titles(backlogs=groups)[4:] == ["Group g4 has stopped", "1,195 more groups have stopped"]
+    assert titles(backlogs=groups)[4:] == ["Group g4 has no members", "1,195 more groups have no members"]
 
 
 # -- rounds ------------------------------------------------------------------------------------------------------------

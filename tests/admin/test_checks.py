@@ -176,7 +176,7 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         changed(quorum=QUORUM._replace(observers=(replica(9, None, None),))),
         "info",
         "node 9",
-        "has not fetched from the quorum leader",
+        "has not yet fetched from the current quorum leader",
     ),
     (
         "missing-brokers",
@@ -209,7 +209,7 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         changed(moves={("orders", 1): ReassignmentProgress((2,), (1,), 70, 40.0)}),
         "warning",
         "partition orders-1",
-        "has made no progress for 40 s, and is 70 records behind",
+        "has made no progress for 40 s, and is 70 records behind the leader",
     ),
     (
         "stuck-moves",

@@ -69,7 +69,7 @@ def test_a_secret_is_neither_compared_nor_shown() -> None:
 
 def test_a_name_that_is_not_listed_is_doubted() -> None:
     plan = ChangeSettings(BROKER, {"log.retention.sm": "1"}).plan(seen(config("log.retention.ms", "5")))
-    assert plan.warnings == ("broker 1 lists no setting log.retention.sm; did you mean log.retention.ms?",)
+    assert plan.warnings == ("broker 1 lists no setting log.retention.sm; did you mean the setting log.retention.ms?",)
     assert plan.steps, "the cluster decides"
     assert not ChangeSettings(ALL_BROKERS, {"x": "1"}).plan(seen(entity=ALL_BROKERS)).warnings
 
@@ -77,7 +77,7 @@ def test_a_name_that_is_not_listed_is_doubted() -> None:
 def test_a_topic_that_does_not_exist_is_refused_with_near_names() -> None:
     with pytest.raises(OperationFailed, match="topic orders does not exist") as refused:
         ChangeSettings(Entity("topic", "orders"), {"a": "1"}).plan(snapshot(names=("order",)))
-    assert refused.value.hint == "did you mean order?"
+    assert refused.value.hint == "did you mean the topic order?"
 
 
 @pytest.mark.parametrize(
@@ -354,7 +354,7 @@ def test_a_rate_that_stops_replication_needs_confirmation() -> None:
 def test_a_misspelt_setting_to_take_away_is_refused(edit: Any) -> None:
     with pytest.raises(OperationFailed, match=r"topic orders has no setting retenton\.ms") as refused:
         ChangeSettings(ORDERS, {"retenton.ms": edit}).plan(of_orders())
-    assert refused.value.hint == "did you mean retention.ms or retention.bytes?"
+    assert refused.value.hint == "did you mean the setting retention.ms or retention.bytes?"
 
 
 def test_a_misspelt_setting_of_all_brokers_is_found_among_those_of_one() -> None:

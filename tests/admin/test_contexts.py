@@ -77,8 +77,12 @@ def test_no_contexts_are_no_failure(text: str) -> None:
 @pytest.mark.parametrize(
     ("text", "complaint", "hint"),
     [
-        ("contexts:\n  a:\n    guards: none\n", "line 3: context a has no field guards", "did you mean guard?"),
-        ("context:\n  a: {}\n", "line 1: the file has no field context", "did you mean contexts?"),
+        (
+            "contexts:\n  a:\n    guards: none\n",
+            "line 3: context a has no field guards",
+            "did you mean the field guard?",
+        ),
+        ("context:\n  a: {}\n", "line 1: the file has no field context", "did you mean the field contexts?"),
         (
             "contexts:\n  a:\n    guard: readonly\n",
             "line 3: a.guard must be one of none, confirm, type-name, read-only",
@@ -107,7 +111,7 @@ def test_a_name_that_there_is_not_brings_up_those_near_it() -> None:
     written(WHOLE)
     with pytest.raises(UsageError, match="there is no context prot") as caught:
         load().named("prot")
-    assert caught.value.hint == "did you mean prod?"
+    assert caught.value.hint == "did you mean the context prod?"
 
 
 # -- permissions -------------------------------------------------------------------------------------------------------

@@ -143,7 +143,7 @@ def test_a_plan_that_makes_a_topic_uneven_gives_the_reason(goal, reason):
 def test_a_single_replica_stays_on_the_leader_that_an_operator_chose():
     found = balance(topic("t", (2, 1), (2, 3), (3, 1), factor=1), BalanceGoal(dict.fromkeys((1, 2, 3))))
     assert list(found.moved.values()) == [(2,), (2,), (3,)]
-    assert "only each preferred leader's replica is kept" in found.made_uneven["t"]
+    assert "keeps each partition only on its preferred leader" in found.made_uneven["t"]
 
 
 def test_a_difference_that_racks_require_is_no_gap():

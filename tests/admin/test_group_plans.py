@@ -109,7 +109,8 @@ def test_where_a_group_has_no_position() -> None:
     assert plan.steps[0].undo is not None
     assert plan.steps[0].undo.action == "group.delete"
     typo = ResetGroups(("biling",), ResetTarget(ResetTo.LATEST), (("t", 0),), HELD, existing=("billing",))
-    assert typo.plan(seen()).warnings == ("group biling does not exist and will be created; did you mean billing?",)
+    warning = "group biling does not exist and will be created; did you mean the group billing?"
+    assert typo.plan(seen()).warnings == (warning,)
     with pytest.raises(OperationFailed, match="group g does not exist"):
         reset(ResetTo.LATEST, places=None).plan(seen(g=None))
 

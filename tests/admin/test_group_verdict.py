@@ -39,13 +39,13 @@ def steady(
         (window(1, (9, 10)), UNREAD, "stopped", "no member owns the partition, and 1 record is unread"),
         (window(1, (5, 10)), READ, None, "5 records unread; a lag trend needs more than one sample"),
         (window(1, (None, 10)), READ, None, "the group has no committed offset"),
-        (window(1, (None, 0)), READ, "ok", "there are no records to read"),
+        (window(1, (None, 0)), READ, "ok", "the partition has no records to read"),
         (window(1, (5, None)), READ, None, "the partition's end offset is unknown"),
         (
             window(1, (5, 10)),
             LagFacts(True, start=8),
             "warning",
-            "the group missed 3 deleted records from offset 5 on",
+            "3 records from offset 5 on were deleted before being read",
         ),
         (
             window(1, (50, 10)),
@@ -66,7 +66,7 @@ def steady(
             window(10, (5, 10), (5, 20)),
             READ,
             None,
-            "15 records unread; 10 s without progress is too short to count as stalled",
+            "15 records unread; 10 s without progress by the group is too short to count as stalled",
         ),
         (
             window(10, (5, 10), (5, 20), (5, 30), (5, 40)),
@@ -138,7 +138,7 @@ def test_a_backlog_that_grows_or_stays_is_a_warning() -> None:
 
 def test_what_its_own_rhythm_explains_is_no_backlog() -> None:
     verdict = judge(steady(10, 5.0, commit=100, produce=100, behind=400), READ)
-    reason = "the group's lag is at most the number of records produced in two commit intervals"
+    reason = "the group keeps up: its lag is at most the records produced in two of its commit intervals"
     assert (verdict.word, verdict.reason) == ("ok", reason)
 
 

@@ -60,7 +60,7 @@ def test_a_script_without_a_confirmation_gets_a_hint() -> None:
     refused = rule(plan(Risk.DESTRUCTIVE), Facts("type-name", "prod", yes=True))
     assert refused.sentence == (
         "cannot change topics without --confirm; "
-        "-y is not enough for this change (context prod has --guard type-name)"
+        "-y is not enough for this change (context prod is protected with --guard type-name)"
     )
     assert refused.hint == "add --confirm orders"
     assert rule(plan(Risk.DESTRUCTIVE), Facts()).hint == "add -y to confirm"
@@ -93,4 +93,4 @@ def test_refusals_name_the_actual_and_the_expected_cluster() -> None:
 def test_an_unknown_guard_counts_as_the_strictest() -> None:
     refused = rule(plan(Risk.SAFE), Facts("careful", "prod", yes=True))
     assert refused.verdict is NO
-    assert "its --guard value 'careful' is unknown to this logctl" in refused.sentence
+    assert "its protection level, --guard 'careful', is unknown to this logctl" in refused.sentence

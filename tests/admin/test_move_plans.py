@@ -135,7 +135,7 @@ ONE_RACK = {**snapshot().brokers, 1: ClusterBroker(1, WHERE, "x")}
         ("broker-down", with_topic_b(1, 9, isr=(1,)), DRAIN, "are down: 9"),
         ("moving", with_state(MOVES, **{"c:0": {}}), DRAIN, "another reassignment is running for c:0"),
         ("moving", snapshot(MOVING), {"drain": ["3"]}, "another reassignment is running for a:1"),
-        ("racks", snapshot()._replace(brokers=ONE_RACK), DRAIN, "without broker.rack: 2, 3"),
+        ("racks", snapshot()._replace(brokers=ONE_RACK), DRAIN, "broker.rack is not set on brokers 2, 3"),
         ("min-isr", with_state(MIN_ISR, min_isr={"a": 2}), {"replication_factor": ["a=1"]}, "min.insync.replicas"),
         ("min-isr", with_state(MIN_ISR, min_isr={"a": -1}), {"replication_factor": ["a=1"]}, "user cannot read"),
         (

@@ -196,7 +196,7 @@ def test_a_cancel_stops_what_still_moves_and_names_what_has_arrived() -> None:
         events = list(execute(plan, Cluster(client), Deadline(5), lambda *_: ()))
     assert [event.sentence for event in events if isinstance(event, Verified)] == [
         "cancelled the reassignment of a:0",
-        "the reassignment of a:1 had already ended, and was not cancelled",
+        "the reassignment of a:1 had already ended, so there was nothing to cancel",
     ]
 
 

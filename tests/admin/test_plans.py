@@ -114,7 +114,7 @@ def test_deleting_is_destructive_and_holds_on_to_the_topic_that_was_seen() -> No
 def test_deleting_what_does_not_exist_suggests_what_does() -> None:
     with pytest.raises(OperationFailed, match="topic ordrs does not exist") as caught:
         DeleteTopics(("ordrs",)).plan(snapshot(names=("orders", "payments")))
-    assert caught.value.hint == "did you mean orders?"
+    assert caught.value.hint == "did you mean the topic orders?"
 
 
 def test_deleting_what_does_not_exist_is_nothing_to_do_when_that_is_accepted() -> None:

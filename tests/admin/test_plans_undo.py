@@ -130,7 +130,7 @@ def test_steps_without_an_undo_are_named_and_the_others_undone() -> None:
     back = TakeBack(record(plan, {0: "done", 1: "done"})).plan(seen(a=RED, b=RED))
     assert [step.sentence for step in back.steps] == ["paint a white"]
     assert [change.resource for change in back.changes] == [A]
-    assert back.warnings == ("not undone: paint b red: this step of the plan is irreversible",)
+    assert back.warnings == ('cannot undo "paint b red": this step of the plan is irreversible',)
     with pytest.raises(
         OperationFailed, match="1ngc cannot be undone: paint b red: this step of the plan is irreversible"
     ):

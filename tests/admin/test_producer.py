@@ -90,7 +90,7 @@ class ScriptedLog:
 @contextmanager
 def producing(cluster: ScriptedCluster, on_done: Any = None, **options: Any) -> Iterator[Producer]:
     with Client(parse_addresses(cluster.bootstrap)) as client:
-        settings = ProduceOptions(**{"timeout_s": 10.0, **options})
+        settings = ProduceOptions(**{"timeout_s": 10.0, "input_unit": "input line", **options})
         producer = Producer(Cluster(client), "t", settings, lambda: NOW_MS, on_done)
         producer.open(Deadline(10))
         yield producer
@@ -251,7 +251,7 @@ def test_a_record_that_is_refused_is_named_by_its_line_and_the_others_go_on(
     with producing(cluster) as producer:
         send(producer, b"a", b"b", b"c")
     assert log.values == {0: [b"a", b"c"]}
-    assert producer.tally.failures == ["line 2: no key"]
+    assert producer.tally.failures == ["input line 2: no key"]
     assert (producer.tally.acknowledged, producer.tally.failed) == (2, 1)
 
 
@@ -263,7 +263,16 @@ def test_a_single_record_that_is_too_large_is_refused_and_the_rest_go_on(
         send(producer, b"too large", b"b")
     assert log.values == {0: [b"b"]}
     assert producer.tally.failed == 1
-    assert "line 1: partition 0 of t: MESSAGE_TOO_LARGE" in producer.tally.failures[0]
+    assert "input line 1: partition 0 of t: MESSAGE_TOO_LARGE" in producer.tally.failures[0]
+
+
+def test_a_refusal_names_no_line_for_records_that_come_from_no_input(
+    cluster: ScriptedCluster, log: ScriptedLog
+) -> None:
+    log.troubles = [errors.MESSAGE_TOO_LARGE]
+    with producing(cluster, input_unit="") as producer:
+        send(producer, b"too large")
+    assert producer.tally.failures[0].startswith("partition 0 of t: MESSAGE_TOO_LARGE")
 
 
 def test_without_idempotence_a_broken_connection_halts_because_repeating_could_double(

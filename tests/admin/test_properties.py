@@ -142,7 +142,7 @@ def test_properties_of_other_clients_are_ignored_and_unknown_ones_reported(tmp_p
     found = from_text(tmp_path, others + "ssl.trustore.location=x\n")
     (warning,) = found.warnings
     assert "line 5: ssl.trustore.location is not a known client property" in warning
-    assert "did you mean ssl.truststore.location" in warning
+    assert "did you mean the client property ssl.truststore.location" in warning
 
 
 def test_no_name_is_on_both_lists() -> None:

@@ -191,8 +191,8 @@ def test_protobuf_comes_back_as_it_was_given(protobuf):
     [
         ('{"lines":{"1":{"m":1}}}', '$.lines["1"].m: the schema has no field "m"'),
         ('{"lines":{"1":{},"01":{}}}', '$.lines["01"]: the Protobuf map has a duplicate key'),
-        ('{"order_id":1,"orderId":2}', "$.orderId: the field cannot be given together with the field order_id"),
-        ('{"card":"x","cash":true}', "$.cash: the field cannot be given together with the field card"),
+        ('{"order_id":1,"orderId":2}', "$.orderId: the field cannot be given together with the field 'order_id'"),
+        ('{"card":"x","cash":true}', "$.cash: the field cannot be given together with the field 'card'"),
         ('{"share":16777217}', "$.share: a floating-point number of 32 bits would round"),
         ('{"blob":"a!b"}', "$.blob: expected bytes as a base64 string"),
         ('{"at":"today"}', "$.at: expected a Timestamp like"),

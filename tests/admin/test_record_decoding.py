@@ -168,7 +168,7 @@ def test_numbers_are_those_of_the_usual_serializers() -> None:
     assert decoder.decode((-5).to_bytes(8, "big", signed=True), "numbers").text.splitlines()[0] == "long    -5"
     assert decoder.decode(b"\x3f\xf8\0\0\0\0\0\0", "numbers").text.splitlines()[1] == "double  1.5"
     assert decoder.decode(b"abc", "numbers").reason.endswith(
-        "numbers have 1, 2, 4 or 8 bytes, but the record data has 3 bytes"
+        "decoding as a number needs 1, 2, 4 or 8 bytes, but the record data has 3 bytes"
     )
 
 

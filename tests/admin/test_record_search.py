@@ -121,6 +121,7 @@ def test_a_value_without_the_place_stays_as_it_is() -> None:
 
 def test_a_rule_that_names_no_part_is_refused() -> None:
     with pytest.raises(
-        UsageError, match="masking rule 'card': the field 'card' does not name a Kafka record's key, value or header"
+        UsageError,
+        match="masking rule 'card': 'card' is not a record field: expected a Kafka record's key, value or header",
     ):
         parse_masks(["card"], PayloadDecoder().exact)

@@ -58,12 +58,12 @@ def test_a_change_is_written_as_the_shell_takes_it() -> None:
     [
         ({}, "no topic was named"),
         ({"topics": []}, "no topic was named"),
-        ({"topics": "a", "partitons": 3}, "topic create has no argument partitons"),
-        ({"topics": "a", "partitions": "many"}, "partitions: 'many' is not a whole number"),
-        ({"topics": "a", "partitions": True}, "partitions: True is not a whole number"),
-        ({"topics": "a", "if_not_exists": "perhaps"}, "if_not_exists: 'perhaps' is not true or false"),
-        ({"topics": {"a": 1}}, "topics: {'a': 1} is not a list of strings"),
-        ({"topics": "a", "config": 5}, "config: 5 is not a mapping of names to values"),
+        ({"topics": "a", "partitons": 3}, "`topic create` has no argument 'partitons'"),
+        ({"topics": "a", "partitions": "many"}, "partitions: the value 'many' is not a whole number"),
+        ({"topics": "a", "partitions": True}, "partitions: the value True is not a whole number"),
+        ({"topics": "a", "if_not_exists": "perhaps"}, "if_not_exists: the value 'perhaps' is not true or false"),
+        ({"topics": {"a": 1}}, "topics: the value {'a': 1} is not a list of strings"),
+        ({"topics": "a", "config": 5}, "config: the value 5 is not a mapping of names to values"),
         ({"topics": "a", "config": ["x"]}, "--config x: a setting has the form name=value"),
         ({"topics": "a", "config": ["x=1", "x=2"]}, "--config x is given twice"),
     ],
@@ -94,7 +94,8 @@ def test_a_mistyped_verb_or_noun_is_answered_with_the_right_one() -> None:
         find("topic", "crate")
     with pytest.raises(UsageError) as noun:
         find("topik", "create")
-    assert (verb.value.hint, noun.value.hint) == ("did you mean create?", "did you mean topic?")
+    assert verb.value.hint == "did you mean the subcommand `create`?"
+    assert noun.value.hint == "did you mean the command group `topic`?"
 
 
 def test_the_risk_is_known_before_a_plan_is_made() -> None:

@@ -69,12 +69,12 @@ def test_a_whole_file_is_read() -> None:
 
 WRONG = {
     "not yaml": ("owner: a\ntopics: [", "1.yaml:3?: the text is not YAML"),
-    "a list": ("- owner: a\n", "1.yaml:1: a list is not a mapping of names to values"),
+    "a list": ("- owner: a\n", "1.yaml:1: a mapping of names to values was expected, not a list"),
     "no owner": ("topics: []\n", "1.yaml:1: owner is missing"),
     "empty owner": ("owner:\n", "1.yaml:1: owner: a string was expected, not nothing"),
     "unknown field": ("owner: a\ntopcis: []\n", "1.yaml:2: topcis: there is no such field"),
     "twice": ("owner: a\ntopics: []\ntopics: []\n", "1.yaml:3: topics is given twice; first in 1.yaml:2"),
-    "not a list": ("owner: a\ntopics: {name: x}\n", "1.yaml:2: topics: a mapping is not a list"),
+    "not a list": ("owner: a\ntopics: {name: x}\n", "1.yaml:2: topics: a list was expected, not a mapping"),
     "no name": ("owner: a\ntopics:\n  - partitions: 1\n", r"1.yaml:3: topics\[0\]: name is missing"),
     "a word for a number": (
         "owner: a\ntopics:\n  - name: x\n    partitions: six\n",
@@ -157,7 +157,7 @@ def test_an_error_is_reported_by_file_line_and_field(text: str, sentence: str) -
 def test_a_misspelt_field_suggests_the_right_one() -> None:
     with pytest.raises(UsageError) as refused:
         declared("owner: a\ntopics: [{name: x, partition: 3}]\n")
-    assert refused.value.hint == "did you mean partitions?"
+    assert refused.value.hint == "did you mean the field partitions?"
 
 
 def test_two_owners_cannot_have_one_thing() -> None:

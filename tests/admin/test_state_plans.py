@@ -100,9 +100,9 @@ def test_undeclared_things_are_reported_and_kept() -> None:
     plan = state(TOPICS).plan(seen(*LIVE))
     assert not plan.steps
     assert plan.warnings == (
-        "setting segment.ms=9 of topic a-1 is not declared in the state files; --delete would remove it",
-        "topic a-3, which matches `scope.topics` of `owner: a`, is not declared in the state files; "
-        "--delete would remove it",
+        "setting segment.ms=9 of topic a-1 is not declared in the state files; --delete would delete it",
+        "topic a-3, which is in the scope of owner a (`scope.topics`), is not declared in the state files; "
+        "--delete would delete it",
     )
 
 
@@ -198,11 +198,11 @@ def test_undeclared_access_is_reported_by_kind() -> None:
     assert not plan.steps
     assert [warning.split(";")[0] for warning in plan.warnings] == [
         "SCRAM-SHA-512 of user a-app is not declared in the state files",
-        "user a-old, which matches `scope.users` of `owner: a`, is not declared in the state files",
-        "ACL allow User:a-app write on topic a-1, which matches `scope.acls` of `owner: a`, "
+        "user a-old, which is in the scope of owner a (`scope.users`), is not declared in the state files",
+        "ACL allow User:a-app write on topic a-1, which is in the scope of owner a (`scope.acls`), "
         "is not declared in the state files",
         "request_percentage of quota user=a-app is not declared in the state files",
-        "quota user=a-old, which matches `scope.quotas` of `owner: a`, is not declared in the state files",
+        "quota user=a-old, which is in the scope of owner a (`scope.quotas`), is not declared in the state files",
     ]
 
 

@@ -132,7 +132,7 @@ def test_a_definition_from_elsewhere_needs_no_source_here() -> None:
 def test_a_source_that_does_not_exist_is_answered_with_near_names() -> None:
     with pytest.raises(OperationFailed, match="topic ordrs does not exist") as caught:
         CloneTopic("ordrs", "b").plan(snapshot(names=("orders",)))
-    assert caught.value.hint == "did you mean orders?"
+    assert caught.value.hint == "did you mean the topic orders?"
     with pytest.raises(UsageError, match="cannot be a clone of itself"):
         CloneTopic("a", "a").check()
 

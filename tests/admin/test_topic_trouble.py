@@ -238,7 +238,7 @@ def test_of_three_topics_one_that_is_refused_leaves_the_other_two_trimmed() -> N
         logs.codes["b", 0] = [errors.POLICY_VIOLATION]
         _, error = carried_out(cluster, Trim({(name, 0): 10 for name in "abc"}))
         assert isinstance(error, PartialFailure)
-        assert "cannot trim partition b:0: POLICY_VIOLATION" in error.failures[0]
+        assert "cannot delete records from partition b:0: POLICY_VIOLATION" in error.failures[0]
         assert logs.starts == {("a", 0): 10, ("c", 0): 10}
 
 

@@ -24,7 +24,7 @@ def snapshot(**held: tuple[int, int, int | None]) -> Snapshot:
 
 def test_a_trim_reports_deleted_records_and_estimated_bytes() -> None:
     plan = Trim({("a", 0): 30, ("a", 1): 10}).plan(snapshot(a_0=(10, 110, 1000), a_1=(0, 20, 500)))
-    assert plan.title == "trim 2 partitions of topic a"
+    assert plan.title == "delete records from 2 partitions of topic a"
     [step] = plan.steps
     assert (
         step.sentence
@@ -45,7 +45,7 @@ def test_each_topic_is_a_step_of_its_own() -> None:
         "delete 5 records of topic b: partition 0 before offset 5",
     ]
     assert plan.warnings == ("every record of partition a:0 will be deleted",)
-    assert plan.title == "trim 2 topics"
+    assert plan.title == "delete records from 2 topics"
 
 
 def test_what_starts_there_already_is_nothing_to_do() -> None:

@@ -73,7 +73,7 @@ def test_what_exists_is_not_created_again_and_what_does_not_is_not_altered() -> 
         CreateUser("alice", HIDDEN).plan(seen(alice=["SCRAM-SHA-256"]))
     with pytest.raises(OperationFailed, match="user alcie does not exist") as refused:
         AlterUser("alcie", HIDDEN).plan(seen(alice=["SCRAM-SHA-256"]))
-    assert refused.value.hint == "did you mean alice?"
+    assert refused.value.hint == "did you mean the user alice?"
 
 
 def test_a_password_change_is_disruptive_and_has_no_undo() -> None:
@@ -157,5 +157,6 @@ def test_a_new_password_is_asked_for_through_the_front_end() -> None:
 
 def test_a_front_end_that_cannot_ask_refuses_a_user_without_a_password() -> None:
     request = find("user", "alter").operation({"name": "alice"})
-    with pytest.raises(UsageError, match="password of user alice: this command cannot prompt for a secret"):
+    refusal = "password of user alice: a secret is needed, but this command cannot prompt for one"
+    with pytest.raises(UsageError, match=refusal):
         request.resolve(SimpleNamespace(front_end=FrontEnd()))

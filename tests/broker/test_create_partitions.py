@@ -35,7 +35,7 @@ def test_a_new_partition_takes_records_at_once(tmp_path: Path, version: int) -> 
     data = [TopicProduceData("orders", partition_data=[PartitionProduceData(2, batch(b"first"))])]
     answer = room.answer(ProduceRequest(acks=-1, topic_data=data), 9)
     assert answer.responses[0].partition_responses[0].error_code == errors.NONE
-    assert ("topic", "Topic orders got 2 more partitions on this node") in room.diary
+    assert ("topic", "This node now hosts 2 more replicas of topic orders") in room.diary
 
 
 def test_validating_changes_nothing(tmp_path: Path) -> None:

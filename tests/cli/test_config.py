@@ -92,13 +92,13 @@ def test_apaches_spelling_is_accepted(logctl: Logctl, topic: str) -> None:
 
 
 def test_a_name_that_was_meant_is_suggested(logctl: Logctl, topic: str) -> None:
-    assert "did you mean retention.ms" in logctl("config", "set", "--topic", topic, "retentoin.ms=5").err
+    assert "did you mean the setting retention.ms" in logctl("config", "set", "--topic", topic, "retentoin.ms=5").err
     unknown = logctl("config", "get", "--topic", topic, "retentoin.ms")
     assert (unknown.code, unknown.out) == (1, "")
-    assert "did you mean retention.ms" in unknown.err
+    assert "did you mean the setting retention.ms" in unknown.err
     nowhere = logctl("config", "set", "--topic", f"{topic}x", "retention.ms=5")
     assert nowhere.code == 1
-    assert f"did you mean {topic}" in nowhere.err
+    assert f"did you mean the topic {topic}" in nowhere.err
     assert logctl("config", "list", "--topic", f"{topic}x").code == 1
 
 
@@ -138,7 +138,7 @@ def test_a_topic_grows(logctl: Logctl, topic: str) -> None:
     done = logctl("topic", "add-partitions", topic, "3", "-y")
     assert (done.code, done.out) == (0, "")
     assert done.err.endswith(f"changed topic {topic}: partitions 3, replication factor 1\n")
-    assert "records with a key may go to another partition" in done.err
+    assert "new records may go to a different partition than earlier records with the same key" in done.err
     assert json.loads(logctl("topic", "list", topic, "-o", "json").out)["topics"][0]["partitions"] == 3
 
 

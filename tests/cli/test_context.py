@@ -214,7 +214,8 @@ def test_a_typing_mistake_in_a_file_is_warned_about_once(run: Run, cluster: Scri
     file = tmp_path / "client.properties"
     file.write_text("sasl.mechanims=PLAIN\n")
     _, said = run("topic", "list", "-b", cluster.bootstrap, "--command-config", str(file))
-    warning = f"{file}, line 1: sasl.mechanims is not a known client property; did you mean sasl.mechanisms"
+    unknown = f"{file}, line 1: sasl.mechanims is not a known client property"
+    warning = f"{unknown}; did you mean the client property sasl.mechanisms"
     assert said.startswith(f"warning: {warning}")
     assert said.count("\n") == 1
 

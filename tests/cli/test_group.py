@@ -179,7 +179,8 @@ def test_a_partition_without_a_commit_has_no_lag(logctl: Logctl, bootstrap: str,
     commit(bootstrap, group, pair, {0: 3})
     with member(bootstrap, group, pair, partitions=2, client_id="billing-1"):
         done = logctl("group", "lag", group)
-        said = f"group {group}, state Stable, partitions 2, total lag 0, 1 partition without a committed or end offset"
+        unknown = "lag unknown for 1 partition (no committed or end offset)"
+        said = f"group {group}, state Stable, partitions 2, total lag 0, {unknown}"
         assert done.out.splitlines()[0] == said
         assert done.out.splitlines()[4].split()[:5] == [pair, "1", "-", "0", "-"]
         [found] = document(logctl, "group", "lag", group)["groups"]
@@ -191,7 +192,8 @@ def test_a_partition_without_a_commit_has_no_lag(logctl: Logctl, bootstrap: str,
 
 def test_an_unknown_lag_is_not_zero(logctl: Logctl, bootstrap: str, pair: str, group: str) -> None:
     with member(bootstrap, group, pair, "consumer", partitions=2):
-        assert "total lag -, 2 partitions without a committed or end offset" in logctl("group", "lag", group).out
+        said = "total lag -, lag unknown for 2 partitions (no committed or end offset)"
+        assert said in logctl("group", "lag", group).out
         assert document(logctl, "group", "lag", group)["groups"][0]["total_lag"] is None
 
 
@@ -252,7 +254,7 @@ def test_a_group_that_does_not_exist_is_refused_with_near_names(
     commit(bootstrap, group, pair, {0: 1})
     done = logctl("group", verb, f"{group}x")
     assert (done.code, done.out) == (1, "")
-    assert done.err.startswith(f"error: group {group}x does not exist\nhint: did you mean {group}")
+    assert done.err.startswith(f"error: group {group}x does not exist\nhint: did you mean the group {group}")
     both = logctl("group", verb, group, "nobody-has-this-name")
     assert both.code == 4
     assert both.out.startswith(f"group {group}, ")

@@ -116,7 +116,7 @@ def test_a_line_that_is_wrong_stops_the_input_and_what_came_before_is_sent(logct
     assert logctl("record", "consume", topic).out == "1\n"
     nowhere = logctl("record", "produce", topic, "--json", stdin='{"value": "a", "partition": 9}')
     assert nowhere.code == 2
-    assert f"line 1: topic {topic} has partitions 0 to 0; there is no partition 9" in nowhere.err
+    assert f"input line 1: topic {topic} has partitions 0 to 0; there is no partition 9" in nowhere.err
 
 
 def test_a_record_without_a_key_is_refused_by_a_compacted_topic_and_named(logctl: Logctl, name: str) -> None:
@@ -208,7 +208,7 @@ def test_missing_offsets_partitions_and_topics_are_reported(logctl: Logctl, topi
     assert f"topic {topic} has partitions 0 to 0; there is no partition 3" in nowhere.err
     unknown = logctl("record", "consume", f"{topic}x")
     assert (unknown.code, unknown.out) == (1, "")
-    assert f"topic {topic}x does not exist\nhint: did you mean {topic}" in unknown.err
+    assert f"topic {topic}x does not exist\nhint: did you mean the topic {topic}" in unknown.err
 
 
 def test_a_group_is_read_for_where_the_newer_protocol_is_missing(
@@ -239,7 +239,7 @@ def test_a_record_that_is_too_large_is_refused_by_name_and_the_others_arrive(log
     done = logctl("record", "produce", name, stdin=lines(["a", "x" * 5000, *range(100)]))
     assert done.code == 4
     assert f"101 records acknowledged in topic {name} (partition 0: offsets 0 to 100) - 1 refused\n" in done.err
-    assert f"  line 2: partition 0 of {name}: MESSAGE_TOO_LARGE: " in done.err
+    assert f"  input line 2: partition 0 of {name}: MESSAGE_TOO_LARGE: " in done.err
     assert logctl("record", "consume", name).out == lines(["a", *range(100)])
 
 

@@ -124,7 +124,7 @@ def test_deleting_needs_the_flag_the_scope_and_the_section(logctl, registry, wor
     lacking = state(logctl, "apply", scope, "--delete", "-y", *flags)
     assert "that owner's state files have no section `connectors`" in lacking.err
     kept = state(logctl, "apply", scope | sections, *flags)
-    assert "subject shop-old, which matches `scope.schemas` of `owner: shop`, is not declared" in kept.err
+    assert "subject shop-old, which is in the scope of owner shop (`scope.schemas`), is not declared" in kept.err
     assert state(logctl, "apply", sections, "--delete", "-y", *flags).code == 0
     assert state(logctl, "apply", scope | sections, "--delete", *flags).code == 5
     assert registry.get("/subjects") == sorted(worker.configs) == ["foreign", "shop-old"]

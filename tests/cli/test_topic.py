@@ -189,7 +189,7 @@ def test_a_description_has_every_form(logctl: Logctl, topic: str) -> None:
 def test_a_name_that_is_nearly_right_is_answered_with_the_right_one(logctl: Logctl, topic: str) -> None:
     done = logctl("topic", "describe", f"{topic}x")
     assert (done.code, done.out) == (1, "")
-    assert done.err.startswith(f"error: topic {topic}x does not exist\nhint: did you mean {topic}")
+    assert done.err.startswith(f"error: topic {topic}x does not exist\nhint: did you mean the topic {topic}")
 
 
 # -- delete ------------------------------------------------------------------------------------------------------------
@@ -226,7 +226,7 @@ def test_a_read_only_shell_changes_nothing_whatever_the_flags(logctl: Logctl, to
 def test_deleting_what_does_not_exist_is_refused_or_accepted_as_asked(logctl: Logctl, topic: str, name: str) -> None:
     done = logctl("topic", "delete", f"{name}-x", "-y")
     assert done.code == 1
-    assert f"topic {name}-x does not exist\nhint: did you mean {name}" in done.err
+    assert f"topic {name}-x does not exist\nhint: did you mean the topic {name}" in done.err
     accepted = logctl("topic", "delete", topic, f"{name}-x", "--if-exists", "-y", "-o", "name")
     assert accepted == (0, f"{topic}\n", f"deleted topic {topic}\n")
     assert logctl("topic", "delete", topic, "--if-exists", "-y") == (

@@ -218,7 +218,7 @@ def test_a_second_node_on_the_same_folder_is_refused(data: Path, port: int, tmp_
     done = run("node", "start", "--config", str(config))
     assert done.code == 5
     holder = local_nodes.nodes_in(data)[0].pid
-    assert f"error: another node uses the log directory {data}/node-1: process {holder}" in done.err
+    assert f"error: another node uses the log directory {data}/node-1; its process id is {holder}" in done.err
 
 
 def test_a_folder_that_cannot_be_made_is_reported(port: int) -> None:
@@ -240,7 +240,10 @@ def test_a_folder_with_other_files_is_not_changed(data: Path, port: int) -> None
 @pytest.mark.parametrize(
     ("given", "says"),
     [
-        ("num.partition=3", "error: -c num.partition: there is no setting 'num.partition'\nhint: did you mean num."),
+        (
+            "num.partition=3",
+            "error: -c num.partition: there is no setting 'num.partition'\nhint: did you mean the setting num.",
+        ),
         ("num.partitions=many", "error: -c num.partitions: num.partitions cannot be 'many': the value is not a whole"),
         ("num.partitions", "error: -c num.partitions: a setting is written as name=value"),
     ],

@@ -42,7 +42,11 @@ NOWHERE = "127.0.0.1:1"
         (["topic", "create", "a", "--partitions", "0"], "number of partitions must be 1 or more, not 0", ""),
         (["topic", "list", "--timeout", "soon"], "'soon' is not a duration", "write a duration such as 30, 30s, 500ms"),
         (["topic", "list", "-b", "host:port"], "'host:port' is not an address of the form HOST:PORT", ""),
-        (["topic", "list", "-X", "ssl.ca=x"], "-X ssl.ca: unknown client property", "did you mean ssl.ca.pem?"),
+        (
+            ["topic", "list", "-X", "ssl.ca=x"],
+            "-X ssl.ca: unknown client property",
+            "did you mean the client property ssl.ca.pem?",
+        ),
         (["topic", "list", "--topic", "("], "'(' is not a regular expression", ""),
         (["topic", "delete"], "no topic was named", ""),
         (["record", "produce", "a", "--json", "--raw"], "--json reads whole records from the input", ""),

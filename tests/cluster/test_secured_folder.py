@@ -105,7 +105,7 @@ def test_a_new_certificate_is_checked_before_it_is_used(folder, tmp_path):
         ("sasl_ssl.ssl.keystore", stranger.issue("node").pem, "not valid for these hosts: 127.0.0.1"),
         ("sasl_ssl.ssl.keystore", stranger.issue(*names).pem, "but the old one has CN=node,OU=nodes"),
         ("sasl_ssl.ssl.keystore", stranger.issue(*names, expired=True).pem, "is valid only from"),
-        ("internal.ssl.truststore", stranger.trust, "could not connect to each other"),
+        ("internal.ssl.truststore", stranger.trust, "would be unable to connect to each other"),
     ):
         for node_id in (1, 2):
             change = f"listener.name.{setting}.location={path}"

@@ -114,7 +114,7 @@ def test_secrets_are_applied_but_never_shown_or_overwritten_by_their_mask(logctl
     logctl("connector", "apply", tmp_path / "safe.json", "-o", "yaml")
     changed = vault(tmp_path, "safe", combination="hunter3")
     preview = logctl("connector", "apply", changed, "--dry-run").out
-    assert "~ combination: (not shown) (the hidden secret changes)" in preview
+    assert "~ combination: (not shown) (the secret in this setting changes)" in preview
     logctl("connector", "apply", changed, "-o", "json")
     assert stored() == {**SECRETS, "combination": "hunter3", "note": None}
 
@@ -255,7 +255,7 @@ def test_the_dashboard_shows_a_failure_and_restarts_the_task(logctl, worker, tmp
         dash.press("escape")
         dash.wait_until_gone("at VaultSource$VaultTask.check")
         dash.press("escape")
-        dash.wait_for("R restarts failed tasks")
+        dash.wait_for("press R to restart failed tasks")
         dash.wait_for(CAUSE)
         (tmp_path / "broken").unlink()
         dash.press("R")

@@ -200,7 +200,7 @@ def test_a_distribution_is_registered_under_its_version(tools: Path, tmp_path: P
 @pytest.mark.parametrize(
     ("log", "decisive"),
     [
-        ("", "the JVM logged nothing"),
+        ("", "the cause is unknown, because the JVM logged nothing"),
         ("[now] INFO starting\n[now] INFO stopped\n", "[now] INFO stopped"),
         ("[now] INFO a\n[now] ERROR gave up (kafka.Kafka$)\n[now] INFO b", "[now] ERROR gave up (kafka.Kafka$)"),
         (

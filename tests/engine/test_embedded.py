@@ -104,7 +104,7 @@ def test_a_node_that_is_started_again_is_a_new_one(mode: str) -> None:
         node.create_topic("orders")
         node.stop()
     node.stop()
-    assert repr(node) == "<embedded logctl node, not running>"
+    assert repr(node) == "<logctl.embedded.Node, not running>"
 
 
 # -- reset -----------------------------------------------------------------------------------------------------------
@@ -192,7 +192,8 @@ def test_a_port_in_use_is_reported_with_the_log(mode: str) -> None:
         with pytest.raises(UsageError) as caught:
             Node(mode=mode, port=port).start()
     message = str(caught.value)
-    assert f"the embedded node did not start: cannot listen on 127.0.0.1:{port}: Address already in use" in message
+    reason = f"cannot listen on 127.0.0.1:{port}: Address already in use"
+    assert f"the logctl.embedded node did not start: {reason}" in message
     assert "\nthe last lines of the node's log:\n" in message
     assert "Node 1 of cluster" in message
 
@@ -214,7 +215,7 @@ def test_a_refused_topic_is_reported(mode: str) -> None:
 def test_a_killed_node_is_reported_with_its_log() -> None:
     with Node() as node:
         os.kill(pid_of(node), signal.SIGKILL)
-        with pytest.raises(Unreachable, match=r"the embedded node does not answer: [\s\S]+ Ready at 127"):
+        with pytest.raises(Unreachable, match=r"the logctl\.embedded node does not answer: [\s\S]+ Ready at 127"):
             wait_until(lambda: node.create_topic() and False, "the node to be gone")
 
 

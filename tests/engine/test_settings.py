@@ -87,7 +87,7 @@ def test_a_bad_value_is_refused_with_its_place_and_its_reason(name: str, text: s
 def test_an_unknown_setting_is_refused_with_the_nearest_known_one() -> None:
     error = complaint("num.partition", "6")
     assert error.message == "node.yaml:7: there is no setting 'num.partition'"
-    assert error.hint == "did you mean num.partitions?"
+    assert error.hint == "did you mean the setting num.partitions?"
 
 
 def test_a_file_for_other_versions_works_and_unused_settings_are_reported() -> None:
@@ -102,7 +102,7 @@ def test_a_file_for_other_versions_works_and_unused_settings_are_reported() -> N
         "server.properties:1: there is no setting 'zookeeper.connect'; the setting is ignored "
         "(use the broker setting names of Apache Kafka 4.4)",
         "server.properties:2: there is no setting 'num.partition'; the setting is ignored "
-        "(did you mean num.partitions?)",
+        "(did you mean the setting num.partitions?)",
         "server.properties:3: super.users has no effect, because this node has no authorizer",
     ]
     assert given.integer("num.partitions") == 1

@@ -102,12 +102,12 @@ def cut_between_batches(folder: Path) -> str:
     path = file(folder, 2)
     *_, last = iter_batches(path.read_bytes())
     path.write_bytes(path.read_bytes()[: -len(last)])
-    return "has offsets beyond that segment's end"
+    return "has lost its last records, according to its index"
 
 
 def empty_a_segment(folder: Path) -> str:
     file(folder, 2).write_bytes(b"")
-    return "has offsets beyond that segment's end"
+    return "has lost its last records, according to its index"
 
 
 @pytest.mark.parametrize("cleanup", ["delete", "compact"])

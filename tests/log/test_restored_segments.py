@@ -105,9 +105,9 @@ def test_segments_behind_new_records_are_not_restored(disk: SimulatedDisk) -> No
     log = opened(disk)
     assert offsets(stored(log)) == [*before, log.end_offset - 1]
     assert log.notes == [
-        f"The segments set aside earlier in {PATH} (count: {len(aside)}), from offset {aside[0]} on, "
-        "were not restored to the log and remain *.damaged files: "
-        "newer records have been appended in leader epoch 3"
+        f"The segments in {PATH} that this node had set aside as *.damaged files (count: {len(aside)}, "
+        f"first offset: {aside[0]}) were not restored to the partition's log: "
+        "newer records have been appended to the log in leader epoch 3"
     ]
     assert set_aside_bases(disk.listdir(PATH)) == aside
 

@@ -157,9 +157,9 @@ def test_a_file_in_place_of_the_folder_is_reported(tmp_path):
     [
         ("--node a:1", "add --cluster NAME"),
         ("--cluster ../a --node a:1", "cannot be the name of a cluster"),
-        ("--cluster c --node a", "'a' is not a metrics endpoint"),
-        ("--cluster c --node a:65536", "is not a metrics endpoint"),
-        ("--cluster c --node https://a:1", "is not a metrics endpoint"),
+        ("--cluster c --node a", "'a' is not the HOST:PORT of a metrics endpoint"),
+        ("--cluster c --node a:65536", "is not the HOST:PORT of a metrics endpoint"),
+        ("--cluster c --node https://a:1", "is not the HOST:PORT of a metrics endpoint"),
         ("--cluster c --node ann:secret@a:1", "must not contain a user name or a password"),
         ("--cluster c --node localhost:1 --exporter 127.0.0.1:1", "with both --node and --exporter"),
         ("--cluster c --node a:1 --interval 1500ms", "whole seconds"),

@@ -66,7 +66,7 @@ def test_arguments_can_have_the_names_of_the_commands_help() -> None:
         ("  - change: topic create\n    with: {topics: a, b: c}\n", "a.yaml:5:26: `topic create` has no argument 'b'"),
         (
             "  - change: topic create\n    with: {topics: a, partitions: many}\n",
-            "a.yaml:5:35: partitions: 'many' is not a whole number",
+            "a.yaml:5:35: partitions: the value 'many' is not a whole number",
         ),
         (
             "  - change: topic add-partitions\n    with: {topic: a}\n",
@@ -79,7 +79,7 @@ def test_arguments_can_have_the_names_of_the_commands_help() -> None:
         ),
         ("  - check: size(topics\n", "a.yaml:4:12: `size(topics` is not a valid expression: at character"),
         ("  - until: true\n", "a.yaml:4:5: a step with `until` needs the field `deadline`"),
-        ("  - tell: a\n    check: 'true'\n", "a.yaml:4:5: a step can have only one of the fields check, tell"),
+        ("  - tell: a\n    check: 'true'\n", "a.yaml:4:5: a step can have only one of the fields `check`, `tell`"),
         ("  - tell: a\n    tell: b\n", "a.yaml:5:5: the key `tell` is given twice"),
         ("  - tell: a\n    wen: 'true'\n", "a.yaml:5:5: there is no field 'wen' in a step with `tell`"),
         ("  - tell: a\n    gate: [replicas]\n", "a.yaml:5:11: there is no health check 'replicas'"),
@@ -150,8 +150,8 @@ def test_parameters_get_their_types_and_defaults() -> None:
     ("given", "complaint"),
     [
         ({}, "playbook a needs the parameter topic: The topic."),
-        ({"topic": "a b"}, "topic: 'a b' is not the name of a topic"),
-        ({"topic": "a", "factor": "x"}, "factor: 'x' is not a whole number"),
+        ({"topic": "a b"}, "playbook parameter topic: the value 'a b' is not a valid topic name"),
+        ({"topic": "a", "factor": "x"}, "factor: the value 'x' is not a whole number"),
         ({"topic": "a", "factor": "0"}, "playbook parameter factor: 0 does not meet the condition `value > 0`"),
         ({"topic": "a", "mode": "slow"}, "playbook parameter mode: 'slow' is not one of fast, safe"),
         ({"topic": "a", "more": "1"}, "playbook a has no parameter 'more'"),

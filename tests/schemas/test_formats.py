@@ -107,8 +107,8 @@ def test_each_level_compares_its_versions_in_its_directions():
 
 def test_a_message_names_the_field_and_both_schemas():
     assert [reason.message for reason in incompatibilities("FULL", record("new"), [(3, record("old"))])] == [
-        "new: the field has no default in the new schema and is missing in version 3",
-        "old: the field has no default in version 3 and is missing in the new schema",
+        "new: the field has no default in the new schema and is missing in schema version 3",
+        "old: the field has no default in schema version 3 and is missing in the new schema",
     ]
 
 
@@ -121,4 +121,4 @@ def test_a_message_has_no_control_characters_of_the_schema():
 
 def test_another_schema_type_is_incompatible():
     (reason,) = incompatibilities("BACKWARD", parse("JSON", "{}"), [(1, record())])
-    assert reason.message == "the schema type is JSON in the new schema and AVRO in version 1"
+    assert reason.message == "the schema type is JSON in the new schema and AVRO in schema version 1"

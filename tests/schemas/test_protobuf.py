@@ -175,7 +175,7 @@ def test_an_import_is_never_read_from_a_file_and_a_reference_never_written_outsi
         ("message M {}" * 2001, "2000 types"),
         ("enum E {" + "A = 0;" * 5001, "5000 statements in one block"),
         (f"message {'M' * 1000} {{" + "optional M m = 1;" * 4500, "bytes of fully qualified names"),
-        (f"message M {{ extensions {', '.join(map(str, range(1, 12)))} [(a) = 1]; }}", "options and lists more than"),
+        (f"message M {{ extensions {', '.join(map(str, range(1, 12)))} [(a) = 1]; }}", "options may list at most"),
         ('option java_package = "\\377";', "line 1: a Protobuf string is not valid UTF-8; only a field's default may"),
         ('message M {} syntax = "proto3";', "line 1, column 14: Expected top-level statement"),
         ("message M { map<bool, M> a = 1; repeated AEntry A = 2; }", "the field A has the type of another map"),

@@ -241,7 +241,7 @@ def test_the_systemd_unit_runs_the_same_service_in_the_foreground(address: str) 
 @pytest.mark.parametrize(
     ("words", "message"),
     [
-        (["--name", "../up"], "cannot be the name of a service"),
+        (["--name", "../up"], "cannot be the name of a logctl service"),
         (["--detach", "--systemd-unit"], "cannot be combined with --detach"),
         (["--host", "192.0.2.1", "--systemd-unit"], "or add --insecure"),
         (["-c", "vault.url=https://ann:pw@vault/", "--systemd-unit"], "a secret on the command line"),

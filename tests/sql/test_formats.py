@@ -213,7 +213,8 @@ def test_a_windowed_key_ends_with_the_start_of_its_window(database, key_format, 
     keys = [record.key, b"short", None]
     rows, unreadable = decoded(database, relation, [record.value] * 3, keys, select="K, WINDOWSTART, WINDOWEND")
     assert rows == [("ann", 60_000, 60_500)]
-    assert unreadable == UnreadableRecords(2, 0, 1, "the record's key does not end with a window's start timestamp")
+    reason = "the record's key does not end with a window's start timestamp, as a windowed key must"
+    assert unreadable == UnreadableRecords(2, 0, 1, reason)
 
 
 @pytest.mark.parametrize(
@@ -243,7 +244,8 @@ def test_a_masked_part_is_null_where_its_column_cannot_hold_text(database):
 
 def test_a_record_without_a_timestamp_is_unreadable(database):
     rows, unreadable = decoded(database, relation_of({"A": "INTEGER"}), [b"{}"], time_ms=-1)
-    assert (rows, unreadable.reason) == ([], "the record has no timestamp between the years 1970 and 9999")
+    reason = "the record's timestamp is missing or is not between the years 1970 and 9999"
+    assert (rows, unreadable.reason) == ([], reason)
 
 
 @pytest.mark.parametrize(

@@ -202,8 +202,8 @@ def test_random_decimal_arithmetic_equals_that_of_fractions(database):
 @pytest.mark.parametrize(
     ("text", "named"),
     [
-        ("amout", "no column AMOUT in ORDERS. Did you mean AMOUNT?"),
-        ("lower", "Did you mean `lower`, in backticks?"),
+        ("amout", "no column AMOUT in ORDERS. Did you mean the column AMOUNT?"),
+        ("lower", "Did you mean the column `lower`, in backticks?"),
         ("address.city", "ADDRESS->CITY"),
         ("address->street", "no field STREET"),
         ("note->a", "-> needs a STRUCT"),
@@ -232,7 +232,7 @@ def test_random_decimal_arithmetic_equals_that_of_fractions(database):
         ("EXPLODE(tags)", "table function EXPLODE"),
         ("TRANSFORM(tags, t => t)", "TRANSFORM is not"),
         ("read_text('x')", "function READ_TEXT is not"),
-        ("UPPER(id)", "Did you mean UCASE?"),
+        ("UPPER(id)", "Did you mean the function UCASE?"),
         ("UCASE(amount)", "UCASE does not take the argument types (INTEGER). Write UCASE(STRING)."),
         ("UCASE(*)", "(*) in this place"),
         ("ARRAY_CONTAINS(tags, 1)", "types STRING and INTEGER"),

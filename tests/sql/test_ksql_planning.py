@@ -119,7 +119,7 @@ def test_insert_into_matches_columns_by_name_and_widens_numbers():
 @pytest.mark.parametrize(
     ("text", "named"),
     [
-        ("SELECT * FROM order", "no stream or table ORDER. Did you mean ORDERS?"),
+        ("SELECT * FROM order", "no stream or table ORDER. Did you mean the stream or table ORDERS?"),
         ("SELECT * FROM my-topic", "needs backticks"),
         ("SELECT DISTINCT page FROM clicks", "DISTINCT is not"),
         ("WITH c AS (SELECT 1) SELECT * FROM c", "WITH before SELECT"),

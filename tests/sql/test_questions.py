@@ -307,7 +307,7 @@ def test_an_allowed_file_may_be_spelt_in_another_way(session, tmp_path, monkeypa
 @pytest.mark.parametrize(
     ("text", "error", "message", "hint"),
     [
-        ("FROM ordres", OperationFailed, "topic ordres does not exist", "did you mean orders"),
+        ("FROM ordres", OperationFailed, "topic ordres does not exist", "did you mean the topic orders"),
         ("SELECT idd FROM orders", UsageError, '"idd" not found', "has the columns id, customer"),
         ("FROM orders WHERE _key = \u2018c1\u2019", UsageError, "not found", "typographic quotes"),
         ("SELECT 1 +", UsageError, "syntax error", ""),

@@ -115,7 +115,8 @@ def test_the_same_definitions_are_no_change_and_other_definitions_are_refused(op
     assert not again.json["changed"]
     other = LARGE.replace("> 4", "> 5")
     assert "stream LARGE already exists, with another definition" in operator.sql(other, code=1).err
-    assert "statement defines it differently" in operator.sql(other.replace("STREAM", "STREAM IF NOT EXISTS")).err
+    skipped = operator.sql(other.replace("STREAM", "STREAM IF NOT EXISTS"))
+    assert "exists with a different definition" in skipped.err
     assert operator.definitions().queries == before
 
 
@@ -123,9 +124,9 @@ def test_refused_statements_leave_nothing_behind(operator) -> None:
     operator.apply(ORDERS, LARGE)
     into = "CREATE STREAM s WITH ({}) AS SELECT * FROM large".format
     for statement, code, message in [
-        (ORDERS.replace("orders (", "o (").replace("'orders'", "'order'"), 1, "did you mean orders?"),
+        (ORDERS.replace("orders (", "o (").replace("'orders'", "'order'"), 1, "did you mean the topic orders?"),
         (ORDERS.replace("orders (", "o (").replace("'JSON'", "'JSON', PARTITIONS=3"), 1, "has 2 partitions"),
-        ("CREATE STREAM s AS SELECT * FROM order_s", 1, "did you mean ORDERS?"),
+        ("CREATE STREAM s AS SELECT * FROM order_s", 1, "did you mean the stream ORDERS?"),
         ("INSERT INTO large SELECT * FROM large", 2, "topic LARGE, which it reads"),
         ("INSERT INTO orders SELECT * FROM large", 1, "own results: topic LARGE -> orders -> LARGE"),
         (into("KAFKA_TOPIC='orders'"), 1, "own results"),
@@ -322,7 +323,7 @@ def test_show_and_describe(operator) -> None:
     assert rows(operator, "DESCRIBE totals")[0] == ["CUSTOMER", "VARCHAR", "primary key"]
     assert ["statement", TOTALS] in rows(operator, "DESCRIBE totals EXTENDED")
     assert ["read by", query_id] in rows(operator, "DESCRIBE EXTENDED orders")
-    assert "did you mean TOTALS?" in operator.sql("DESCRIBE total", code=1).err
+    assert "did you mean the table TOTALS?" in operator.sql("DESCRIBE total", code=1).err
 
 
 # -- logctl query ------------------------------------------------------------------------------------------------------
@@ -357,7 +358,8 @@ def test_pause_resume_and_terminate(operator) -> None:
     operator.sql("PAUSE ALL", "-y")
     assert "no SQL service runs" in operator.run("query", "resume", "large").err
     assert [query["state"] for query in operator.listed()] == ["unassigned", "paused"]
-    assert "did you mean TOTALS?" in operator.run("query", "terminate", "total", "-y", code=1).err
+    mistyped = operator.run("query", "terminate", "total", "-y", code=1)
+    assert "did you mean the query that writes to TOTALS?" in mistyped.err
     ended = operator.run("query", "terminate", "totals", "gone", "--if-exists", "-y", "-o", "json").json
     assert "irreversible" in operator.run("audit", "undo", ended["id"], "-y", code=1).err
     assert [query["sink"] for query in operator.listed()] == ["LARGE"]

@@ -96,7 +96,8 @@ def test_a_failed_row_stays_in_the_result_and_the_notice_says_so(operator) -> No
     with pushed(operator, "SELECT customer, 1 / amount FROM orders EMIT CHANGES", from_beginning=True) as answer:
         assert take(answer, 1) == [("a", None)]
     assert answer.notices == [
-        "1 failed row processed anyway: an expression is NULL after an overflow, a bad cast or a division by zero"
+        "the query used NULL for a failed calculation in 1 row: "
+        "a SQL expression caused an overflow, a bad cast or a division by zero"
     ]
 
 

@@ -67,14 +67,14 @@ def test_a_shown_schema_is_a_file_of_the_same_schema(orders, tmp_path):
 @pytest.mark.parametrize(
     ("arguments", "code", "message"),
     [
-        (("show", "ordres"), 1, "did you mean orders?"),
+        (("show", "ordres"), 1, "did you mean the subject orders?"),
         (("show", "orders", "7"), 1, "the versions of subject orders are 1, 2, 3"),
         (("show", "orders", "v1"), 2, "'v1' is not a valid schema version"),
         (("show", "--id", "9"), 1, "no schema has the id 9"),
-        (("show",), 2, "give either a subject name or a schema id with --id"),
+        (("show",), 2, "select the schema either by a subject name or with --id SCHEMA_ID"),
         (("diff", "orders", "--format", "avro"), 2, "add --file"),
         (("check", "order.avsc"), 2, "give either --subject or --against"),
-        (("settings", "ordres"), 1, "did you mean orders?"),
+        (("settings", "ordres"), 1, "did you mean the subject orders?"),
     ],
 )
 def test_wrong_arguments_are_explained(orders, arguments, code, message):

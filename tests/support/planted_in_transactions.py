@@ -122,7 +122,7 @@ def logs_only_the_first_partition(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(TransactionShard, "add_partitions", add_partitions)
 
 
-HANGS = "liveness: the simulation injected no fault for 40 s, but a transaction hangs"
+HANGS = "liveness: the simulated cluster has not recovered 40 s after the last injected fault: a transaction hangs"
 TRANSACTIONS: dict[Plant, tuple[int, int, str]] = {
     lists_no_aborted_transactions: (1, 0, "aborted read:"),
     reads_up_to_the_high_watermark: (1, 0, "aborted read:"),

@@ -70,7 +70,7 @@ def test_aborted_and_undecided_transactions_are_left_out(made: MadeTopic) -> Non
 def test_a_transaction_that_ends_in_a_gap_is_left_out(made: MadeTopic) -> None:
     made.put([batch_at(0), in_transaction(1, 7)], still_open={7: 1})
     made.put([in_transaction(5, 7), marker_at(6, 7, commit=True)])
-    assert selected(made).faults == ["No usable remote segment has offsets 2 to 4 of partition 0"]
+    assert selected(made).faults == ["No usable remote segment has offsets 2 to 4 of partition 0 of topic orders"]
     assert values(made) == [value_of(0), value_of(5)]
 
 

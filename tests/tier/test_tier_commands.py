@@ -192,7 +192,7 @@ def test_disable_with_delete_counts_the_loss_and_needs_a_confirmation(logctl, bu
         ("enable orders --local-retention 8d", 1, "(8 d) would be above its total retention (7 d)"),
         ("enable orders --local-retention unlimited", 1, "(unlimited) would be above"),
         (f"enable {METADATA}", 1, "is an internal topic"),
-        ("disable order", 1, "did you mean orders"),
+        ("disable order", 1, "did you mean the topic orders"),
         (f"status {METADATA}", 1, "does not use tiered storage"),
     ],
 )

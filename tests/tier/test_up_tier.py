@@ -38,7 +38,7 @@ def up(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Up]:
         (["--tier", "memory://"], 2, "--tier: a memory:// remote store"),
         (["--tier", ""], 2, "is empty"),
         (["--tier", "s3://id:hunter2@bucket"], 2, "must not contain credentials"),
-        (["--tier", "cold", "-c", f"{names.URL_SETTING}=file:///x"], 2, "also given with -c"),
+        (["--tier", "cold", "-c", f"{names.URL_SETTING}=file:///x"], 2, "cannot be combined with -c"),
         (["--tier", "cold", "-c", f"{names.SWITCH_SETTING}=false"], 2, "has no effect"),
         (["--tier", "data/node-1/cold"], 2, "part of a log directory"),
         (["--tier", "/dev/null/cold"], 1, "cannot create the folder"),

@@ -91,7 +91,7 @@ def test_verify_finds_missing_damaged_and_orphaned_objects(logctl: TierCommands,
     assert findings(logctl, f"check* --read-all --tier {bucket}") == [*listed[:2], ("damaged", flipped.name), listed[2]]
     assert re.search("checked: 3 findings.*\nFINDING", logctl.text("tier verify", code=1))
     assert orphan.exists()
-    assert "did you mean checked" in logctl.text("tier verify checket", code=1)
+    assert "did you mean the topic checked" in logctl.text("tier verify checket", code=1)
 
 
 def test_uploads_and_deletions_during_verify_are_no_findings(
@@ -230,8 +230,8 @@ def test_restore_goes_on_after_damage_only_with_the_flag(logctl: TierCommands, a
     assert "offsets 2 to 3" in logctl.text(line, code=1)
     output = logctl.text(f"{line} --skip-damaged")
     assert [part for part in ("offsets 2 to 3", "skipped offsets 5 to 5") if part not in output] == []
-    incomplete = "the topic is incomplete (missing or damaged segments)"
-    assert f"restored 3 records to topic damaged; {incomplete}: skipped 3 offsets\n" in output
+    incomplete = "the topic is incomplete (missing or damaged remote segments)"
+    assert f"restored 3 records to topic damaged; {incomplete}: the restore skipped 3 offsets\n" in output
     assert read_values(address, "damaged") == [value_of(0), value_of(1), value_of(4)]
 
 
@@ -242,8 +242,8 @@ def test_restore_stops_at_lost_manifests_of_the_first_and_last_segment(logctl: T
     line = f"tier restore ends --tier {made.root}"
     assert "has no manifest" in logctl.text(line, code=1)
     output = logctl.text(f"{line} --skip-damaged")
-    incomplete = "the topic is incomplete (missing or damaged segments)"
-    assert f"{incomplete}: skipped 2 offsets and an unknown number at the end of 1 partition" in output
+    incomplete = "the topic is incomplete (missing or damaged remote segments)"
+    assert f"{incomplete}: the restore skipped 2 offsets and an unknown number at the end of 1 partition" in output
 
 
 def many_batches(root: Path, name: str, segments: int) -> tuple[MadeTopic, list[bytes]]:

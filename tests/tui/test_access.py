@@ -151,7 +151,7 @@ def test_a_password_is_asked_for_and_never_shown(apache):
         dash.wait_for("The user name.")
         dash.type("alice")
         dash.press("enter")
-        dash.wait_for("asks for a password")
+        dash.wait_for("job needs a password")
         dash.type("sesame")
         assert "sesame" not in dash.text()
         dash.press("enter")

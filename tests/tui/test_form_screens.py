@@ -204,10 +204,11 @@ def test_a_reset_names_the_members_of_a_group_and_can_remove_them(node, run):
 def test_the_forms_of_topics_show_defaults_and_sizes(node, run):
     with dashboard(node.address, "jobs") as dash:
         open_form(dash, "topic create", topics=["new"], partitions=6)
-        assert "7 d (the brokers' default)" in dash.wait_for("6 partitions, 1 replica, keeps records for 7 d")
+        screen = dash.wait_for("new topic: 6 partitions, 1 replica, keeps records for 7 d")
+        assert "7 d (the brokers' default retention)" in screen
         dash.press("escape")
         open_form(dash, "compact trigger", topics=["orders"])
-        assert "cannot be compacted yet" not in dash.wait_for("100% not compacted yet")
+        assert "cannot be compacted yet" not in dash.wait_for("not compacted yet: 100%")
 
 
 def test_a_password_is_masked_repeated_and_accepted(node, run):

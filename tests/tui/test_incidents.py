@@ -73,7 +73,7 @@ def test_a_dead_broker_is_the_first_row_and_starts_with_two_keys(three_nodes):
             os.kill(three_nodes.pid(node_id), signal.SIGKILL)
         dash.press("r")
         screen = dash.wait_for("enter start nodes 1, 2, 3")
-        assert "NO ANSWER for" in screen
+        assert "NO ANSWER from brokers for" in screen
         assert "running" not in screen
         dash.press("enter")
         dash.wait_for("go ahead")

@@ -29,7 +29,7 @@ def node(tmp_path_factory):
 
 def test_it_opens_on_the_last_records(node):
     with dashboard(node.address, "messages", "orders") as dash:
-        screen = dash.wait_for("last records shown")
+        screen = dash.wait_for("newest records shown")
         assert "order-2999" in screen
         assert '{"id": 2999, "card": "4111-2999", "state": "paid' in screen
         assert "trace=t1" in screen
@@ -38,18 +38,18 @@ def test_it_opens_on_the_last_records(node):
 
 def test_it_fits_a_small_terminal(node):
     with dashboard(node.address, "messages", "orders", size=(80, 24)) as dash:
-        screen = dash.wait_for("last records shown")
+        screen = dash.wait_for("newest records shown")
         assert "order-2999" in screen
         assert '{"id": 2999' in screen
 
 
 def test_older_and_newer_pages(node):
     with dashboard(node.address, "messages", "orders:1") as dash:
-        dash.wait_for("last records shown")
+        dash.wait_for("newest records shown")
         dash.press("b")
         dash.wait_for("oldest records shown; press N for newer ones")
         dash.press("N")
-        dash.wait_for("last records shown")
+        dash.wait_for("newest records shown")
         dash.wait_for("order-1141 ")
 
 
@@ -59,7 +59,7 @@ def test_older_and_newer_pages(node):
 )
 def test_going_to_a_position(node, position, first):
     with dashboard(node.address, "messages", "orders") as dash:
-        dash.wait_for("last records shown")
+        dash.wait_for("newest records shown")
         dash.press("t")
         dash.wait_for("Read from")
         dash.type(position)
@@ -105,7 +105,7 @@ def test_a_position_that_is_none_is_named_while_it_is_typed(node):
 
 def test_a_search_looks_at_the_whole_topic(node):
     with dashboard(node.address, "messages", "orders") as dash:
-        dash.wait_for("last records shown")
+        dash.wait_for("newest records shown")
         dash.press("slash")
         dash.type("$.id=17")
         screen = dash.wait_for("searched 3,000 of 3,000 offsets, 3,000 records, 1 match")
@@ -116,7 +116,7 @@ def test_a_search_looks_at_the_whole_topic(node):
 
 def test_an_expression_that_is_wrong_is_named_while_it_is_typed(node):
     with dashboard(node.address, "messages", "orders") as dash:
-        dash.wait_for("last records shown")
+        dash.wait_for("newest records shown")
         dash.press("slash")
         dash.type("value~(")
         dash.wait_for("'(' is not a regular expression")
@@ -159,7 +159,7 @@ def test_a_file_is_replaced_only_when_that_is_confirmed(node, tmp_path):
     path = tmp_path / "kept.jsonl"
     path.write_text("kept")
     with dashboard(node.address, "messages", "orders") as dash:
-        dash.wait_for("last records shown")
+        dash.wait_for("newest records shown")
         dash.press("space", "E")
         dash.wait_for("Export 1 marked record")
         dash.press("ctrl+u")
@@ -188,7 +188,7 @@ def test_a_record_in_its_forms(node):
 
 def test_a_copy_is_written_after_a_preview(node):
     with dashboard(node.address, "messages", "orders") as dash:
-        dash.wait_for("last records shown")
+        dash.wait_for("newest records shown")
         dash.press("P")
         dash.wait_for("Write a copy of orders")
         dash.press("ctrl+u")
@@ -206,7 +206,7 @@ def test_a_read_only_context_browses_and_writes_no_copy(node):
     with dashboard(node.address, "messages", "orders", read_only=True) as dash:
         dash.wait_for("order-2999")
         dash.press("P")
-        dash.wait_for("Copy to a topic: the dashboard was started with --read-only")
+        dash.wait_for("Copy record to a topic: the dashboard was started with --read-only")
 
 
 def open_large_records(node):

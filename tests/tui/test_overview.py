@@ -91,7 +91,7 @@ def test_a_silent_cluster_is_not_healthy(store, clock, has_failed):
     clock.now_s += 42
     if has_failed:
         fail(store, HEALTH)
-    assert "NO ANSWER for 42 s" in header(store)
+    assert "NO ANSWER from brokers for 42 s" in header(store)
     assert "HEALTHY" not in header(store)
     assert "3 brokers" not in header(store)
     assert [cause["title"] for cause in shown_causes(store)] == ["No broker answers"]

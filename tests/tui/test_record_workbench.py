@@ -191,7 +191,7 @@ def test_a_value_with_a_schema_is_edited_as_json_and_encoded(node, monkeypatch):
             dash.wait_for("all records")
             dash.wait_for('{"n":1}')
             dash.press("e")
-            dash.wait_for("value will be encoded with a registry schema")
+            dash.wait_for("a registry schema will encode the record value")
             dash.press("down", "end", "2", "ctrl+r")
             dash.wait_for('the value is encoded with schema id 1: {"n":12}')
             in_shell(confirm(dash, "y go ahead"))
@@ -213,7 +213,7 @@ def test_the_records_of_a_deleted_topic_give_way_to_those_of_its_successor(node,
         create_again(node, trigger, [b"new-0", b"new-1"])
         dash.press(*{"reload": "r", "follow": "f"}.get(trigger, ""))
         screen = dash.wait_for("new-1")
-        assert "the topic was deleted and created again" in screen
+        assert f"topic {trigger} was deleted and created again" in screen
         assert ("following new records" in screen) == trigger.startswith("follow")
         assert [row["VALUE"] for row in dash.rows()] == ["new-0", "new-1"]
         assert not dash.app.table.marks
@@ -271,7 +271,7 @@ def test_the_command_of_a_copy_writes_the_same_copy(node):
 @pytest.mark.parametrize(
     ("keys", "shown"),
     [
-        ((), "last records shown"),
+        ((), "newest records shown"),
         (("t", *"30", "enter"), "press b for older records, N for newer"),
         (("/", *'$.id<40 !"er-1"', "enter"), "29 match"),
     ],
@@ -279,7 +279,7 @@ def test_the_command_of_a_copy_writes_the_same_copy(node):
 )
 def test_the_copied_command_reads_the_shown_records_with_their_masks(node, keys, shown):
     with dashboard(node.address, "messages", "orders", properties=["logctl.mask=value:$.card"]) as dash:
-        dash.wait_for("last records shown")
+        dash.wait_for("newest records shown")
         dash.burst(*keys)
         dash.wait_for(shown)
         dash.wait_until_gone("reading records; press x to stop")

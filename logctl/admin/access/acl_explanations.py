@@ -126,7 +126,7 @@ def _explain_request(rules: Sequence[Rule], case: AccessCase, settings: Authoriz
             reason = (
                 f"the ACL operation '{alternative.operation}' on the cluster resource is sufficient for "
                 f"'{case.operation}' on {case.resource_type} {case.resource_name}; "
-                f"on the cluster resource, {wider.reason}"
+                f"result of the check on the cluster resource: {wider.reason}"
             )
             changes = wider.changes if wider.allowed else own.changes
             return Explanation(case, wider.allowed, reason, wider.rules + own.rules, changes)

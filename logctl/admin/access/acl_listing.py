@@ -44,7 +44,7 @@ LISTED = Listing(
 
 
 class AppliedAcl(ListedAcl):
-    role: Annotated[str, "'decides' for the ACL that decides access, 'shadowed' for other matching ACLs"]
+    role: Annotated[str, "'decides' for the ACL that decides access; 'shadowed' for any other match, allow or deny"]
 
 
 class ExplainedAccess(TypedDict):
@@ -52,7 +52,7 @@ class ExplainedAccess(TypedDict):
     allowed: Annotated[bool | None, "whether access is allowed; null: depends on client host or broker settings"]
     reason: str
     acls: Annotated[list[AppliedAcl], "the ACLs that match the request, with the deciding ACL first"]
-    changes: Annotated[list[str], "ACL commands that together would deny the checked access if allowed, else allow it"]
+    changes: Annotated[list[str], "ACL commands that together would turn allowed access into denied, or the reverse"]
 
 
 def _answer(item: Mapping[str, Any]) -> str:

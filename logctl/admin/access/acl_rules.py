@@ -143,7 +143,7 @@ def pattern_meant(names: Iterable[tuple[str, str]], given: str | None) -> str:
         stem = name.rstrip("*")
         hint = "give the ACL an exact resource name, '*' for any name, or a name prefix with --pattern prefixed"
         if stem and "*" not in stem:
-            hint = f"to match every {kind} with this prefix, use the name {stem} with --pattern prefixed"
+            hint = f"to match every {kind} whose name starts with {stem}, use the name {stem} with --pattern prefixed"
         raise UsageError(f"an ACL treats {name} as the literal name of one {kind}, not as a pattern", hint)
     return pattern
 

@@ -65,7 +65,7 @@ def make(folder: Path, wanted: Sequence[WantedCertificate], days: int, *, replac
     for one in wanted:
         if "/" in one.name or one.name in ("", ".", "..", "ca"):
             hint = "use a certificate name that contains no '/' and is not 'ca'"
-            raise UsageError(f"{one.name!r} is not a valid certificate name", hint)
+            raise UsageError(f"{one.name!r} cannot be used as the name of a certificate file", hint)
     is_new = not (folder / CERTIFICATE).exists()
     authority = CertificateAuthority.create(folder) if is_new else CertificateAuthority(folder)
     made = [folder / CERTIFICATE] if is_new else []

@@ -29,7 +29,7 @@ class ListedQuota(TypedDict):
 class DescribedLimit(TypedDict):
     limit: str
     value: Annotated[float, "the quota limit, in bytes/s, percent of a thread's time, or a count per second"]
-    each: Annotated[str, "where the quota limit applies: 'per broker', or 'of the controller' (once for the cluster)"]
+    each: Annotated[str, "scope of the quota limit: 'per broker', or 'of the controller' for one cluster-wide limit"]
     meaning: str
 
 
@@ -99,7 +99,7 @@ DESCRIBED = Listing(
 
 
 class AppliedQuota(TypedDict):
-    role: Annotated[str, "'applies' for the quota in effect, 'shadowed' for a matching quota that it overrides"]
+    role: Annotated[str, "'applies' for the quota in effect, 'shadowed' for a matching quota of lower precedence"]
     of: Annotated[str, "the user, client id or IP address that the quota applies to, as one string"]
     value: Annotated[float, "the quota limit, in bytes/s, percent of a thread's time, or a count per second"]
 
@@ -107,7 +107,7 @@ class AppliedQuota(TypedDict):
 class ExplainedLimit(TypedDict):
     name: Annotated[str, "the quota limit's name, such as producer_byte_rate"]
     limit: Annotated[float | None, "the value of the quota limit in effect; null: not limited"]
-    rate: Annotated[float | None, "the client's highest rate on any broker, in the quota's unit; null: not reported"]
+    rate: Annotated[float | None, "the client's highest quota usage on any broker, in the limit's unit; null: unknown"]
     broker: Annotated[int | None, "id of the broker on which the client's measured rate is highest"]
     pause_ms: Annotated[int | None, "the client's current throttle time on the broker where its rate is highest"]
     quotas: Annotated[list[AppliedQuota], "the quotas that match the client, the effective quota first"]
@@ -124,7 +124,7 @@ def _verdict(item: Mapping[str, Any]) -> str:
     share = f"{100 * item['rate'] / item['limit']:.0f}% of the limit on broker {item['broker']}"
     rate = limit_text(item["name"], float(f"{item['rate']:.3g}"))
     pause = f", paused for {duration_text(item['pause_ms'])}" if item["pause_ms"] else ""
-    return f"{text}, now {rate} ({share}{pause})\n"
+    return f"{text}; the client now uses {rate} ({share}{pause})\n"
 
 
 def _applied_figure(row: Mapping[str, Any]) -> str:

@@ -183,7 +183,7 @@ def check_key(key: str) -> None:
     """Raises UsageError for a limit that there is not."""
     if key not in LIMITS:
         near = near_names(key, LIMITS)
-        raise UsageError(f"unknown quota limit {key!r}", f"did you mean {' or '.join(near or LIMITS)}?")
+        raise UsageError(f"unknown quota limit {key!r}", f"did you mean the quota limit {' or '.join(near or LIMITS)}?")
 
 
 def limit_text(key: str, value: float) -> str:

@@ -66,7 +66,7 @@ class SecureRequest(NamedTuple):
             raise Declined(
                 f"`logctl node secure` requires that all nodes of the data folder {folder} are running "
                 "and that the cluster has no other brokers",
-                f"start stopped nodes with `logctl node start NODE`, or {_BY_HAND}",
+                f"start stopped nodes with `logctl node start NODE` and repeat `logctl node secure`, or {_BY_HAND}",
             )
         if not is_secured(folder):
             _refuse_own_security(session, folder)
@@ -105,7 +105,7 @@ def _refuse_own_security(session: Session, folder: Path) -> None:
     if not admin_properties(folder).exists() and list_users(session.cluster, session.deadline, [ADMIN]).users:
         raise Declined(
             f"user {ADMIN} already exists, and securing the nodes would replace its password",
-            f"delete user {ADMIN} before you run `logctl node secure`, or {_BY_HAND}",
+            f"delete the SCRAM user {ADMIN} before you run `logctl node secure`, or {_BY_HAND}",
         )
 
 

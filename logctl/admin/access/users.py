@@ -289,8 +289,8 @@ def _existing(snapshot: Snapshot, name: str) -> User:
 
 def unknown_user(name: str, existing: Iterable[str]) -> OperationFailed:
     """The refusal for a user that does not exist, with names that look alike."""
-    near = near_names(name, existing)
-    hint = f"did you mean {' or '.join(near)}?" if near else f"run `logctl user create {name}` to create the user"
+    near = " or ".join(near_names(name, existing))
+    hint = f"did you mean the user {near}?" if near else f"run `logctl user create {name}` to create the user"
     return OperationFailed(f"user {name} does not exist", hint)
 
 
@@ -417,7 +417,7 @@ def _password(arguments: Mapping[str, Any]) -> Secret:
 
 
 def _nobody_to_ask(purpose: str) -> str:
-    raise UsageError(f"cannot prompt for {purpose} while a plan is running", PLACES)
+    raise UsageError(f"cannot prompt for {purpose} while the change is being applied", PLACES)
 
 
 ACTIONS: Final = {"set": set_password, "delete": delete}

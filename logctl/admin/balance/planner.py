@@ -152,9 +152,12 @@ def _made_uneven(layout: ReplicaLayout, gaps_before: Mapping[int, TopicGaps]) ->
 def _obstacle(layout: ReplicaLayout, indexes: list[int], gaps: TopicGaps) -> str:
     partitions = [layout.partitions[index] for index in indexes]
     if layout.goal.replace and layout.goal.by is None:
-        return "--replace puts all replicas of a broker on one other broker; add --balance replicas"
+        return "--replace puts all replicas of a broker on one other broker; add the option `--balance replicas`"
     if partitions[0].factor == 1 and layout.goal.by is None:
-        return "with replication factor 1, only each preferred leader's replica is kept; add --balance replicas"
+        return (
+            "lowering the replication factor to 1 keeps each partition only on its preferred leader; "
+            "to spread the partitions evenly, add the option `--balance replicas`"
+        )
     if layout.goal.fill is not None:
         return (
             "this command moves replicas only to the broker that you named; "
@@ -165,7 +168,7 @@ def _obstacle(layout: ReplicaLayout, indexes: list[int], gaps: TopicGaps) -> str
     if any(one.pinned for one in partitions):
         return "partitions without a leader cannot move"
     if gaps.replicas <= 1 and any(set(one.lagging) - layout.goal.leaving for one in partitions):
-        return "leaders stay uneven, because replicas that are out of sync cannot become leaders"
+        return "the leaders cannot be balanced, because replicas that are out of sync cannot become leaders"
     return "the rack layout, or replicas on excluded or stopped brokers, prevent an even spread"
 
 

@@ -354,7 +354,7 @@ def feature_downgrade(
     levels: Levels = None,
     *,
     release: Release = None,
-    unsafe: Annotated[bool, Argument("Downgrade the features even if metadata is lost.")] = False,
+    unsafe: Annotated[bool, Argument("Downgrade the named features even if doing so loses metadata.")] = False,
 ) -> Operation:
     """Downgrade feature levels.
 
@@ -372,7 +372,7 @@ def feature_disable(
         tuple[str, ...], Argument("Names of the features to disable.", "FEATURE", also=("--feature",), also_adds=True)
     ] = (),
     *,
-    unsafe: Annotated[bool, Argument("Disable the features even if metadata is lost.")] = False,
+    unsafe: Annotated[bool, Argument("Disable the named features even if doing so loses metadata.")] = False,
 ) -> Operation:
     """Disable features by setting their level to 0.
 

@@ -66,7 +66,7 @@ def _selected(
     entity_default: Annotated[bool, Argument("Select the cluster-wide broker defaults.", hidden=True)] = False,
     describe: Annotated[
         bool,
-        Argument("Accepted for compatibility with kafka-configs; has no effect.", aliases=("--alter",), hidden=True),
+        Argument("For kafka-configs users; omitting it changes nothing.", aliases=("--alter",), hidden=True),
     ] = False,
     **entities: Any,
 ) -> Named:
@@ -164,7 +164,9 @@ def _unknown(entity: Entity, name: str, known: Mapping[str, Config]) -> LogctlEr
     from logctl.client.names import near_names
 
     near = near_names(name, known)
-    hint = f"did you mean {' or '.join(near)}?" if near else "run `logctl config list --all` to list the settings"
+    hint = "run `logctl config list --all` to list the settings"
+    if near:
+        hint = f"did you mean the setting {' or '.join(near)}?"
     return OperationFailed(f"{entity} {entity.has} no setting {name}", hint)
 
 

@@ -92,7 +92,7 @@ def _replicas(session: Session, brokers: list[int], topics: list[str]) -> tuple[
 def move(
     partitions: Places = (),
     *,
-    broker: Annotated[int, Argument("Id of the broker that holds the replicas.", "BROKER")],
+    broker: Annotated[int, Argument("Id of the broker that holds the replicas to move.", "BROKER")],
     to: Annotated[str | None, Argument("The log directory to move the replicas to.", "PATH")] = None,
     throttle: Annotated[
         str | None, Argument("Throttle copying between log directories, in bytes per second, such as 50MiB.", "RATE")

@@ -48,7 +48,7 @@ RollingData = Annotated[
     str | None,
     Argument(
         "Select the local nodes in this data folder, as given to `logctl up`. Default: the nodes on the machines in "
-        "the `nodes` list of the context in use, or else the nodes in the connected cluster's data folder.",
+        "the `nodes` list of the context in use; without such a list, the connected cluster's nodes on this machine.",
         "DIR",
     ),
 ]

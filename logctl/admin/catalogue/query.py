@@ -121,7 +121,7 @@ def restart(
         Argument(
             "The offsets at which the query starts reading its input streams: earliest, committed or latest.",
             option="--from",
-            missing="--from is missing: the offsets at which the restarted query starts reading",
+            missing="the option --from is required: it sets where the restarted query starts reading",
             missing_hint="add --from earliest, --from committed or --from latest",
         ),
     ],

@@ -117,7 +117,7 @@ def diff(
     if new is not None:
         raise UsageError(
             "--file can be compared with only one version of the subject, but two versions were named",
-            "name only one schema version, or omit --file to compare the two versions",
+            "name one schema version to compare it with --file, or name two versions and omit --file",
         )
     return diff_view(session, file_diff(session, subject, old, file, file_format, reference or {}), exit_code)
 
@@ -283,7 +283,7 @@ def mode(
     subjects: _Subjects = (),
     *,
     globally: _Globally = False,
-    force: Annotated[bool, Argument("Set the registry mode IMPORT even if schemas are already registered.")] = False,
+    force: Annotated[bool, Argument("Switch to IMPORT mode even if the schema registry already has schemas.")] = False,
 ) -> Operation:
     """Set the mode of subjects, or of the whole registry. Producers can register schemas only in READWRITE."""
     return _setting("mode", mode, subjects, globally, force)

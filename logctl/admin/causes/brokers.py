@@ -151,8 +151,8 @@ def _start_hint(evidence: Evidence, node_id: int) -> str:
         return f"{action}; the node's log file is {node.diary}" if node.diary else action
     if node_id in evidence.emptied:
         return (
-            f"the node's log directory {evidence.emptied[node_id].log_dir} is missing or empty: mount its volume, or, "
-            "if the data is lost, start the node with an empty log directory"
+            f"the node's log directory {evidence.emptied[node_id].log_dir} is missing or empty: mount its volume; "
+            "if the data is lost for good, start the node without it, and the node copies its replicas again"
         )
     if node_id in evidence.machines:
         return f"read the node's log with `logctl node logs {node_id}`, then start the node's service on its machine"
@@ -209,7 +209,8 @@ def quorum_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Caus
         detail = "leader elections and metadata changes stop until a majority of the quorum's voters runs"
     elif late:
         title = f"Quorum at risk: {'voter' if len(late) == 1 else 'voters'} {listed(late_ids)} behind"
-        detail = f"metadata changes need {len(voters) // 2 + 1} of {len(voters)} voters in sync; {len(late)} behind now"
+        behind = "1 voter is" if len(late) == 1 else f"{len(late)} voters are"
+        detail = f"metadata changes need {len(voters) // 2 + 1} of {len(voters)} voters in sync; {behind} behind"
     else:
         title, detail = "Quorum at risk", layout[0].sentence
     dead = [node_id for node_id in (evidence.local if leaderless else late_ids) if _startable(evidence, node_id)]

@@ -27,7 +27,8 @@ def _disk_filling(evidence: Evidence, volume: FillingVolume, unexplained: Unexpl
     found = unexplained.take(
         lambda finding: (finding.subject, finding.sentence.rpartition(" is ")[0]) in paths and finding.obstacle is None
     )
-    late = "; the disk would fill before retention frees space" if is_retention_late(evidence, volume) else ""
+    is_late = is_retention_late(evidence, volume)
+    late = "; at the current write rate, the disk fills before retention frees space" if is_late else ""
     retention = evidence.retention.get(volume.topic or "")
     if retention is not None and retention.local is not None and not retention.local.frees_space:
         state = "fail or are stalled" if retention.local.uploads else "are stopped"
@@ -73,8 +74,8 @@ def _culprit_text(volume: FillingVolume) -> str:
         return freeing
     if volume.topic is not None:
         return f"the largest topic is {volume.topic} ({size_text(sum(volume.replica_sizes))})"
-    logs = f"Kafka's logs take only {size_text(sum(directory.size_bytes for directory in volume.directories))}"
-    return f"files other than Kafka's logs fill the volume; {logs}" if _knows_deletions(volume) else logs
+    logs = f"partition data takes only {size_text(sum(directory.size_bytes for directory in volume.directories))}"
+    return f"files other than partition data fill the volume; {logs}" if _knows_deletions(volume) else logs
 
 
 def _knows_deletions(volume: FillingVolume) -> bool:
@@ -111,4 +112,4 @@ def _tiered_hint(topic: str, local: LocalRetention, *, is_late: bool) -> str:
             "the volume; a shorter total retention would delete all remote records before freeing any disk space"
         )
     first = "first slow down or stop the producers, then " if is_late else ""
-    return f"topic {topic} uses tiered storage: {first}lower its local retention, which loses no records"
+    return f"topic {topic} uses tiered storage: {first}lower its local retention; doing so loses no records"

@@ -148,7 +148,8 @@ def effects_of(findings: Sequence[HealthFinding]) -> list[str]:
             effects.append(f"{partitions_text(found)}: {topics_text(found)}")
         else:
             effects += [finding_text(finding) for finding in found[:3]]
-            effects += [f"{counted(len(found) - 3, 'more finding')} of health check {check}"] if len(found) > 3 else []
+            if len(found) > 3:
+                effects.append(f"not shown: {counted(len(found) - 3, 'more finding')} of health check '{check}'")
     skipped = dict.fromkeys(finding.check for finding in findings if finding.obstacle is not None)
     return effects + ([f"health checks that could not run: {', '.join(skipped)}"] if skipped else [])
 

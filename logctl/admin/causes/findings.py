@@ -40,7 +40,7 @@ def throttle_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Ca
     found = unexplained.take_check("forgotten-throttles")
     if found:
         throttles = evidence.view.throttles
-        rate = "without a rate limit" if throttles.slowest is None else rate_text(throttles.slowest)
+        rate = "only replica lists, no rate" if throttles.slowest is None else rate_text(throttles.slowest)
         brokers = "all brokers" if throttles.every_broker else brokers_text(throttles.brokers)
         where = counted(len(throttles.topics), "topic") if throttles.topics else brokers
         yield cause(
@@ -108,7 +108,7 @@ def permission_causes(unexplained: Unexplained) -> Iterator[Cause]:
             f"missing permissions: {', '.join(sorted({finding.missing_right for finding in found}))}",
             hint="ask an administrator for the missing ACLs (`logctl acl grant`); "
             "until then the health checks that need them are skipped",
-            effects=[f"health check {check} needs {denied[0].missing_right}" for check, denied in checks.items()],
+            effects=[f"health check '{check}' needs {denied[0].missing_right}" for check, denied in checks.items()],
         )
 
 
@@ -151,7 +151,7 @@ def _blocking_move(view: ClusterView, found: Sequence[HealthFinding], blocked: l
         severity_of(found),
         "cluster",
         f"Reassignment blocks {counted(len(blocked), 'partition')}",
-        f"writes with acks=all fail until the reassigned replicas are in sync: {topics_text(found)}",
+        f"writes with acks=all fail until the reassigned replicas are in sync; topics: {topics_text(found)}",
         hint="let the reassignment finish: the replicas that it adds raise the required number of in-sync replicas "
         "(up to min.insync.replicas) before they have caught up",
         effects=effects_of(found),

@@ -26,7 +26,7 @@ _SHOWN_GROUPS: Final = 5
 _SHOWN_PARTITIONS: Final = 5
 _PLURAL_TITLES: Final = {
     "group-stalled": "are stalled",
-    "group-stopped": "have stopped",
+    "group-stopped": "have no members",
     "group-losing-records": "lose unread records",
 }
 
@@ -52,7 +52,7 @@ def _for_query(found: Cause, group: str) -> Cause:
     if (query_id := query_of_group(group)) is None:
         return found
     kept = [remedy for remedy in found["remedies"] if remedy["change"] != "group reset"]
-    found["hint"] = f"the group holds the offsets of continuous query {query_id}; changing them makes the query fail"
+    found["hint"] = f"group {group} holds the offsets of continuous query {query_id}; changing them breaks the query"
     found["remedies"] = [read_remedy("describe the query", ["query", "describe", query_id]), *kept]
     return found
 
@@ -138,9 +138,9 @@ def _stopped(evidence: Evidence, backlog: Backlog) -> Cause | None:
         "group-stopped",
         "warning" if _growth(stuck) and is_lasting else "info",
         f"group {backlog.group}",
-        f"Group {backlog.group} has stopped",
+        f"Group {backlog.group} has no members",
         f"no members, {_unread_text(evidence, stuck)}",
-        hint="start the group's consumers; if they fail on the next record, skip that record",
+        hint="start the group's consumers; if they fail on the first unread record, skip that record",
         effects=_partition_effects(stuck),
         remedies=_record_remedies(backlog, _oldest(stuck)[0]),
     )

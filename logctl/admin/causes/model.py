@@ -65,15 +65,15 @@ class Remedy(TypedDict):
     ]
     record: Annotated[
         RecordPosition | None,
-        "topic, partition and offset of a group's next unread record, if the suggested command shows it; else null",
+        "topic, partition and offset of a group's next unread record, if this remedy prints that record; else null",
     ]
 
 
 class Cause(TypedDict):
-    name: Annotated[str, "identifier of the problem's root cause; the same in every health report"]
+    name: Annotated[str, "identifier of the root cause; a cause keeps it from one health report to the next"]
     kind: Kind
     severity: Level
-    subject: Annotated[str, "the resource that has the problem, such as 'broker 2', 'group fraud' or 'cluster'"]
+    subject: Annotated[str, "the unhealthy resource, such as 'broker 2', 'group fraud' or 'cluster'"]
     title: str
     detail: str
     since_ms: Annotated[int | None, "when the fault began, in ms since 1970; null: unknown"]

@@ -66,7 +66,8 @@ def quota_causes(evidence: Evidence) -> Iterator[Cause]:
             "info",
             "cluster",
             "All producers are throttled",
-            f"a default produce quota of {rate_text(quota.rate)} per client, per broker was set from this machine",
+            f"a default produce quota of {rate_text(quota.rate)} per client, per broker is still in force "
+            "(set from this machine)",
             hint="if the produce quota was set to keep a disk from filling, remove it once the disk has free space",
             remedies=[change_remedy("remove the quota", "quota unset", limits=[_LIMIT], client_defaults=True)],
             since_ms=quota.set_ms,

@@ -74,7 +74,8 @@ def findings_of_queries(queries: Sequence[tuple[QueryDefinition, QueryCondition]
         if is_unassigned and query.engine == "logctl":
             unassigned.append((query, condition))
         elif is_unassigned or condition.state in ("failed", "waiting") or _drops_records(condition):
-            findings.append(_warning(subject, condition.problem or f"the query is {condition.state}", condition.advice))
+            sentence = condition.problem or f"query {query.id} is in the state '{condition.state}' and gives no reason"
+            findings.append(_warning(subject, sentence, condition.advice))
         elif condition.state == "unknown" and query.engine == "flink":
             sentence = f"the state of the SQL query is unknown: {condition.problem}"
             findings.append(HealthFinding(SQL_CHECK, Severity.INFO, subject, sentence, condition.advice or ""))

@@ -58,7 +58,7 @@ _TASKS: Final = {
     ),
     "deletion": _TierEvent("deletions fail", "tier-failing", "Deletions in remote storage fail", _CHECK_STORE),
     "metadata": _TierEvent(
-        "the metadata of remote segments fails", "tier-failing", "Remote log metadata has errors",
+        "reading or writing the metadata of remote segments fails", "tier-failing", "Remote log metadata has errors",
         f"check that {METADATA_TOPIC} has leaders, and that the brokers may read and write it",
     ),
     "other": _TierEvent("a task of tiered storage fails", "tier-failing", "Tiered storage fails", _CHECK_STORE),

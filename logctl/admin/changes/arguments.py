@@ -58,7 +58,7 @@ class ValueType(NamedTuple):
         try:
             return self.convert(given)
         except (LookupError, TypeError, ValueError):
-            shown = "this" if self.hidden else repr(given)
+            shown = "the value" if self.hidden else f"the value {given!r}"
             raise UsageError(f"{name}: {shown} is not {self.expected}", hint) from None
 
 

@@ -28,7 +28,7 @@ def only_restart_on(cluster_id: str | None, folder: Path, node_id: int) -> Itera
     """Raises Declined while another node is restarted: both checks before the stop could pass at the same time. An
     unwritable folder, as with LOGCTL_JOURNAL=off, excludes nothing."""
     owner = f"node {node_id}, by process {os.getpid()}"
-    hint = "logctl restarts one node at a time: repeat the command when the restart in progress has finished"
+    hint = "logctl restarts one node at a time: repeat the command when the other restart command has finished"
     with ExitStack() as stack:
         with suppress(OSError):
             stack.enter_context(_locked("restart", cluster_id, folder, owner, "another node is being restarted", hint))

@@ -53,7 +53,7 @@ class Value:
     def pairs(self) -> dict[str, Value]:
         """Names that are the document's own, each with its value."""
         if not self.is_mapping:
-            raise self.wrong(f"{self._shown} is not a mapping of names to values")
+            raise self.wrong(f"a mapping of names to values was expected, not {self._shown}")
         found: dict[str, Value] = {}
         for key, one in self._node.value:
             name = Value(key, self.file, self.path).text()
@@ -68,7 +68,7 @@ class Value:
         for name, one in found.items():
             if name not in names:
                 near = near_names(name, names)
-                hint = f"did you mean {' or '.join(near)}?" if near else f"valid fields: {', '.join(names)}"
+                hint = f"did you mean the field {' or '.join(near)}?" if near else f"valid fields: {', '.join(names)}"
                 raise one.wrong("there is no such field", hint)
         for name in required:
             if name not in found:
@@ -78,7 +78,7 @@ class Value:
     def each(self) -> list[Value]:
         """The entries of a list."""
         if not self.is_list:
-            raise self.wrong(f"{self._shown} is not a list")
+            raise self.wrong(f"a list was expected, not {self._shown}")
         return [Value(one, self.file, f"{self.path}[{index}]") for index, one in enumerate(self._node.value)]
 
     def text(self) -> str:

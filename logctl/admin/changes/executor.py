@@ -304,7 +304,7 @@ def execute(
     DeadlineExceeded when the wanted state was not seen in time.
     """
     now = observe(cluster, plan.wants, deadline)
-    refuse_other_services(plan, now, "the preview")
+    refuse_other_services(plan, now, "the previewed plan")
     ended = ended_meanwhile(plan, now)
     unsettled = ended.keys() - (left.settled if left else ())
     as_planned = {change.resource: change.before for change in plan.changes if change.resource in unsettled}

@@ -114,7 +114,7 @@ def _forbidden(plan: Plan, facts: Facts) -> Ruling | None:
             "run `logctl cluster info` to check which cluster the context's addresses reach",
         )
     if facts.level not in (NONE, CONFIRM, TYPE_NAME):
-        unknown = f" (its --guard value {facts.level!r} is unknown to this logctl, so changes are refused)"
+        unknown = f" because its protection level, --guard {facts.level!r}, is unknown to this logctl"
         known = "" if facts.level == READ_ONLY else unknown
         return Ruling(
             GuardVerdict.REFUSE,
@@ -134,4 +134,4 @@ def _context(facts: Facts) -> str:
 
 
 def _where(facts: Facts) -> str:
-    return "" if facts.level == NONE else f" ({_context(facts)} has --guard {facts.level})"
+    return "" if facts.level == NONE else f" ({_context(facts)} is protected with --guard {facts.level})"

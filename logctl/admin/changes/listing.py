@@ -17,7 +17,7 @@ UNNAMED: Final = "no plan id was given"
 
 
 class ListedPlan(TypedDict):
-    name: Annotated[str, "id of the plan; ids sort by time"]
+    name: Annotated[str, "id of the change plan in the audit journal; ids sort by time"]
     at: Annotated[str, "when the change was planned: ISO 8601, UTC"]
     state: Annotated[
         str,
@@ -56,7 +56,7 @@ class ShownPlan(ListedPlan):
     pid: Annotated[int, "id of the logctl process that started the plan, on the host where it ran"]
     error: Annotated[str, "error message; empty if the change did not fail"]
     changed_at: Annotated[str, "time of the plan's latest entry in the audit journal: ISO 8601, UTC"]
-    resumed_by: Annotated[list[str], "user@host of each logctl command that resumed the plan"]
+    resumed_by: Annotated[list[str], "user@host of each logctl command that resumed the interrupted change"]
     warnings: list[str]
     changes: list[ShownChange]
     steps: list[ShownStep]

@@ -137,7 +137,7 @@ def refuse_other_services(plan: Plan, snapshot: Snapshot, source: str) -> None:
         for field, present in snapshot.service_ids.get(name, {}).items():
             if (expected := plan.service_ids.get(name, {}).get(field, present)) != present:
                 raise UsageError(
-                    f"{source} was made for the service with {field} {expected}, "
+                    f"{source} was made for the {name} service with {field} {expected}, "
                     f"but the {name} service at {found} has {field} {present}",
                     f"start the {name} service that has {field} {expected}, at {planned}",
                 )

@@ -31,7 +31,7 @@ _REMOVED: Final = {
     "voter": "node {name} is no longer a voter",
     "broker": "unregistered broker {name}",
     "acl": "removed the ACL: {name}",
-    "token": "expired delegation token {name}",
+    "token": "delegation token {name} is now expired",
     "member": "removed member {name}",
     "open-transaction": "aborted the open transaction {name} (topic-partition@start offset)",
 }
@@ -72,11 +72,15 @@ def _renewed(name: str, seen: Mapping[str, Any]) -> str:
     return f"the node on {name.partition('@')[0]} has a new certificate{effect}"
 
 
+def _engine(seen: Mapping[str, Any]) -> str:
+    return "Apache Kafka" if seen["engine"] == "apache" else "logctl's own broker"
+
+
 def _program(name: str, seen: Mapping[str, Any]) -> str:
     home = f" in {seen['kafka_home']}" if seen.get("kafka_home") else ""
     return (
-        f"the node on {name} now runs the {seen['engine']} broker{home}, "
-        f"started by the logctl executable with digest {seen['executable']}"
+        f"the node on {name} now runs {_engine(seen)}{home}; "
+        f"the logctl executable that starts the node has the digest {seen['executable']}"
     )
 
 
@@ -95,7 +99,7 @@ _SENTENCES: Final[Mapping[str, Callable[[str, Mapping[str, Any]], str]]] = {
     "process": lambda name, seen: f"node {name.partition('@')[0]} is running",
     "restart": lambda name, seen: f"node {name.partition('@')[0]} was restarted",
     "service": lambda name, seen: f"the node on {name.partition('@')[0]} was restarted",
-    "engine": lambda name, seen: f"node {name.partition('@')[0]} now runs the {seen['engine']} broker",
+    "engine": lambda name, seen: f"node {name.partition('@')[0]} now runs {_engine(seen)}",
     "program": _program,
     "throttles": _throttles_removed,
     "compaction": lambda name, seen: f"triggered the compaction of topic {name}",

@@ -114,7 +114,7 @@ class CatalogueEntry:
         fields = {field.name: field for field in self.fields}
         for name in arguments:
             if name not in fields:
-                raise UsageError(f"{self.name} has no argument {name}", _near(name, fields))
+                raise UsageError(f"`{self.name}` has no argument {name!r}", _near("argument", name, fields))
         return {name: fields[name].convert(value) for name, value in arguments.items() if value is not None}
 
 
@@ -171,8 +171,8 @@ def changes_of(noun: str) -> dict[str, RegisteredChange]:
     if not found:
         known = tuple(dict.fromkeys(entry.noun for entry in changes()))
         raise UsageError(
-            f"cannot plan a change: there is no `logctl {noun}` command that changes the cluster",
-            _near(noun, known),
+            f"cannot plan a change: {noun!r} is not a command group that can change the cluster",
+            _near("command group", noun, known),
         )
     return found
 
@@ -182,7 +182,8 @@ def find(noun: str, verb: str) -> RegisteredChange:
     found = changes_of(noun)
     if verb not in found:
         raise UsageError(
-            f"cannot plan a change: `{noun} {verb}` is not a command that changes the cluster", _near(verb, found)
+            f"cannot plan a change: `{noun} {verb}` is not a command that changes the cluster",
+            _near("subcommand", verb, found),
         )
     return found[verb]
 
@@ -193,8 +194,8 @@ def changes() -> Iterator[RegisteredChange]:
         yield from entries_of(noun, RegisteredChange).values()
 
 
-def _near(name: str, known: Mapping[str, Any] | tuple[str, ...]) -> str:
+def _near(kind: str, name: str, known: Mapping[str, Any] | tuple[str, ...]) -> str:
     from difflib import get_close_matches
 
     near = get_close_matches(name, known, 1)
-    return f"did you mean {near[0]}?" if near else f"choose from: {', '.join(known)}"
+    return f"did you mean the {kind} `{near[0]}`?" if near else f"choose one of these {kind}s: {', '.join(known)}"

@@ -18,7 +18,7 @@ from logctl.errors import StalePlan, UsageError
 
 MISSING: Final = "(not there)"
 _ENDED_BY_ITSELF: Final = {
-    "move": "the reassignment of {name} had already ended, and was not cancelled",
+    "move": "the reassignment of {name} had already ended, so there was nothing to cancel",
     "member": "member {name} had already left",
 }
 """Kinds of resources that end without an operator, with the message for that case."""

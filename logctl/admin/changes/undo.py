@@ -53,7 +53,7 @@ class TakeBack(NamedTuple):
             tuple(_turned_round(one, state_of(snapshot, one.resource), self.record) for one in changes),
             tuple(_way_back(plan, step) for step in kept),
             () if steps else (f"plan {self.record.plan_id} has nothing to undo",),
-            tuple(f"not undone: {reason}" for reason in reasons),
+            tuple(dict.fromkeys(f'cannot undo "{step.sentence}": {reason}' for step, reason in hopeless)),
             plan.cluster_id if plan.wants.needs_no_broker else snapshot.cluster_id,
             plan.wants,
         )

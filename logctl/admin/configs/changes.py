@@ -218,7 +218,7 @@ class _Part:
 
     def _near(self, name: str) -> str:
         near = near_names(name, self.names)
-        return f"did you mean {' or '.join(near)}?" if near else ""
+        return f"did you mean the setting {' or '.join(near)}?" if near else ""
 
     def refuse_typos(self) -> None:
         """Raises OperationFailed for a setting that is to be taken away, or entries of it, and that does not exist."""
@@ -402,7 +402,7 @@ def _altered(name: str, value: Any) -> tuple[int, str | None]:
     if value == HIDDEN:
         raise UsageError(
             f"the plan does not contain the value of {name}: plans never store secrets",
-            f"instead of applying the plan, repeat the command that made it, with {name} among its settings",
+            f"do not apply the saved plan: run the original command again, and give {name} in that command",
         )
     return _SET, value
 

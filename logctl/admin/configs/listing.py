@@ -20,7 +20,9 @@ class LayerItem(TypedDict):
 
 class SettingItem(TypedDict):
     name: str
-    entity_kind: Annotated[str, "entity type: topic, broker, all (brokers), group, client-metrics or broker-logger"]
+    entity_kind: Annotated[
+        str, "entity type: topic, broker, group, client-metrics, broker-logger or all (the defaults for all brokers)"
+    ]
     entity_name: str
     value: Annotated[str | None, "the setting's effective value; null for a secret"]
     source: Annotated[str, "where the setting's effective value comes from"]

@@ -50,7 +50,8 @@ def _config(present: Mapping[str, str], arguments: Arguments) -> dict[str, str]:
             raise UsageError(
                 f"connector {arguments['name']}: setting {key} contains the literal text {HIDDEN!r} instead of a "
                 "secret",
-                "write the real secret in the connector setting, or refer to a config provider such as ${env:NAME}",
+                f"replace {HIDDEN!r} in connector setting {key} with the secret, or with a config provider "
+                "reference such as ${env:NAME}",
             )
     return {key: value for key, value in present.items() if key not in arguments["unset"]} | changed
 
@@ -94,7 +95,7 @@ def _delete(api: ConnectApi, arguments: Arguments) -> Result:
             return f"deleted connector {name}", None
         backoff.pause(api.deadline)
     raise DeadlineExceeded(
-        f"the deletion of connector {name} was not confirmed {api.deadline.limit}",
+        f"the Connect worker did not report connector {name} as deleted {api.deadline.limit}",
         f"run `logctl connector list` to check whether connector {name} still exists",
     )
 

@@ -62,7 +62,9 @@ class DescribedConnector(ListedConnector):
 
 
 class ConnectorOffset(TypedDict):
-    name: Annotated[str, "TOPIC:PARTITION of a sink connector's offset, or a source connector's partition as JSON"]
+    name: Annotated[
+        str, "the partition that the offset belongs to: TOPIC:PARTITION for a sink connector, JSON for a source"
+    ]
     partition: dict[str, Any] | None
     offset: dict[str, Any]
 

@@ -207,8 +207,8 @@ def _unmasked(definition: ConnectorDefinition, present: Connector | None) -> dic
         if HIDDEN in value and masked.get(key) != value:
             raise UsageError(
                 f"connector {definition.name}: setting {key} contains the literal text {HIDDEN!r} instead of a secret",
-                f"write the real secret in connector setting {key}, or refer to a config provider such as "
-                "${env:NAME}",
+                f"replace {HIDDEN!r} in connector setting {key} with the secret, or with a config provider "
+                "reference such as ${env:NAME}",
             )
     return {key: clear[key] if HIDDEN in value else value for key, value in sorted(config.items())}
 
@@ -290,4 +290,4 @@ def _diff_line(key: str, old: str | None, new: str | None, passwords: Passwords)
     was, now = masked_value(key, old or "", passwords), masked_value(key, new or "", passwords)
     if old is None or new is None:
         return f"+ {key}: {now}" if old is None else f"- {key}: {was}"
-    return f"~ {key}: {was} -> {now}" if was != now else f"~ {key}: {now} (the hidden secret changes)"
+    return f"~ {key}: {was} -> {now}" if was != now else f"~ {key}: {now} (the secret in this setting changes)"

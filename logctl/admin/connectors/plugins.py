@@ -98,7 +98,9 @@ def unknown_plugin(api: ConnectApi, plugin: str) -> OperationFailed | None:
     if any(_is_named(class_name, plugin) for class_name in installed):
         return None
     near = near_names(plugin.rpartition(".")[2], [class_name.rpartition(".")[2] for class_name in installed])
-    hint = f"did you mean {near[0]}?" if near else "run `logctl connector plugins` to list the installed plugins"
+    hint = "run `logctl connector plugins` to list the installed plugins"
+    if near:
+        hint = f"did you mean the connector plugin {near[0]}?"
     return NotFound(f"the Connect worker has no plugin {plugin}", hint)
 
 

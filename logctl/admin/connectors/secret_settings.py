@@ -64,7 +64,8 @@ def with_secrets(
             if warnings is None:
                 raise UsageError(f"{definition.where}: {error.message}", error.hint) from None
             warnings.append(
-                f"{definition.where}: connector setting {key} was not compared with its current value: {error.message}"
+                f"{definition.where}: connector setting {key} was not compared with its current value, because the "
+                f"secret that the file refers to cannot be read ({error.message})"
             )
             config[key] = (present or {}).get(key, config[key])
         session.deadline.renew()

@@ -153,7 +153,9 @@ def matches(name: str, patterns: Iterable[str]) -> bool:
 
 def unknown_connector(name: str, existing: Iterable[str] = ()) -> NotFound:
     near = near_names(name, existing)
-    hint = f"did you mean {' or '.join(near)}?" if near else "run `logctl connector list` to list the connectors"
+    hint = "run `logctl connector list` to list the connectors"
+    if near:
+        hint = f"did you mean the connector {' or '.join(near)}?"
     if is_pattern(name):
         hint = f"to select every matching connector, use --matching '{name}'"
     return NotFound(f"connector {name} does not exist", hint)

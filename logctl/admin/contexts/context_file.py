@@ -142,7 +142,7 @@ class _Reader:
         for name, (key, _) in fields.items():
             if name not in known:
                 near = get_close_matches(name, known, 1)
-                hint = f"did you mean {near[0]}?" if near else f"choose from: {', '.join(known)}"
+                hint = f"did you mean the field {near[0]}?" if near else f"choose from: {', '.join(known)}"
                 raise self._wrong(key, f"{what} has no field {name}", hint)
 
     def _wrong(self, node: yaml.Node, sentence: str, hint: str = "") -> UsageError:

@@ -18,7 +18,11 @@ class ListedContext(TypedDict):
         str | None, "comma-separated bootstrap addresses; null if the client properties set them"
     ]
     cluster_id: Annotated[str | None, "the expected cluster id; null if any cluster is accepted"]
-    guard: Annotated[str, "the context's protection against changes: none, confirm, type-name or read-only"]
+    guard: Annotated[
+        str,
+        "the context's protection against changes: none, confirm, read-only or type-name (a risky change must be "
+        "confirmed with the name of the resource)",
+    ]
     colour: str | None
 
 

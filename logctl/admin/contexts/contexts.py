@@ -108,7 +108,8 @@ class Contexts(NamedTuple):
         from difflib import get_close_matches
 
         near = get_close_matches(name, self.contexts, 3)
-        hint = f"did you mean {' or '.join(near)}?" if near else "run `logctl context list` to list the contexts"
+        guess = f"did you mean the context {' or '.join(near)}?"
+        hint = guess if near else "run `logctl context list` to list the contexts"
         raise UsageError(f"there is no context {name}", hint)
 
     def with_context(self, context: Context) -> Contexts:

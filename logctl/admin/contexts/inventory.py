@@ -176,7 +176,8 @@ def refuse_secret(name: str, value: str) -> None:
     """Raises UsageError for a node setting that holds a password or a key."""
     if looks_secret(name) and "${" not in value:
         raise UsageError(
-            f"node setting {name} is a secret, and its value would be stored in logctl's change plan and audit journal",
+            f"node setting {name} is a secret and cannot be given in clear text: logctl would store the value in its "
+            "change plan and audit journal",
             f"keep the secret in a file on the node's machine, and write {name}=${{file:PATH:KEY}}",
         )
 
@@ -280,7 +281,7 @@ def select(hosts: Mapping[str, RemoteHost], names: Sequence[str]) -> list[str]:
         known = name if name in hosts else by_id.get(name)
         if known is None:
             near = get_close_matches(name, hosts, 1)
-            hint = f"did you mean {near[0]}?" if near else f"known nodes: {', '.join(hosts)}"
+            hint = f"did you mean the node {near[0]}?" if near else f"known nodes: {', '.join(hosts)}"
             raise UsageError(f"the context lists no node {name}", hint)
         found[known] = None
     return list(found)

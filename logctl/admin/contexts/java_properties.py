@@ -84,7 +84,7 @@ def _other_login(given: LoginProperties) -> dict[str, str]:
     raise UsageError(
         "logctl cannot configure Java clients, such as a Connect worker or Flink, to log in to Kafka with "
         f"{TOKEN_COMMAND if given.mechanism == 'OAUTHBEARER' else 'AWS IAM'}",
-        f"use a password, a client certificate, Kerberos, or {ENDPOINT}",
+        f"log in to Kafka with a password, a client certificate, Kerberos, or OAuth with {ENDPOINT}",
     )
 
 

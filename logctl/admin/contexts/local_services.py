@@ -80,7 +80,7 @@ def _chosen(kind: ServiceKind, present: list[LocalService], remembered: list[Loc
     choices = (f"{_IDENTITY_NAMES[kind.name]} {name} ({_state(instances[name])})" for name in sorted(instances))
     start = f", or start the default service with `logctl {kind.name} run`" if default in instances else ""
     raise AmbiguousService(
-        f"cannot choose a {kind.title}: the cluster has several on this machine, identified by {', '.join(choices)}",
+        f"this machine has more than one {kind.title} for the Kafka cluster, and none was chosen: {', '.join(choices)}",
         f"give --{kind.name} URL, or set {kind.prefix}url in the context{start}",
     )
 

@@ -162,7 +162,7 @@ def unknown_names(given: Iterable[Given]) -> list[str]:
 
 def _guess(name: str) -> str:
     candidates = near(name)
-    return f"did you mean {' or '.join(candidates)}?" if candidates else ""
+    return f"did you mean the client property {' or '.join(candidates)}?" if candidates else ""
 
 
 def holds_secret(name: str, value: str) -> bool:
@@ -204,7 +204,8 @@ def parse_properties(pairs: Iterable[str]) -> ClientProperties:
 
 def _refuse_prompt(purpose: str) -> str:
     raise UsageError(
-        f"{purpose}: this command cannot prompt for a secret", "give the secret's source as env:NAME or file:PATH"
+        f"{purpose}: a secret is needed, but this command cannot prompt for one",
+        "give the secret's source as env:NAME or file:PATH",
     )
 
 

@@ -73,7 +73,7 @@ class Approach(NamedTuple):
 
 def refuse_to_ask(purpose: str) -> NoReturn:
     """For work without an operator, such as completion. Raises UsageError."""
-    raise UsageError(f"{purpose}: this command cannot prompt for a secret")
+    raise UsageError(f"{purpose}: a secret is needed, but this command cannot prompt for one")
 
 
 def approach(target: ClusterTarget, ask: Ask = refuse_to_ask) -> Approach:

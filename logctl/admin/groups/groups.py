@@ -214,5 +214,5 @@ def unknown_group(name: str, existing: Mapping[str, GroupOverview] | Iterable[st
     if listed is not None:
         return OperationFailed(f"group {name} is of type {listed.kind}, which logctl cannot describe on this cluster")
     near = near_names(name, existing)
-    hint = f"did you mean {' or '.join(near)}?" if near else "run `logctl group list` to list the groups"
+    hint = f"did you mean the group {' or '.join(near)}?" if near else "run `logctl group list` to list the groups"
     return OperationFailed(f"group {name} does not exist", hint)

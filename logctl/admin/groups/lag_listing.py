@@ -46,7 +46,8 @@ class LaggingPartition(TypedDict):
     lag_rate: Annotated[float | None, "records per second by which the lag grows; negative while it shrinks"]
     verdict: Annotated[
         Word | None,
-        "the group's progress on the partition: ok, warning, rewinding, stalled or stopped (the worst); null: unknown",
+        "the group's progress on the partition, from best to worst: ok, warning, rewinding, stalled or stopped; "
+        "null: unknown",
     ]
     reason: str
     member: Annotated[str | None, "the group member that the partition is assigned to"]
@@ -59,7 +60,9 @@ class LaggingGroup(TypedDict):
     type: str
     state: str
     total_lag: Annotated[int | None, "the sum of all known partition lags; null if no lag is known"]
-    total_uncommitted_lag: Annotated[int | None, "the total lag of read_uncommitted consumers"]
+    total_uncommitted_lag: Annotated[
+        int | None, "the group's lag over all partitions, including records of open transactions"
+    ]
     time_lag_ms: Annotated[int | None, "age of the oldest unread record in any of the group's partitions"]
     commit_rate: float | None
     produce_rate: float | None
@@ -246,7 +249,11 @@ def _headline(item: Mapping[str, Any]) -> str:
             if item["total_uncommitted_lag"] != item["total_lag"]
             else []
         ),
-        *([f"{counted(unknown_count, 'partition')} without a committed or end offset"] if unknown_count else []),
+        *(
+            [f"lag unknown for {counted(unknown_count, 'partition')} (no committed or end offset)"]
+            if unknown_count
+            else []
+        ),
         *([f"oldest unread record {duration_text(item['time_lag_ms'])} old"] if item["time_lag_ms"] else []),
         *([f"reads {rate_count_text(item['commit_rate'])}"] if item["commit_rate"] is not None else []),
         *([f"producers write {rate_count_text(item['produce_rate'])}"] if item["produce_rate"] is not None else []),

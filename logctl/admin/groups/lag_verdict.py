@@ -99,10 +99,10 @@ class LagVerdict(NamedTuple):
         return None if self.commit_rate is None or self.produce_rate is None else self.produce_rate - self.commit_rate
 
 
-_WITHIN_COMMITS: Final = "the group's lag is at most the number of records produced in two commit intervals"
+_WITHIN_COMMITS: Final = "the group keeps up: its lag is at most the records produced in two of its commit intervals"
 """There is no backlog, so a time to catch up would only measure the noise of the two rates."""
 _NO_COMMIT: Final = LagVerdict(None, "the group has no committed offset")
-_EMPTY: Final = LagVerdict("ok", "there are no records to read")
+_EMPTY: Final = LagVerdict("ok", "the partition has no records to read")
 _NO_END: Final = LagVerdict(None, "the partition's end offset is unknown")
 
 
@@ -173,7 +173,8 @@ def _word(points: _Whole, known: LagFacts, lag: int, patience_s: float) -> tuple
     last = points[-1]
     if known.start is not None and last.committed < known.start:
         gone = known.start - last.committed
-        return "warning", f"the group missed {counted(gone, 'deleted record')} from offset {last.committed} on"
+        were = "was" if gone == 1 else "were"
+        return "warning", f"{counted(gone, 'record')} from offset {last.committed} on {were} deleted before being read"
     if known.log_end is not None and last.committed > known.log_end:
         return (
             "warning",
@@ -198,7 +199,7 @@ def _word(points: _Whole, known: LagFacts, lag: int, patience_s: float) -> tuple
     if too_long:
         return "stalled", f"the committed offset has not moved for {_seconds(still_s)}, with {unread}"
     if not moved:
-        return None, f"{unread}; {_seconds(still_s)} without progress is too short to count as stalled"
+        return None, f"{unread}; {_seconds(still_s)} without progress by the group is too short to count as stalled"
     return _keeps_up(points, lag)
 
 
@@ -210,7 +211,7 @@ def _keeps_up(points: _Whole, lag: int) -> tuple[Word | None, str]:
         return "ok", _WITHIN_COMMITS
     empty = sum(point.lag == 0 for point in points)
     if empty * 2 >= len(points):
-        return "ok", "the group's lag is zero most of the time"
+        return "ok", "the group keeps up: its lag is zero most of the time"
     middle = len(points) // 2
     earlier, later = (min(point.lag for point in half) for half in (points[:middle], points[middle:]))
     if later < earlier and commit_rate > produce_rate:

@@ -120,8 +120,8 @@ def _with_held_back(verdict: LagVerdict, partitions: Iterable[PartitionLag]) -> 
     count = sum(entry.held_back for entry in held)
     named = sorted({str(entry.waits_for) for entry in held if entry.waits_for is not None}) or ["a transaction"]
     more = f" and {len(named) - 1} more" if len(named) > 1 else ""
-    records = "1 record waits" if count == 1 else f"{count} records wait"
-    return verdict._replace(reason=f"{verdict.reason}; {records} for {named[0]}{more} to end")
+    records = "1 newer record" if count == 1 else f"{count} newer records"
+    return verdict._replace(reason=f"{verdict.reason}; {records} cannot be read before the end of {named[0]}{more}")
 
 
 def _or_unknown(offset: int | None) -> int:

@@ -36,7 +36,10 @@ class DescribedMember(TypedDict):
     host: str
     epoch: Annotated[int | None, "the member epoch; null in classic groups"]
     assignment: Annotated[dict[str, list[int]] | None, "the member's assigned partitions by topic; null: not reported"]
-    target: Annotated[dict[str, list[int]] | None, "the member's target assignment by topic; null: not reported"]
+    target: Annotated[
+        dict[str, list[int]] | None,
+        "the partitions, by topic, that the group member is to own after the rebalance; null: not reported",
+    ]
     subscribed: Annotated[
         list[str], "the member's subscribed topics and /regular expressions/; empty in classic groups"
     ]

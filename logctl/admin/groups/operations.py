@@ -69,7 +69,7 @@ def moving(group: str, state: State, offsets: Mapping[TopicPartition, int], sent
         before = {"state": state["state"], "offsets": held}
     change = Change(resource, before, {"offsets": {key(at): offset for at, offset in offsets.items()}})
     back = Undo(
-        "group.delete", f"delete group {group}, which was created by setting its offsets",
+        "group.delete", f"delete group {group}, which did not exist before logctl set its offsets",
         {"group": group}, Risk.DESTRUCTIVE,
     )  # fmt: skip
     if state is not None:

@@ -43,7 +43,7 @@ def peek(
     if before < 0 or after < 0 or before + after > MOST:
         raise UsageError(
             f"the number of records to show around a committed offset must be from 0 to {MOST}",
-            f"give --before and --after numbers of 0 or more that add up to at most {MOST}",
+            f"give --before and --after record counts of 0 or more that add up to at most {MOST}",
         )
     found = lag_of_groups(cluster, GroupSelection((group,)), deadline, times=False)
     entries = [

@@ -78,7 +78,7 @@ def one_target(targets: Sequence[ResetTarget | None]) -> ResetTarget:
     given = [target for target in targets if target is not None]
     if len(given) != 1:
         raise UsageError(
-            "resetting offsets needs exactly one target: "
+            "resetting offsets needs exactly one position to reset to: "
             + (f"{len(given)} were given" if given else "none was given"),
             "give one of --to-earliest, --to-latest, --to-current, --to-offset, --shift-by, --to-datetime, "
             "--by-duration or --from-file",

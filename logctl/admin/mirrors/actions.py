@@ -70,8 +70,8 @@ def _stopping(
             writer.write_phase(MirrorPhase(), deadline)
             _unstopped_control(target, name, deadline)
             hint = (
-                "the failover was rolled back, so the mirror is active again: restart `logctl mirror run` if it has "
-                f"exited; {refused.hint}"
+                "the failover was rolled back, so the mirror is active again (restart `logctl mirror run` if it has "
+                f"exited); {refused.hint}"
             )
             raise FailoverRefused(refused.message, hint) from None
         except LogctlError as error:
@@ -151,7 +151,9 @@ def _move_groups(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadl
             if group not in planned:
                 cluster.warn_operator(f"{outcomes.sentences[resource]} (the preview did not list this group)")
         elif group in phase.groups:
-            outcomes.sentences[resource] = f"the offsets of group {group} were already moved to the target cluster"
+            outcomes.sentences[resource] = (
+                f"an earlier run of this failover already moved the offsets of group {group} to the target cluster"
+            )
         elif group in planned and outcomes[resource] is None:
             reasons = group_exceptions(group, found) or [f"group {group} has no offsets to move to the target cluster"]
             outcomes[resource] = OperationFailed("; ".join(reasons), _REPEAT)
@@ -208,7 +210,8 @@ def _complete(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline
     while held_back_plans(cluster, definition, deadline):
         if patience.expired:
             message = (
-                f"the target cluster still lacks topic settings or ACLs that the failover of mirror {name} applies"
+                f"the failover of mirror {name} is not complete: some topic settings or ACLs of the source cluster "
+                "are not yet in effect on the target cluster"
             )
             raise OperationFailed(message, _REPEAT)
         backoff.pause(patience)

@@ -32,10 +32,10 @@ from logctl.mirror.progress import PartitionStop, StopCause
 from logctl.mirror.source_history import SourceHistory
 
 _POLL_S: Final = 0.25
-_WITHOUT_SOURCE: Final = "to fail over without the records that are not copied, use --source-lost"
+_WITHOUT_SOURCE: Final = "to fail over without the uncopied records, run `logctl mirror failover --source-lost`"
 FOLLOW_HINT: Final = (
-    "repeat the failover after the mirror's next check of the source cluster: `logctl mirror run` checks at its "
-    "start, and then every --topic-interval; `logctl mirror status` shows the mirror's problems"
+    "wait for the mirror's next check of the source cluster (at the start of `logctl mirror run`, then every "
+    "--topic-interval), and repeat the failover; `logctl mirror status` shows the mirror's problems"
 )
 _WITHOUT_SCHEMAS: Final = "to fail over without copying the schemas, first run the mirror without --schemas"
 
@@ -156,7 +156,8 @@ class CatchUp:
             raise self.refusal(
                 f"partition {partition_label(min(replaced))} on the source no longer holds the records that the "
                 "mirror read there, for example after a restore from a backup",
-                "start `logctl mirror run`; `logctl mirror status` then shows how to resume copying",
+                "start `logctl mirror run`, so that the mirror detects the changed source partition and stops copying "
+                "it; `logctl mirror status` then shows how to resume",
             )
 
     def _refuse_growth(self, logs: Mapping[TopicPartition, LogBounds], deadline: Deadline) -> None:

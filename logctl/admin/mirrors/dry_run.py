@@ -42,7 +42,7 @@ class DryRunTopic(TypedDict):
     ]
     size_bytes: Annotated[int | None, "bytes to copy, estimated from the size of the logs on the source cluster"]
     settings: Annotated[dict[str, str], "topic settings that would be set on the target cluster now"]
-    held_back: Annotated[dict[str, str], "topic settings that would be set on the target cluster only at failover"]
+    held_back: Annotated[dict[str, str], "topic settings that the mirror would not set on the target until a failover"]
     left_out: Annotated[dict[str, str], "the source topic's settings that would not be copied, with the reasons"]
     reason: Annotated[str | None, "why the mirror would stop copying the topic, or skip it"]
 
@@ -50,7 +50,7 @@ class DryRunTopic(TypedDict):
 class DryRunAcls(TypedDict):
     add: list[str]
     delete: list[str]
-    held_back: Annotated[list[str], "ACLs that would be added on the target cluster only at failover"]
+    held_back: Annotated[list[str], "ACLs that the mirror would not add on the target cluster until a failover"]
     other_resources: Annotated[int, "number of the source cluster's ACLs not copied: they concern no topic or group"]
 
 

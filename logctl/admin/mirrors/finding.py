@@ -62,9 +62,13 @@ def mirror_name(session: Session, name: str | None) -> str:
             "a mirror stores its state on its target cluster: name that cluster with --to",
         )
     if name is None and len(names) > 1:
-        raise UsageError(f"several mirrors copy to this cluster: {listed(names, 10)}", "name one mirror")
+        raise UsageError(
+            f"no mirror was named, and this cluster is the target of several mirrors: {listed(names, 10)}",
+            "name one mirror",
+        )
     if name is not None and name not in names:
-        raise OperationFailed(f"mirror {name} does not exist on this cluster", f"choose from: {listed(names, 10)}")
+        hint = f"choose one of these mirrors: {listed(names, 10)}"
+        raise OperationFailed(f"mirror {name} does not exist on this cluster", hint)
     return name or names[0]
 
 

@@ -63,7 +63,9 @@ class ListedMirrorTopic(TypedDict):
     ]
     behind: Annotated[int | None, "number of records not yet copied, which would be lost if the source failed now"]
     is_exact: Annotated[
-        bool, "false if the count of uncopied records is an upper limit, or from the mirror's last status report"
+        bool,
+        "false if the count of uncopied records is only an upper limit, or if that count was taken from the mirror's "
+        "last status report",
     ]
     behind_ms: Annotated[int | None, "age of the oldest source record not yet copied to the target cluster"]
     age_ms: Annotated[int | None, "time since the source's end offsets were read to compute the lag; 0: just now"]

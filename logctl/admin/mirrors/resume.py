@@ -26,12 +26,12 @@ from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause
 from logctl.mirror.topic_records import stored_topics
 
 _EFFECTS: Final = {
-    StopCause.TOMBSTONES_EXPIRED: "the target topic may keep record keys that were deleted on the source",
+    StopCause.TOMBSTONES_EXPIRED: "record keys deleted on the source might remain in the target topic",
     StopCause.SOURCE_RECREATED: (
         "the target topic keeps the deleted source topic's records, followed by the new topic's records"
     ),
-    StopCause.SOURCE_TRUNCATED: "the target topic keeps the records that the source topic has lost",
-    StopCause.TARGET_RECREATED: "records that existed only in the deleted target topic are lost",
+    StopCause.SOURCE_TRUNCATED: "records that were copied and then lost on the source stay in the target topic",
+    StopCause.TARGET_RECREATED: "the target topic was deleted earlier, so records that existed only there are lost",
     StopCause.FOREIGN_RECORDS: "records that the mirror did not write stay in the target topic",
 }
 
@@ -134,8 +134,8 @@ def _new_settings(control: MirrorControl, stops: Mapping[TopicPartition, Partiti
     for topic, topic_id in new_ids.items():
         recreated = stored[topic].recreated if topic in stored else None
         line = (
-            f"{topic} was recreated on the source cluster: once mirroring of all its partitions resumes, the target "
-            "topic gets the new topic's settings"
+            f"source topic {topic} was recreated: once all partitions of the topic are mirrored again, the target "
+            "topic gets the settings of the recreated source topic"
         )
         if recreated is None or recreated.topic_id != topic_id:
             line += "; these settings are not known yet, and may delete records copied before the topic was recreated"

@@ -334,7 +334,7 @@ def _notes(figures: _MirrorFigures, rows: Sequence[ListedMirrorTopic]) -> list[s
     present = [row for row in _with_source(rows) if row["topic"] not in figures.deleted_topics]
     loss = f"; {_loss(_summed(present), failed_over_ms is not None)}" if present else ""
     if loss and any(row["cause"] == StopCause.RECORDS_LEFT_OUT.value for row in rows):
-        loss += ", not counting uncopied records before the offsets at which this mirror started"
+        loss += "; the target also lacks older records, from before the offsets at which this mirror started"
     notes = [f"mirror {name} {state}{loss}"]
     notes += [f"mirror {name}: {problem}" for problem in mirror_problems(figures.mirror.control)]
     stopped = [row for row in _by_topic(rows) if row["stopped"]]

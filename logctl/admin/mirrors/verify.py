@@ -231,7 +231,7 @@ def _reasons(row: VerifiedCopy) -> str:
         (row["expired"], "record", "not compared: removed by retention from the source or the target"),
         (row["compacted"], "record", "not compared: removed by compaction from the source or the target"),
         (row["unmapped"], "record", "not compared: too old for the mirror to match source and target offsets"),
-        (row["skipped"], "offset", "skipped by `mirror resume`"),
+        (row["skipped"], "source offset", "never copied: skipped by `mirror resume`"),
     ]
     return "; ".join(f"{counted(number, noun)} {reason}" for number, noun, reason in reasons if number)
 

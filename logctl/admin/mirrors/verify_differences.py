@@ -28,7 +28,7 @@ _SENTENCES: Final[dict[DifferenceKind, str]] = {
     ),
     "key_extra": (
         "the target topic still has a record key that is gone from the source topic (the key's newest record was at "
-        "source offset {source}, target offset {target})"
+        "source offset {source}, and was copied to target offset {target})"
     ),
 }
 

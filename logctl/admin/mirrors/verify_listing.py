@@ -43,12 +43,18 @@ class VerifiedCopy(TypedDict):
         int,
         "number of differences: unequal records, records on one cluster only, and wrong offset translations",
     ]
-    expired: Annotated[int, "number of records that retention has removed on only the source or only the target"]
-    compacted: Annotated[int, "number of records that compaction has removed on only the source or only the target"]
-    unmapped: Annotated[
-        int, "number of records not compared because their offsets are too old for the mirror to translate"
+    expired: Annotated[
+        int, "number of records that retention has removed on one of the mirror's two clusters, but not on the other"
     ]
-    lag: Annotated[int | None, "number of source offsets that the mirror has not copied yet; they are not verified"]
+    compacted: Annotated[
+        int, "number of records that compaction has removed on one of the mirror's two clusters, but not on the other"
+    ]
+    unmapped: Annotated[
+        int, "number of records not compared with their copies: their offsets are too old for the mirror to translate"
+    ]
+    lag: Annotated[
+        int | None, "number of source offsets not yet copied, and so left out of the comparison of source and target"
+    ]
     skipped: Annotated[int, "number of source offsets that `mirror resume` skipped without copying"]
     first_difference: ListedDifference | None
     problem: Annotated[

@@ -72,7 +72,7 @@ def write_files(folder: Path, texts: Mapping[str, str], interval_s: int, *, over
         manifest = SetupManifest(interval_s, digests)
         replace_file(folder / _MANIFEST, json.dumps(manifest._asdict(), indent=2) + "\n", 0o666)
     except OSError as error:
-        hint = "name a writable folder for the monitoring files"
+        hint = "name a writable folder for the generated Prometheus and Grafana files"
         raise OperationFailed(f"cannot write {error.filename or folder}: {error.strerror}", hint) from None
     return lines
 

@@ -38,7 +38,7 @@ def given_targets(texts: Mapping[TargetRole, Sequence[str]]) -> list[ScrapeTarge
 def _address(text: str, source: str) -> str:
     found = _ENDPOINT.fullmatch(text)
     if not found or not 0 < int(found[2]) < 65536:
-        problem = f"{text!r} is not a metrics endpoint"
+        problem = f"{text!r} is not the HOST:PORT of a metrics endpoint"
         if "@" in text:
             problem = "a metrics endpoint must not contain a user name or a password"
         raise UsageError(f"{source}: {problem}", "write the endpoint as HOST:PORT, such as kafka1:9404")
@@ -94,7 +94,11 @@ def _context_of(folder: Path, label: str, bootstrap: str) -> str:
 
 def _cluster_label(name: str | None, folder: Path | None) -> str:
     if name is None and folder is None:
-        raise UsageError("the given metrics endpoints need a cluster name to label their metrics", "add --cluster NAME")
+        raise UsageError(
+            "--cluster is missing: logctl needs a cluster name for the `cluster` label of the metrics from the "
+            "endpoints given with --node, --exporter or --service",
+            "add --cluster NAME",
+        )
     label = folder.name if name is None and folder else name or ""
     if not _CLUSTER_NAME.fullmatch(label):
         hint = "give --cluster a name of at most 63 letters, digits, '.', '_' and '-', starting with a letter or digit"
@@ -109,7 +113,7 @@ def _distinct(targets: Sequence[ScrapeTarget]) -> list[ScrapeTarget]:
         first = by_address.setdefault(target.address.lower().replace("localhost:", "127.0.0.1:"), target)
         if first.role != target.role:
             problem = f"metrics endpoint {target.address} is given with both --{first.role} and --{target.role}"
-            raise UsageError(problem, "give each endpoint with only one of --node, --exporter and --service")
+            raise UsageError(problem, "do not repeat an endpoint across --node, --exporter and --service")
     return list(by_address.values())
 
 

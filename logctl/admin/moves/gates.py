@@ -59,7 +59,8 @@ def rack_gates(
 
     without = [str(broker) for broker, rack in sorted(racks.items()) if rack is None]
     if 0 < len(without) < len(racks):
-        yield ClosedGate("racks", f"only some brokers have a rack; brokers without broker.rack: {listed(without)}")
+        rackless = f"broker{'s' * (len(without) > 1)} {listed(without)}"
+        yield ClosedGate("racks", f"only some brokers have a rack: broker.rack is not set on {rackless}")
     if fewer := [move for move in moves if spread(move.after) < min(spread(move.before), len(move.after))]:
         yield ClosedGate("racks", f"the replicas of these partitions would be in fewer racks than now: {_names(fewer)}")
     elif len(without) < len(racks) and (doubtful := [move for move in moves if may_lose_rack(move)]):

@@ -67,7 +67,10 @@ class MoveGoal(NamedTuple):
                 "add a reassignment goal, for example --balance bytes, --drain 4 or --replace 4=5",
             )
         if not 0 <= self.tolerance_percent <= 100:
-            raise UsageError("--tolerance must be a percentage from 0 to 100", "write for example --tolerance 5")
+            raise UsageError(
+                "--tolerance must be a percentage from 0 to 100",
+                "for example, --tolerance 5 lets a broker's load differ from its share by 5 percent",
+            )
         if twice := [broker for broker in self._brokers if self._brokers.count(broker) > 1]:
             raise UsageError(
                 f"broker {twice[0]} is named twice in --drain, --replace or --exclude",

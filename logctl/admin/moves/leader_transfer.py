@@ -36,7 +36,8 @@ class TransferLeader(NamedTuple):
             place_text(one.place) for one in chosen if self.broker not in {*one.partition.isr} & {*one.target}
         ]:
             hint = "run `logctl partition move` to place a replica on the broker"
-            raise Declined(f"broker {self.broker} has no in-sync replica of {listed(unfit)}", hint)
+            partitions = f"partition{'s' * (len(unfit) > 1)} {listed(unfit)}"
+            raise Declined(f"broker {self.broker} has no in-sync replica of {partitions}", hint)
         targets = [TargetReplicas(one.place, tuple(sorted(one.target, key=self.broker.__ne__))) for one in chosen]
         plan = reordered_and_elected(f"transfer partition leadership to broker {self.broker}", targets, snapshot)
         return (

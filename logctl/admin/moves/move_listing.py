@@ -142,7 +142,9 @@ class ListedThrottle(TypedDict):
     setting: str
     value: str
     plan_id: Annotated[
-        str | None, "id of the reassignment that set the throttle; null: not in this machine's audit journal"
+        str | None,
+        "id of the reassignment that set the throttle; null if `logctl audit list` on this machine shows no such "
+        "reassignment",
     ]
     left_over: Annotated[
         bool,

@@ -83,7 +83,7 @@ def _write_rates(plan: Mapping[str, Any]) -> list[str]:
 def _totals(plan: Mapping[str, Any]) -> list[str]:
     risks = [f"risk: {risk}" for risk in plan["risks"]]
     if not plan["partitions"]:
-        return [f"{plan['name']}: nothing to move", *risks]
+        return [f"no replica has to move in order to {plan['name']}", *risks]
     least = "" if plan["least_bytes"] is None else f"; no plan can copy less than {size_text(plan['least_bytes'])}"
     work = f"{counted(plan['waves'], 'wave')}, {counted(plan['leader_changes'], 'leader change')}"
     if plan["duration_ms"]:

@@ -86,7 +86,7 @@ class FillNode(NamedTuple):
                 f"broker {self.node_id} accepts no new replicas: its log directories are cordoned or offline",
                 f"run `logctl node undrain {self.node_id}` to lift the cordon and move replicas to the broker",
             )
-        title = f"give broker {self.node_id} its share of the replicas"
+        title = f"give broker {self.node_id} an even share of the cluster's replicas, by count"
         wanted, planned = MoveGoal("replicas", fill=self.node_id).targets(snapshot)
         if not wanted:
             return Plan(

@@ -80,7 +80,8 @@ class RemoveLeftovers(NamedTuple):
             for one in claims
             if not one.is_left_over
         ]
-        notes = () if plan.steps else ("no finished reassignment in this machine's audit journal has left a throttle",)
+        none_left = "no throttle remains from the finished reassignments that this machine's audit journal records"
+        notes = () if plan.steps else (none_left,)
         return plan._replace(notes=notes, warnings=(*in_use, *foreign_throttle_warnings(snapshot)))
 
 

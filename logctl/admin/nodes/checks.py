@@ -311,7 +311,7 @@ def _how_late(one: QuorumReplica) -> str:
         return f"is {one.behind_ms / 1000:.0f} s behind the quorum leader"
     if one.behind_records is not None:
         return f"is {one.behind_records} records behind the quorum leader"
-    return "has not fetched from the quorum leader"
+    return "has not yet fetched from the current quorum leader"
 
 
 # -- brokers, directories and moves ------------------------------------------------------------------------------------
@@ -389,7 +389,7 @@ def _stuck_moves(view: ClusterView, limits: HealthThresholds) -> Iterator[_Findi
             hint = f"start the reassignment's offline brokers, or run `logctl reassign cancel {topic}:{number}`"
             yield _Finding(Severity.WARNING, subject, sentence, hint)
         elif move.still_s is not None and move.still_s >= limits.still_s:
-            lack = "" if move.behind_records is None else f", and is {move.behind_records} records behind"
+            lack = "" if move.behind_records is None else f", and is {move.behind_records} records behind the leader"
             sentence = (
                 f"the reassignment to {_brokers(move.adding)} has made no progress for {move.still_s:.0f} s{lack}"
             )
@@ -479,50 +479,36 @@ def _open_transactions(view: ClusterView, limits: HealthThresholds) -> Iterator[
 
 
 class Check(NamedTuple):
-    """`about`: what it looks for; `needs`: parts of a view without which it cannot be made; `uses`: parts it is better
-    with."""
+    """`needs`: the parts of a view without which the check cannot run; `uses`: parts that improve its findings."""
 
-    about: str
     needs: tuple[str, ...]
     make: Callable[[ClusterView, HealthThresholds], Iterator[_Finding]]
     uses: tuple[str, ...] = ()
 
 
 CHECKS: Final[dict[str, Check]] = {
-    "offline-partitions": Check("partitions without a leader", ("topics",), _offline_partitions),
-    "under-replicated": Check("replicas that are not in sync", ("topics",), _under_replicated, ("moves",)),
-    "under-min-isr": Check("partitions below min.insync.replicas", ("topics", "min_isr"), _under_min_isr),
-    "at-min-isr": Check("partitions at min.insync.replicas", ("topics", "min_isr"), _at_min_isr, ("moves",)),
-    "internal-topics": Check(
-        "internal topics with fewer replicas than configured",
-        ("topics", "factors"),
-        _internal_topics,
-        ("moves", "fenced"),
-    ),
-    "group-coordinators": Check("groups without a coordinator", ("topics", "coordinators"), _group_coordinators),
-    "no-preferred-leader": Check("partitions not led by their preferred replica", ("topics",), _preferred_leader),
-    "controller": Check("a missing or unresponsive active controller", (), _controller, ("quorum",)),
-    "lagging-quorum": Check("lagging voters and observers of the metadata quorum", ("quorum",), _lagging_quorum),
-    "quorum-voters": Check("outdated voter directory ids, or a low or even voter count", ("quorum",), _voters),
-    "missing-brokers": Check("brokers that are offline", ("topics",), _missing_brokers, ("fenced", "log_dirs")),
-    "full-log-dirs": Check("log directories whose volume is nearly full", ("log_dirs",), _log_dirs),
-    "offline-log-dirs": Check("log directories that failed", ("log_dirs",), _offline_log_dirs),
-    "stuck-moves": Check(
-        "reassignments that make no progress", ("moves",), _stuck_moves, ("topics", "log_dirs", "throttles")
-    ),
-    "forgotten-throttles": Check(
-        "throttles that a reassignment left behind", ("topics", "moves", "throttles"), _forgotten_throttles
-    ),
-    "open-listeners": Check("non-loopback listeners without authentication", ("listeners",), _open_listeners),
-    "expiring-certificates": Check("certificates expiring within 30 days", ("certificates",), _expiring_certificates),
-    "uncompacted-logs": Check("logs that cannot be compacted", ("compaction",), _uncompacted),
-    "open-transactions": Check(
-        "open transactions that block read_committed consumers", ("topics", "transactions"), _open_transactions
-    ),
-    "rack-spread": Check("partitions in fewer racks than possible", ("topics",), _rack_spread, ("moves", "log_dirs")),
-    "differing-settings": Check("broker settings that should be equal but differ", ("settings",), _differing_settings),
+    "offline-partitions": Check(("topics",), _offline_partitions),
+    "under-replicated": Check(("topics",), _under_replicated, ("moves",)),
+    "under-min-isr": Check(("topics", "min_isr"), _under_min_isr),
+    "at-min-isr": Check(("topics", "min_isr"), _at_min_isr, ("moves",)),
+    "internal-topics": Check(("topics", "factors"), _internal_topics, ("moves", "fenced")),
+    "group-coordinators": Check(("topics", "coordinators"), _group_coordinators),
+    "no-preferred-leader": Check(("topics",), _preferred_leader),
+    "controller": Check((), _controller, ("quorum",)),
+    "lagging-quorum": Check(("quorum",), _lagging_quorum),
+    "quorum-voters": Check(("quorum",), _voters),
+    "missing-brokers": Check(("topics",), _missing_brokers, ("fenced", "log_dirs")),
+    "full-log-dirs": Check(("log_dirs",), _log_dirs),
+    "offline-log-dirs": Check(("log_dirs",), _offline_log_dirs),
+    "stuck-moves": Check(("moves",), _stuck_moves, ("topics", "log_dirs", "throttles")),
+    "forgotten-throttles": Check(("topics", "moves", "throttles"), _forgotten_throttles),
+    "open-listeners": Check(("listeners",), _open_listeners),
+    "expiring-certificates": Check(("certificates",), _expiring_certificates),
+    "uncompacted-logs": Check(("compaction",), _uncompacted),
+    "open-transactions": Check(("topics", "transactions"), _open_transactions),
+    "rack-spread": Check(("topics",), _rack_spread, ("moves", "log_dirs")),
+    "differing-settings": Check(("settings",), _differing_settings),
 }
-"""Name of a check -> what it looks for and how."""
 
 
 def parts_of(names: Iterable[str]) -> frozenset[str]:

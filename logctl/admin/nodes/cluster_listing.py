@@ -25,7 +25,7 @@ class InfoNode(TypedDict):
     rack: str | None
     controller: Annotated[bool | None, "whether the node is the active controller; null: not reported"]
     fenced: Annotated[bool | None, "whether the broker is fenced (registered but not serving); null: not reported"]
-    release: Annotated[str | None, "the newest metadata.version that the node supports"]
+    release: Annotated[str | None, "the newest metadata.version that the node supports, such as 4.4-IV2"]
 
 
 class ClusterInfo(TypedDict):

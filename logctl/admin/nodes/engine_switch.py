@@ -29,7 +29,7 @@ from logctl.local import local_nodes, metrics_listener, start_options
 from logctl.local.node_engines import ENGINES, kafka_version_of, load_engines, save_engines
 from logctl.tier.engines import apache_obstacle, kafka_version_for, needs_fetched_plugin
 
-ENGINE_NAMES: Final = {"logctl": "logctl's engine", "apache": "Apache Kafka"}
+ENGINE_NAMES: Final = {"logctl": "logctl's own broker", "apache": "Apache Kafka"}
 LOSSES: Final = {
     "apache": (
         "Apache Kafka acknowledges writes before they are on disk: a power failure of all replicas can lose "
@@ -40,7 +40,7 @@ LOSSES: Final = {
         "such clients first",
     ),
     "logctl": (
-        "logctl's engine does not serve share groups, streams groups or two-phase commits: their clients stop "
+        "logctl's own broker does not serve share groups, streams groups or two-phase commits: their clients stop "
         "working, and their stored state is kept",
     ),
 }
@@ -49,7 +49,7 @@ METRICS_WARNINGS: Final = {
     "apache": "nodes stop serving logctl's metrics after the switch to Apache Kafka: if Prometheus scrapes the nodes, "
     "repeat `logctl metrics setup` afterwards, or the alert LogctlNodeDown fires",
     "logctl": "a node with metrics.listener starts to serve logctl's metrics after the switch from Apache Kafka to "
-    "logctl's engine: repeat `logctl metrics setup` afterwards, so that Prometheus scrapes the node",
+    "logctl's own broker: repeat `logctl metrics setup` afterwards, so that Prometheus scrapes the node",
 }
 
 
@@ -76,7 +76,8 @@ class SwitchLocalNodes(NamedTuple):
         mode = start_options.load(folder).settings.get("ssl.mode", "require")
         if self.engine == "apache" and mode != "require":
             raise Declined(
-                f"ssl.mode={mode} needs listeners that serve both TLS and plain connections, which Apache Kafka lacks",
+                f"the nodes have logctl's setting ssl.mode={mode}, which needs listeners that serve both TLS and "
+                "plain connections; Apache Kafka has no such listeners",
                 "run the remaining stages of `logctl node secure`, up to `require`, then repeat the command",
             )
 
@@ -114,7 +115,7 @@ class SwitchLocalNodes(NamedTuple):
         arguments = {**self.restart.arguments(node), "timeout_s": self.restart.options.timeout_s or NODE_TIMEOUT_S}
         back = f"restart node {node.node_id} with {ENGINE_NAMES[previous]}"
         undo = Undo("engine.switch", back, {**arguments, "engine": previous}, Risk.DISRUPTIVE)
-        sentence = f"restart with {ENGINE_NAMES[self.engine]}: {self.restart.facts.name(node.node_id)}"
+        sentence = f"restart {self.restart.facts.name(node.node_id)}: it will then run {ENGINE_NAMES[self.engine]}"
         about = (_resource(node.node_id, self.restart.folder),)
         forward = {**arguments, "engine": self.engine, "previous": previous}
         return Step("engine.switch", sentence, forward, Risk.DISRUPTIVE, about, undo)

@@ -27,7 +27,7 @@ class ListedNode(TypedDict):
     leaders: Annotated[int, "number of partitions that the node leads"]
     replicas: int
     size_bytes: Annotated[int | None, "disk space used by the node's replicas; null: not reported"]
-    release: Annotated[str | None, "the newest metadata.version that the node supports"]
+    release: Annotated[str | None, "the newest metadata.version that the node supports, such as 4.4-IV2"]
 
 
 class NodeDirectory(TypedDict):

@@ -123,6 +123,7 @@ class DecommissionHere(NamedTuple):
             raise UsageError(
                 f"the nodes in {Path(self.data).absolute()} belong to cluster {nodes[0].cluster_id}, not to the "
                 f"connected cluster {cluster_id}",
-                "connect with -b to the cluster in the --data folder, or set --data to the connected cluster's folder",
+                f"connect with -b to cluster {nodes[0].cluster_id}, "
+                f"or set --data to the data folder of cluster {cluster_id}",
             )
         return self.operation

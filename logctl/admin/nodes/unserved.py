@@ -15,7 +15,7 @@ def unserved_uses(cluster: Cluster, blocking: bool, deadline: Deadline) -> tuple
     found = served_groups(cluster, GroupSelection(kinds=(SHARE, STREAMS)), deadline)
     active = [group for group in found.groups if group.state.lower() not in IDLE_STATES]
     uses = [
-        f"logctl's engine does not serve {kind} groups, so "
+        f"logctl's own broker does not serve {kind} groups, so "
         f"the members of these {kind} groups would stop working: {listed(names, 5)}"
         for kind in (SHARE, STREAMS)
         if (names := [group.name for group in active if group.kind.lower() == kind])
@@ -23,7 +23,8 @@ def unserved_uses(cluster: Cluster, blocking: bool, deadline: Deadline) -> tuple
     if uses and not blocking:
         raise Declined(
             "; ".join(uses),
-            "first stop the members of share and streams groups, or add --blocking to accept that they stop working",
+            "stop the members of share and streams groups before the switch to logctl's own broker, "
+            "or add --blocking to accept that they stop working",
         )
     unread = [f"the share groups and streams groups on {source} could not be listed" for source in found.failures]
     return *uses, *unread

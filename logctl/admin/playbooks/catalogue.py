@@ -28,7 +28,7 @@ def open_playbook(name: str) -> Playbook:
     if name not in known:
         near = get_close_matches(name, known, 1)
         hint = (
-            f"did you mean {near[0]}?"
+            f"did you mean the playbook {near[0]}?"
             if near
             else "run `logctl playbook list` to list the playbooks, or give the path of a file"
         )

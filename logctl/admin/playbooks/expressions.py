@@ -77,7 +77,8 @@ def _cel() -> Any:
         found = package and PathFinder.find_spec("cel.cel", package.submodule_search_locations)
         if not found or found.loader is None:
             name = "common-expression-language"
-            raise UsageError(f"playbooks need the package {name}", f"run: {install_command(name)}")
+            message = f"playbooks need the Python package {name}, which is not installed"
+            raise UsageError(message, f"run: {install_command(name)}")
         module = module_from_spec(found)
         found.loader.exec_module(module)
         sys.modules["cel.cel"] = module

@@ -78,7 +78,7 @@ class PlaybookField:
         """Its fields by name. `known`: those that there are, where that is fixed. Raises UsageError for another one,
         and for one that is given twice."""
         if self.node.id != "mapping":
-            self.refuse(f"{self._shown} is not a mapping of names to values")
+            self.refuse(f"a mapping of names to values was expected, not {self._shown}")
         found: dict[str, PlaybookField] = {}
         for key, value in self.node.value:
             field = PlaybookField(key, self.source)
@@ -93,7 +93,7 @@ class PlaybookField:
 
     def each(self) -> list[PlaybookField]:
         if self.node.id != "sequence":
-            self.refuse(f"{self._shown} is not a list", "begin each item of a YAML list with '- '")
+            self.refuse(f"a list was expected, not {self._shown}", "begin each item of a YAML list with '- '")
         return [PlaybookField(one, self.source) for one in self.node.value]
 
     def text(self) -> str:
@@ -142,7 +142,7 @@ class PlaybookField:
 
 
 def _suggested(near: Sequence[str], known: Sequence[str]) -> str:
-    return f"did you mean {near[0]}?" if near else f"choose from: {', '.join(known)}"
+    return f"did you mean to write `{near[0]}` in the playbook?" if near else f"choose from: {', '.join(known)}"
 
 
 def root(text: str, source: str) -> PlaybookField:

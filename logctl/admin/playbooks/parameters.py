@@ -48,7 +48,7 @@ def _secret(given: Any) -> Secret:
 
 def _refuse_prompt(purpose: str) -> str:
     raise UsageError(
-        f"{purpose}: a playbook parameter cannot be given as `prompt:`",
+        f"{purpose}: playbooks do not accept `prompt:` as the source of a secret",
         "leave out the secret parameter: in a terminal, logctl then prompts for its value",
     )
 
@@ -60,9 +60,9 @@ TYPES: Final[Mapping[str, ValueType]] = {
     "boolean": VALUE_TYPES[bool],
     "duration": ValueType(_duration, "a duration such as 90s, 10m or 2h"),
     "list": ValueType(_list, "a list: a,b,c"),
-    "topic": ValueType(_topic, "the name of a topic"),
-    "group": ValueType(_text, "the name of a group"),
-    "broker": ValueType(VALUE_TYPES[int].convert, "the id of a broker"),
+    "topic": ValueType(_topic, "a valid topic name"),
+    "group": ValueType(_text, "a valid group name"),
+    "broker": ValueType(VALUE_TYPES[int].convert, "a numeric broker id"),
     SECRET: ValueType(_secret, "a text", hidden=True),
 }
 """The types that a parameter can have."""
@@ -74,7 +74,7 @@ FORM_TYPES: Final[Mapping[str, type]] = {
 
 def converted(parameter: PlaybookParameter, given: Any) -> Any:
     """The value in the parameter's type. Raises UsageError."""
-    value = TYPES[parameter.type].read(parameter.name, given, parameter.description)
+    value = TYPES[parameter.type].read(f"playbook parameter {parameter.name}", given, parameter.description)
     if parameter.choices and value not in parameter.choices:
         choices = ", ".join(map(str, parameter.choices))
         raise UsageError(f"playbook parameter {parameter.name}: {value!r} is not one of {choices}")

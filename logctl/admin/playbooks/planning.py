@@ -166,7 +166,7 @@ class PlaybookPlanner:
         try:
             if unknown := variables.unknown_in(read):
                 names = ", ".join(f"`{name}`" for name in unknown)
-                reason = f"the playbook step needs variables that earlier steps have not set yet: {names}"
+                reason = f"playbook step {key} needs these variables, which earlier steps have not set yet: {names}"
                 yield self._later(step, key, title, variables, reason)
                 return
             title = shown(variables.filled(step.title, self._session))
@@ -179,7 +179,7 @@ class PlaybookPlanner:
         except LogctlError as error:
             if behind and variables.reads_cluster(read) and not self._session.deadline.cancelled:
                 self._session.deadline.renew()
-                may_fail = f"the playbook step may fail: {error.message}"
+                may_fail = f"playbook step {key} may fail: {error.message}"
                 yield self._later(step, key, title, variables, _depends(behind, key), may_fail)
             elif isinstance(error, Unreachable | DeadlineExceeded):
                 raise
@@ -189,7 +189,7 @@ class PlaybookPlanner:
     def _skipped(self, step: PlaybookStep, key: str, title: str, variables: PlaybookVariables) -> PlannedStep:
         assert step.when is not None
         if (self._unforeseen or self._projected) and variables.reads_cluster(step.when):
-            reason = f"the step runs only if `{step.when.text}` is true when the step is reached"
+            reason = f"playbook step {key} runs only if `{step.when.text}` is true when that step is reached"
             return self._later(step, key, title, variables, reason)
         if step.register:
             variables.values[step.register] = skipped_value(step)
@@ -238,7 +238,7 @@ class PlaybookPlanner:
         self, step: PlaybookStep, act: CheckAct, key: str, title: str, variables: PlaybookVariables
     ) -> PlannedStep:
         waits = f"waits up to {duration_text(int(act.deadline_s * 1000))} for the condition " if act.deadline_s else ""
-        action = f"the step {waits or 'checks the condition '}{act.condition.text}"
+        action = f"playbook step {key} {waits or 'checks the condition '}{act.condition.text}"
         behind = self._unforeseen or self._projected
         if act.question is not None and (behind or waits):
             return self._question_later(key, title, action, bool(waits))
@@ -247,8 +247,8 @@ class PlaybookPlanner:
         if behind and variables.reads_cluster(act.condition):
             if waits:
                 self._unforeseen = key
-            moment = "after the step's health checks" if behind == key else f"after step {behind}"
-            return PlannedStep(key, title, CHECKED, (f"{action}, evaluated {moment}",))
+            moment = "after the step's health checks pass" if behind == key else f"after step {behind} has run"
+            return PlannedStep(key, title, CHECKED, (f"{action}; the result is known only {moment}",))
         state = "holds now" if holds else "does not hold now"
         if not holds and waits:
             self._unforeseen = key
@@ -344,7 +344,7 @@ def _with_retries(planned: PlannedStep, step: PlaybookStep) -> PlannedStep:
 def _depends(earlier_key: str, key: str) -> str:
     if earlier_key == key:
         return f"what playbook step {key} will do is known only after the health checks in its `gate` pass"
-    return f"the playbook step depends on the outcome of step {earlier_key}"
+    return f"what playbook step {key} will do depends on the outcome of step {earlier_key}"
 
 
 def refuse_other_context(session: Session, playbook: Playbook) -> None:

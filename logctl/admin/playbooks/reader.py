@@ -159,7 +159,7 @@ class _Reader:
         if len(kinds) != 1:
             said = "needs one of the fields" if not kinds else "can have only one of the fields"
             given.refuse(
-                f"a step {said} {', '.join(kinds or STEP_KINDS)}",
+                f"a step {said} `{'`, `'.join(kinds or STEP_KINDS)}`",
                 "give each playbook step exactly one action field, such as `change`, `check` or `run`",
             )
         kind = STEP_KINDS[kinds[0]]

@@ -73,6 +73,8 @@ def work_of(act: RemoteAct, hosts: Any, arguments: Mapping[str, Any], descriptio
     if act.verb == "run":
         command = arguments["command"]
         if not isinstance(command, list | tuple) or not command:
-            raise UsageError(f"{description!r} is not a command: expected a list of a program and its arguments")
+            raise UsageError(
+                f"the field `run` of a playbook step must be a list of a program and its arguments, not {description!r}"
+            )
         arguments = {"command": [str(word) for word in command]}
     return RemoteWork(act.verb, host_names(hosts), arguments, act.sudo, act.deadline_s or TIMEOUT_S, description)

@@ -436,7 +436,7 @@ class PlaybookRun:
                 otherwise = "" if act.otherwise is None else shown(seen.filled(act.otherwise, self._now()))
                 unmet = f"the step's condition `{act.condition.text}` does not hold{waited}"
                 raise OperationFailed(otherwise or unmet, act.condition.where)
-            yield PlaybookWaits(key, f"waiting for {act.condition.text}", patience.left_s)
+            yield PlaybookWaits(key, f"waiting for the step's condition `{act.condition.text}`", patience.left_s)
             if act.question is not None:
                 patience.pause(patience.elapsed_s - started_s)  # topics are read half of the time at most
             backoff.pause(patience)

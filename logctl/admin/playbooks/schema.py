@@ -14,7 +14,7 @@ from logctl.admin.playbooks.reader import COMMON_FIELDS, STEP_KINDS, arguments_b
 from logctl.admin.playbooks.retries import MOST_RETRIES
 
 _TEXT: Final = {"type": "string"}
-_EXPRESSION: Final = {"type": ["string", "boolean"], "description": "A Common Expression Language (CEL) expression."}
+_EXPRESSION: Final = {"type": ["string", "boolean"]}
 _STEPS: Final = {"type": "array", "minItems": 1, "items": {"$ref": "#/$defs/step"}}
 _TYPES: Final = {bool: "boolean", int: "integer", float: "number", str: "string", tuple: "array", dict: "object"}
 
@@ -52,7 +52,10 @@ def _parameter() -> dict[str, Any]:
             "description": _TEXT,
             "default": {"description": "The parameter's default value. A parameter without a default is required."},
             "choices": {"type": "array"},
-            "check": {**_EXPRESSION, "description": "A condition that the playbook parameter's `value` must meet."},
+            "check": {
+                **_EXPRESSION,
+                "description": "CEL condition that the playbook parameter must meet; `value` is the parameter.",
+            },
         },
     }
 
@@ -73,7 +76,7 @@ def _step() -> dict[str, Any]:
 
 _COMMON: Final[dict[str, Any]] = {
     "name": {**_TEXT, "description": "Display name of the playbook step; ${EXPRESSION} is replaced by its value."},
-    "when": {**_EXPRESSION, "description": "The playbook step is skipped when this condition is false."},
+    "when": {**_EXPRESSION, "description": "The playbook step is skipped when this CEL condition is false."},
     "register": {**_TEXT, "description": "Variable that receives the step's result."},
     "on_failure": {"enum": [STOP, ROLLBACK, CONTINUE]},
     "undo": {"anyOf": [{"const": "none"}, _STEPS]},
@@ -88,8 +91,8 @@ _COMMON: Final[dict[str, Any]] = {
 }
 _OF_KINDS: Final[dict[str, Any]] = {
     "with": {"type": "object", "description": "The arguments of the logctl command that the step runs."},
-    "check": {**_EXPRESSION, "description": "Condition that must be true, or the playbook step fails."},
-    "until": {**_EXPRESSION, "description": "Condition that the playbook step waits for, up to its deadline."},
+    "check": {**_EXPRESSION, "description": "CEL condition that must be true, or the playbook step fails."},
+    "until": {**_EXPRESSION, "description": "CEL condition that the playbook step waits for, up to its deadline."},
     "deadline": {"type": ["string", "integer"], "description": "Time limit of the step, such as 90s, 10m or 2h."},
     "sql": {**_TEXT, "description": "A SQL SELECT over topics. The step's condition reads the result as `rows`."},
     "otherwise": {**_TEXT, "description": "Error message to show if a playbook step's condition is false."},
@@ -98,7 +101,7 @@ _OF_KINDS: Final[dict[str, Any]] = {
     "for_each": {"enum": list(ORDERS)},
     "as": {**_TEXT, "description": "Name of the loop variable of `for_each`, instead of the default name."},
     "order": {"enum": list(dict.fromkeys(order for orders in ORDERS.values() for order in orders))},
-    "where": {**_EXPRESSION, "description": "The loop runs only for the items that meet this condition."},
+    "where": {**_EXPRESSION, "description": "CEL condition that selects the items of a playbook's `for_each` loop."},
     "steps": _STEPS,
     "run": {"type": ["array", "string"], "description": "Command to run on the hosts: a program and its arguments."},
     "upload": {**_TEXT, "description": "File in the playbook's folder to upload to the step's hosts."},

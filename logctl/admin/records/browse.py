@@ -243,7 +243,7 @@ def read_again(scan: TopicScan, shown: BrowsedRecord) -> BrowsedRecord:
     if not is_same or found.is_masked != shown.is_masked:
         raise OperationFailed(
             f"{scan.topic}-{shown.partition} now has a different record "
-            f"at offset {shown.record.offset} than the record shown",
+            f"at offset {shown.record.offset} than the one in the record list",
             "the topic may have been truncated or created again; open the topic again",
         )
     return found

@@ -104,7 +104,9 @@ def unknown_name(kind: str, name: str, known: list[str]) -> DataMisfit:
     from logctl.client.names import near_names
 
     near = near_names(shortened(name), known)
-    hint = f"did you mean {' or '.join(near)}?" if near else f"the {kind}s are {shortened(', '.join(known), 200)}"
+    hint = f"the {kind}s are {shortened(', '.join(known), 200)}"
+    if near:
+        hint = f"did you mean the {kind} {' or '.join(near)}?"
     return DataMisfit(f"the schema has no {kind} {shown(name)}" + (f"; {hint}" if known else ""))
 
 

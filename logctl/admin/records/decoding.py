@@ -179,7 +179,7 @@ def _as_numbers(data: bytes) -> str:
     fitting = [(name, code) for name, code in _NUMBERS if struct.calcsize(code) == len(data)]
     found = [f"{name:6}  {struct.unpack(code, data)[0]}" for name, code in fitting]
     if not found:
-        raise ValueError(f"binary numbers have 1, 2, 4 or 8 bytes, but the record data has {len(data):,} bytes")
+        raise ValueError(f"decoding as a number needs 1, 2, 4 or 8 bytes, but the record data has {len(data):,} bytes")
     return "\n".join(found)
 
 

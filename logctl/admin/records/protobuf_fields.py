@@ -54,7 +54,7 @@ def checked_message(descriptor: Any, value: Any, depth: int = 0) -> Any:
             field = _field_named(descriptor, name)
             other = given.setdefault(field if item is None else field.containing_oneof or field, name)
             if other != name:
-                raise DataMisfit(f"the field cannot be given together with the field {other}")
+                raise DataMisfit(f"the field cannot be given together with the field {other!r}")
             checked[name] = _field_value(field, item, depth)
         except DataMisfit as error:
             error.within(name)

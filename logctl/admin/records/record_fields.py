@@ -34,6 +34,6 @@ def parse_field(text: str) -> RecordField:
     if part == HEADER and rest:
         return RecordField(HEADER, rest)
     raise UsageError(
-        f"the field {text!r} does not name a Kafka record's key, value or header",
+        f"{text!r} is not a record field: expected a Kafka record's key, value or header",
         "write a record field as key, value, header:NAME or value:$.path",
     )

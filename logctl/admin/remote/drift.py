@@ -49,7 +49,7 @@ def drift_view(session: Session, names: Sequence[str]) -> View:
     items = [item for name, machine in found.machines.items() for item in differences(hosts[name], machine)]
     checked = ", ".join(found.machines)
     matching = f"the node settings, systemd unit and log directories on {checked} match the inventory"
-    empty = matching if checked else "no machine of the inventory has a node_id"
+    empty = matching if checked else "nothing was compared: no machine in the context's inventory has a node_id"
     return DRIFT.view(items)._replace(errors=found.failures, empty=empty)
 
 

@@ -24,7 +24,8 @@ class MachineDifference(TypedDict):
     name: Annotated[
         str,
         "the setting, systemd unit entry or log directory that differs from the inventory; "
-        "'engine' for the choice of logctl or Apache Kafka; '(file)' for a missing file",
+        "'engine' if the machine and the inventory differ in whether the node runs logctl's own broker or "
+        "Apache Kafka; '(file)' if a file is missing",
     ]
     machine: Annotated[str | None, "the setting's value on the node's machine, secrets masked; null if not set there"]
     inventory: Annotated[str | None, "the setting's value according to the inventory; null if it gives none"]

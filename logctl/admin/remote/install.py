@@ -233,7 +233,8 @@ class InstallNodes(NamedTuple):
         if engine != host.engine:
             yield (
                 f"{host.name} keeps running {ENGINE_NAMES[engine]}, though the inventory has `engine: {host.engine}`; "
-                f"write `engine: {engine}` and `service: {host.service}` in the inventory, or use "
+                f"to keep {ENGINE_NAMES[engine]}, write `engine: {engine}` and `service: {host.service}` (the node's "
+                f"existing systemd unit) in the inventory; to change to {ENGINE_NAMES[host.engine]}, use "
                 "`logctl node switch-engine`"
             )
         for name, value in (("node.id", str(host.node_id)), ("log.dirs", ",".join(data_directories(host)))):
@@ -265,7 +266,10 @@ def _change_warnings(node: PlannedNode, *, is_running: bool) -> Iterator[str]:
     if missing := missing_protections(node.settings):
         yield f"{host.name} has {missing_text(missing)}: let only trusted machines reach its ports"
     if before and "broker" in roles_in(before) and "broker" not in roles_in(node.settings):
-        yield f"{host.name} will stop serving its replicas: run `logctl node drain {host.node_id}` before its restart"
+        yield (
+            f"node {host.node_id} on {host.name} loses the broker role at its next restart: "
+            f"first move its replicas to other brokers with `logctl node drain {host.node_id}`"
+        )
     if is_secured(before) and (added := set(host_names(host, node.settings)) - set(host_names(host, before))):
         yield f"{host.name} needs a certificate for {', '.join(sorted(added))}: run `logctl node renew-certificates`"
 
@@ -303,9 +307,10 @@ def _handover(node: PlannedNode, unit: _PlannedFile, run_as: str) -> dict[str, A
 
 def _undo(host: RemoteHost, previous: Mapping[str, Any] | None, handover: Mapping[str, Any] | None) -> Undo:
     if previous is None:
-        sentence = f"stop {host.service} on {host.name}, and remove the node's files, keeping its data"
+        sentence = f"stop {host.service} on {host.name}, and uninstall the node, keeping its log directories"
         return Undo("machine.uninstall", sentence, {"node": host.name}, Risk.DISRUPTIVE)
     service = "without restarting" if previous["service"] == "active" else "and stop"
-    sentence = f"restore the node's previous files on {host.name}, {service} {host.service}"
+    files = f"the executable, settings and systemd unit that {host.name} had before the installation"
+    sentence = f"restore {files}, {service} {host.service}"
     arguments = {"node": host.name, "previous": previous, "handover": handover}
     return Undo("machine.restore", sentence, arguments, Risk.DISRUPTIVE)

@@ -96,7 +96,7 @@ class InstallRequest(NamedTuple):
         if both := sorted(settings.keys() & with_synonyms(self.unset)):
             raise UsageError(
                 f"{both[0]} is both set in {self.config} and removed with --unset",
-                f"remove {both[0]} from the --config file or from --unset",
+                f"either remove {both[0]} from {self.config}, or leave out the --unset option for that setting",
             )
         return settings
 
@@ -107,7 +107,7 @@ def inventory_context(session: Session) -> Context:
     if context is None or not context.nodes:
         raise UsageError(
             "this command requires an inventory of machines",
-            "select a context with an inventory (docs/remote.md): -C NAME",
+            "use -C NAME to select a context that lists the cluster's machines under `nodes` (see docs/remote.md)",
         )
     return context
 
@@ -203,8 +203,8 @@ class _Site:
             raise UsageError(
                 f"the file {self.security.login} with the password of user {ADMIN} is missing, "
                 "and no new password can be created, because the cluster is formatted already",
-                f"copy {self.security.login} from the machine that installed the cluster; "
-                "--secure cannot secure a cluster that is already formatted",
+                f"if the cluster was installed with --secure, copy {self.security.login} from the machine that "
+                "installed it to this machine; if not, --secure cannot secure the cluster, which is already formatted",
             )
 
     def _check_protection(self, host: RemoteHost, settings: Settings) -> None:
@@ -225,7 +225,7 @@ class _Site:
             lacking = {"ACLs"} | _lacking_in(self._session.approach.protocol if is_joining else "PLAINTEXT")
         if weaker := {kind: names for kind, names in missing.items() if kind not in lacking}:
             raise UsageError(
-                f"the cluster is secured, but {host.name} would have {missing_text(weaker)}",
+                f"the cluster is secured, but {host.name} would have {missing_text(weaker)} after the installation",
                 "correct the node's `settings` in the inventory, or the file given with --config",
             )
 

@@ -232,7 +232,7 @@ def install(
     if digest_of(data) != arguments["digest"]:
         raise StalePlan(
             f"the executable {arguments['source']} has changed since the installation was planned",
-            "run `logctl node install` again to install the logctl executable as it is now",
+            f"run `logctl node install` again to install the changed executable {arguments['source']}",
         )
     return {} if dry else _install(cluster, name, data, arguments, deadline)
 
@@ -278,7 +278,11 @@ def _roll_back(nodes: RemoteNodes, host: RemoteHost, arguments: Mapping[str, Any
     """Restores the previous files, if the machine had any, and adds that to the error's hint."""
     if arguments.get("previous"):
         _restore(nodes, host, arguments)
-        error.hint = "; ".join(filter(None, [f"the node's previous files were restored on {host.name}", error.hint]))
+        error.hint = "; ".join(filter(None, [_restored_text(host.name), error.hint]))
+
+
+def _restored_text(name: str) -> str:
+    return f"logctl restored the executable, settings and systemd unit that {name} had before the installation"
 
 
 def _awaited_result(
@@ -310,7 +314,7 @@ def _started(
         if isinstance(error, ServiceEnded) and arguments.get("previous"):
             _roll_back(nodes, host, arguments, error)
             raise
-        sentence, failure = f"copied the files of node {host.node_id} to {host.name}", error
+        sentence, failure = f"copied the executable and configuration of node {host.node_id} to {host.name}", error
     finally:
         deadline.renew()
     outcomes = _outcome(host.name, sentence)
@@ -379,7 +383,7 @@ def restore(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, 
     with machines_of(cluster) as nodes:
         _restore(nodes, nodes.hosts[name], arguments)
     deadline.renew()
-    return _outcome(name, f"restored the node's previous files on {name}")
+    return _outcome(name, _restored_text(name))
 
 
 def _restore(nodes: RemoteNodes, host: RemoteHost, arguments: Mapping[str, Any]) -> None:

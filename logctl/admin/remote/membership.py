@@ -89,8 +89,8 @@ class Membership(NamedTuple):
         for replica in (*self.quorum.voters, *self.quorum.observers):
             if replica.node_id == host.node_id and replica.behind_ms is not None and replica.behind_ms <= ALIVE_MS:
                 raise Declined(
-                    f"node id {host.node_id} is in use by a running node that does not use the log directories of "
-                    f"{host.name}",
+                    f"node id {host.node_id} is in use by a running node, so the new node on machine {host.name} "
+                    "cannot have that id",
                     f"give {host.name} a free node_id, or stop the node that uses id {host.node_id} and wait "
                     f"{ALIVE_MS // 1000} s",
                 )
@@ -178,8 +178,8 @@ def _unstarted(site: SiteSurvey, planned: Membership, cluster_id: str) -> Member
             raise OperationFailed(
                 f"{name} was installed with the quorum voters {servers}, but the inventory now gives the voters "
                 f"{','.join(planned.voters.values())}",
-                f"keep the original quorum voters in the inventory until cluster {cluster_id} runs, or empty the "
-                f"installation folder and log directories of the node on {name}",
+                f"keep the quorum voters {servers} in the context's inventory until the first start of cluster "
+                f"{cluster_id}, or empty the installation folder and log directories of the node on {name}",
             )
     return planned
 
@@ -207,7 +207,7 @@ def _unasked(error: LogctlError, with_records: Sequence[str], site: SiteSurvey) 
         reason = f"machine {name} cannot be checked for data of the cluster ({failure.message})"
         hint = f"make machine {name} reachable over SSH, or remove its node_id from the inventory"
     else:
-        reason = "a cluster may already run at the context's bootstrap address"
+        reason = "the context's bootstrap address might belong to an existing cluster"
     needed = "the installation needs the cluster's current quorum voters, which cannot be read"
     message = f"no node was installed: {reason}, so {needed}: {error.message}"
     return OperationFailed(message, hint)

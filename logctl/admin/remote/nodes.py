@@ -381,7 +381,7 @@ class _Work:
                 self._tell(RemoteOutput(host.name, stream, text))
 
         def password() -> str:
-            answer = self._ask(f"sudo password of {host.login_name}")
+            answer = self._ask(f"sudo password of user {host.login_name}")
             deadline.renew()
             return answer
 

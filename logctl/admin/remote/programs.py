@@ -95,7 +95,7 @@ class NodeProgram(NamedTuple):
 
     def __str__(self) -> str:
         home = f" in {self.flags.kafka_home}" if self.flags.kafka_home else ""
-        return f"{ENGINE_NAMES[self.flags.engine]}{home}, run by the logctl executable with digest {self.executable}"
+        return f"{ENGINE_NAMES[self.flags.engine]}{home} (logctl executable: digest {self.executable})"
 
 
 class Installation(NamedTuple):
@@ -170,7 +170,7 @@ class ProgramChoice(NamedTuple):
                 "with --kafka-home, name only nodes that run Apache Kafka; "
                 "`logctl node switch-engine` changes a node's broker engine"
             )
-            raise UsageError(f"--kafka-home does not apply to {host.name}, which runs logctl's engine", hint)
+            raise UsageError(f"--kafka-home does not apply to {host.name}, which runs logctl's own broker", hint)
         return NodeProgram(digest, flags._replace(kafka_home=self.kafka_home or flags.kafka_home))
 
 
@@ -226,7 +226,7 @@ class ReplacePrograms(NamedTuple):
         names = ", ".join(host.name for host in self.nodes.hosts if host.engine != engine)
         warning = (
             f"after the switch to {ENGINE_NAMES[engine]}, set `engine: {engine}` for {names} in the context's "
-            "inventory, and set `service` to the name of the node's current systemd unit"
+            "inventory, and set each node's `service` to the name of its systemd unit, which the switch does not rename"
         )
         return [warning] if names else []
 
@@ -234,10 +234,11 @@ class ReplacePrograms(NamedTuple):
         installed, wanted = self.programs[host.name]
         arguments, executable = self.nodes.arguments(host), self.choice.executable
         back = {**arguments, "program": installed.state(), "source": None}
-        undo = Undo("program.replace", f"restart the node on {host.name} with {installed}", back, Risk.DISRUPTIVE)
+        back_sentence = f"restart the node on {host.name}: it will then run {installed}"
+        undo = Undo("program.replace", back_sentence, back, Risk.DISRUPTIVE)
         source = executable.path if executable else None
         forward = {**arguments, "program": wanted.state(), "previous": installed.state(), "source": source}
-        sentence = f"restart with {wanted}: {self.nodes.name(host)}"
+        sentence = f"restart {self.nodes.name(host)}: it will then run {wanted}"
         return Step("program.replace", sentence, forward, Risk.DISRUPTIVE, (Resource(_KIND, host.name),), undo)
 
 
@@ -285,7 +286,7 @@ class _ReplacedService(RemoteService):
         installed = installation_of(self.nodes, self.host)
         if installed.program != self._wanted or not installed.is_running:
             raise OperationFailed(
-                f"{self.host.name}: the restarted node does not run the planned program ({self._wanted})",
+                f"{self.host.name}: the restarted node does not run the planned program, which is {self._wanted}",
                 f"check the node's systemd unit with `systemctl cat {self.host.service}` on the machine",
             )
 
@@ -325,7 +326,7 @@ def replace_program(
         raise UsageError(f"the new executable {source} cannot be read: {error.strerror}", hint) from None
     if data is not None and digest_of(data) != wanted.executable:
         message = f"the new executable {source} has changed since the upgrade was planned"
-        raise StalePlan(message, f"run `logctl node upgrade` again to upgrade to {source} as it is now")
+        raise StalePlan(message, f"run `logctl node upgrade` again to upgrade to the changed executable {source}")
     return {} if dry else _replacing(cluster, wanted, data, arguments, deadline)
 
 

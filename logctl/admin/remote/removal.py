@@ -52,7 +52,10 @@ class _Members(NamedTuple):
                 f"run `logctl node decommission {node_id} --drain` first",
             )
         if isinstance(self.quorum, LogctlError):
-            hint = "either start a majority of the metadata quorum's voters, or stop all nodes; then repeat the removal"
+            hint = (
+                "either start a majority of the metadata quorum's voters, or stop all nodes; "
+                f"then repeat the removal of node {node_id}"
+            )
             raise Declined(f"{refused}: the list of quorum voters cannot be read: {self.quorum.message}", hint)
 
 

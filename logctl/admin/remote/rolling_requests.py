@@ -65,7 +65,8 @@ class RollingRestart(NamedTuple):
         if self.target.ssh and self.target.data is not None:
             raise UsageError(
                 "--data cannot be combined with --ssh or --before",
-                "use --data to restart nodes on this machine, or --ssh (implied by --before) to restart remote nodes",
+                "use --data to restart nodes on this machine, or --ssh to restart remote nodes; "
+                "--before runs a command over SSH before each restart, so it implies --ssh",
             )
 
     def resolve(self, session: Session) -> Operation:

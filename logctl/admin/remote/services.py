@@ -130,7 +130,7 @@ def inventory_nodes(session: Session, names: Sequence[str], options: RollingOpti
 
 
 def _members(hosts: Sequence[RemoteHost], facts: RollingFacts, *, are_named: bool) -> list[RemoteHost]:
-    hint = "list each node's machine with its node_id in the context (docs/remote.md)"
+    hint = "list each node's machine, with its node_id, in the inventory of the connection context (docs/remote.md)"
     if are_named:
         for host in hosts:
             if host.node_id is None:

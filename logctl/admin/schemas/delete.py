@@ -112,7 +112,7 @@ class DeleteSchemas(NamedTuple):
         lost = [f"{name} {settings[name]}" for name in (COMPATIBILITY, MODE) if settings.get(name) and is_last]
         lost += [f"setting {name}" for name in other]
         named = self._named(subject) + (f" (versions {listed(versions, 10)})" if self.version is None else "")
-        named += f" with its own {' and '.join(lost)}" if lost else ""
+        named += f" together with its subject-level {' and '.join(lost)}" if lost else ""
         arguments = {"subject": subject, "ids": {str(version): ids.get(str(version)) for version in versions}}
         deleting = {**arguments, "whole": self.version is None, "permanent": self.permanent}
         stored = state["stored"]

@@ -38,7 +38,7 @@ class ListedSchema(TypedDict):
 
 
 class ListedDiffLine(TypedDict):
-    name: Annotated[str, "the text of one line of the unified diff that `logctl schema diff` prints"]
+    name: Annotated[str, "one line of the unified diff of two schemas (the line's text, despite the field's name)"]
 
 
 class ListedIncompatibility(TypedDict):

@@ -96,7 +96,8 @@ def _schema_item(schema_id: int, source: SchemaSource) -> listing.ListedSchema:
 def schema_view(session: Session, subject: str | None, version: str | None, schema_id: int | None) -> View:
     if (subject is None) == (schema_id is None):
         raise UsageError(
-            "give either a subject name or a schema id with --id", "`logctl schema show --help` lists the arguments"
+            "select the schema either by a subject name or with --id SCHEMA_ID",
+            "`logctl schema show --help` lists the arguments",
         )
     number, registry = parse_version(version or "latest"), _registry(session)
     if schema_id is not None:

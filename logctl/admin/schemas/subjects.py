@@ -100,7 +100,7 @@ def existing_version(registry: SchemaRegistryClient, subject: str, version: int)
 
 def unknown_subject(registry: SchemaRegistryClient, subject: str) -> OperationFailed:
     near = near_names(subject, registry.subjects())
-    hint = f"did you mean {' or '.join(near)}?" if near else "`logctl schema list` shows the subjects"
+    hint = f"did you mean the subject {' or '.join(near)}?" if near else "`logctl schema list` shows the subjects"
     return OperationFailed(f"subject {subject} does not exist", hint)
 
 

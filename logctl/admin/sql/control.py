@@ -107,8 +107,8 @@ class PauseQueries(NamedTuple):
         queries = self.selection.chosen(read_definitions(session.cluster, session.deadline))
         if self.is_paused and (of_flink := [query.id for query in queries if query.engine == "flink"]):
             raise UsageError(
-                f"Flink cannot pause a query, and these queries run on Flink: {listed(of_flink)}",
-                "repeat the command without the queries that run on Flink"
+                f"cannot pause {listed(of_flink)}: Flink cannot pause the queries that it runs",
+                "repeat the command, and name only queries that do not run on Flink"
             )
         due = [query for query in queries if query.is_paused != self.is_paused]
         state = "already paused" if self.is_paused else "not paused"
@@ -217,7 +217,10 @@ def _consequence(query: QueryDefinition, start: QueryStart) -> str:
     if start == "earliest":
         is_stream = query.sink.kind == "STREAM"
         effect = "will hold duplicate results" if is_stream else "keeps its old rows for keys that get no new result"
-        return f"the query computes its results again from the records still in its input topics; {sink} {effect}"
+        return (
+            "the restarted query computes its results again from the records still in its input topics; "
+            f"{sink} {effect}"
+        )
     skipped = "skips the records that it has not read yet, and " if start == "latest" else ""
     return (
         f"the restarted query {skipped}starts without state: aggregates and stream joins leave out all earlier "

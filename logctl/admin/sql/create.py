@@ -187,7 +187,7 @@ class _DefinitionDraft:
             )
         self._notes.append(f"{label(existing)} already exists")
         if not is_same:
-            self._warnings.append(f"{label(existing)} keeps its definition; this statement defines it differently")
+            self._warnings.append(f"the statement is skipped: {label(existing)} exists with a different definition")
         elif (shape := self._shape(existing.topic)) is None:
             self._warnings.append(f"the topic {existing.topic} of {label(existing)} does not exist")
         elif difference := _difference(existing.topic, shape, statement.properties):
@@ -231,8 +231,8 @@ class _DefinitionDraft:
             )
             removal = "terminate the query" if is_insert else f"DROP {label(plan.sink)}"
             hint = (
-                f"to keep the query, use --engine {query.engine}; "
-                f"to run it with --engine {options.engine}, {removal} first"
+                f"to leave the existing query as it is, use --engine {query.engine}; "
+                f"to run the statement with --engine {options.engine}, {removal} first"
             )
             self._object(problem, hint, is_tolerant)
         elif query not in (*self._queries, *self._unsubmitted):

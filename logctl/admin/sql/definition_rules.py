@@ -103,7 +103,7 @@ def _additions(definitions: SqlDefinitions, edit: DefinitionEdit) -> Iterator[De
 
 def _stale(event: str) -> StalePlan:
     hint = "check the definitions with SHOW STREAMS, SHOW TABLES and SHOW QUERIES, then repeat the command"
-    return StalePlan(f"{event} since this change was planned", hint)
+    return StalePlan(f"the planned SQL change is out of date: in the meantime, {event} by another command", hint)
 
 
 def refuse_unreadable(definitions: SqlDefinitions, key: str) -> None:
@@ -191,8 +191,9 @@ def find_relation(definitions: SqlDefinitions, name: str) -> SqlRelation:
         return definitions.relations[name]
     near = [other for other in definitions.relations if other.upper() == name.upper()]
     near = near or near_names(name, definitions.relations)
-    spellings = (other if other.isupper() and other.isidentifier() else f"`{other}`" for other in near)
-    hint = f"did you mean {' or '.join(spellings)}?" if near else "run SHOW STREAMS or SHOW TABLES to list the names"
+    spellings = {other: other if other.isupper() and other.isidentifier() else f"`{other}`" for other in near}
+    meant = (f"the {definitions.relations[other].kind.lower()} {spelling}" for other, spelling in spellings.items())
+    hint = f"did you mean {' or '.join(meant)}?" if near else "run SHOW STREAMS or SHOW TABLES to list the names"
     raise OperationFailed(f"there is no stream or table {name}", hint)
 
 
@@ -204,5 +205,6 @@ def find_queries(definitions: SqlDefinitions, word: str) -> list[QueryDefinition
         if found := [definitions.queries[name]] if name in definitions.queries else definitions.writers_of(name):
             return found
     near = near_names(word.upper(), [*definitions.queries, *(q.sink.name for q in definitions.queries.values())])
-    hint = f"did you mean {' or '.join(dict.fromkeys(near))}?" if near else "`logctl query list` lists the queries"
+    meant = (f"the query {one}" if one in definitions.queries else f"the query that writes to {one}" for one in near)
+    hint = f"did you mean {' or '.join(dict.fromkeys(meant))}?" if near else "`logctl query list` lists the queries"
     raise OperationFailed(f"no query has the id {word} or writes to a stream or table of that name", hint)

@@ -98,7 +98,7 @@ def _attempt(cluster: Cluster, deadline: Deadline, decide: Callable[[SqlDefiniti
     writer = TableWriter(cluster, DEFINITIONS_TOPIC, WRITER_ID, deadline)
     if not _becomes_readable(cluster, writer.write([(_FENCE_KEY, None)]), deadline):
         raise OperationFailed(
-            f"the end of topic {DEFINITIONS_TOPIC} did not become readable {deadline.limit}",
+            f"a write to topic {DEFINITIONS_TOPIC} did not become visible to read_committed consumers {deadline.limit}",
             f"an open transaction may block topic {DEFINITIONS_TOPIC}: `logctl txn list` lists the transactions",
         )
     if records := decide(read_definitions(cluster, deadline)):

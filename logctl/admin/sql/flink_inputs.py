@@ -35,7 +35,8 @@ def flink_connection(cluster: Cluster, gateway_url: str) -> FlinkConnection:
     parts = urlsplit(gateway_url)
     if connection.has_secrets and parts.scheme != "https" and not is_loopback(parts.hostname or ""):
         raise UsageError(
-            f"Flink needs the Kafka login, and the SQL gateway at {gateway_url} would receive it unencrypted",
+            "Flink needs the password or key that logctl uses to connect to Kafka, "
+            f"and the Flink SQL gateway at {gateway_url} would receive it unencrypted",
             "put a TLS proxy in front of the Flink SQL gateway, or reach the gateway through a tunnel to localhost",
         )
     return connection
@@ -71,7 +72,8 @@ def _sample(
     with closing(ChunkReader(cluster, filled, timeout_s=deadline.left_s, fetch_bytes=_FETCH_BYTES)) as reader:
         while not reader.is_finished and sum(map(len, values)) < _SAMPLED_BYTES:
             if deadline.expired:
-                message = f"a sample of the input records for Flink could not be read {deadline.limit}"
+                topic = next(iter(spans))[0]
+                message = f"cannot prepare the Flink query: topic {topic} could not be sampled {deadline.limit}"
                 raise DeadlineExceeded(message, "raise --timeout")
             for _, chunk in reader.poll(min(1.0, deadline.left_s)):
                 keys += filter(None, chunk.keys.to_list())

@@ -5,7 +5,6 @@ The plan holds the statement, not its records: encoding may register a schema, w
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
@@ -62,7 +61,8 @@ class InsertRows(NamedTuple):
                 (Change(resource, relation_state(relation), {BY_STEP: True}),),
                 (Step("rows.insert", sentence, arguments, about=(resource,)),),
                 warnings=tuple(
-                    f"query {query.id}, which writes to {label(relation)}, ignores inserted rows and may overwrite them"
+                    f"query {query.id} computes the rows of {label(relation)}; it does not see the rows that "
+                    "INSERT INTO ... VALUES writes to the table, and may overwrite them"
                     for query in computed
                 ),
                 wants=Wants(looks=(resource,)),
@@ -87,7 +87,7 @@ def _evaluated(statement: InsertValues, relation: SqlRelation) -> Iterator[duckd
 def _insert(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
     relation, statement = relation_from(arguments["relation"]), parse_statement(arguments["statement"])
     if not isinstance(statement, InsertValues):
-        raise ValueError("the SQL statement in the saved plan's row insertion step is not INSERT INTO ... VALUES")
+        raise ValueError("the saved plan to insert rows is invalid: its SQL statement is not INSERT INTO ... VALUES")
     if dry:
         return {}
     assert cluster.opened_with is not None
@@ -96,7 +96,7 @@ def _insert(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, 
     count = len(existing_topic(session, relation.topic).partitions)
     with _evaluated(statement, relation) as database:
         records = RowEncoder(relation, registry_schemas(session)).encode(database, _TABLE)
-    producer = Producer(cluster, relation.topic, ProduceOptions(timeout_s=deadline.timeout_s), now_ms)
+    producer = Producer(cluster, relation.topic, ProduceOptions(timeout_s=deadline.timeout_s, input_unit="row"), now_ms)
     producer.open(deadline)
     for number, record in enumerate(records, 1):
         producer.add(record, number, topic_partition(relation, record.key, count))
@@ -104,8 +104,7 @@ def _insert(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, 
     tally, resource = producer.tally, relation_resource(relation)
     if tally.acknowledged != len(records):
         kind = DeadlineExceeded if tally.unknown else OperationFailed
-        failures = (re.sub(r"^(\d+ records of )?line", r"\1row", failure) for failure in tally.failures)
-        message = f"{tally.acknowledged} of {counted(len(records), 'row')} were written: {'; '.join(failures)}"
+        message = f"{tally.acknowledged} of {counted(len(records), 'row')} were written: {'; '.join(tally.failures)}"
         hint = f"check which rows are in topic {relation.topic}, and insert only the missing rows to avoid duplicates"
         raise kind(message, hint if len(records) > 1 else "")
     outcomes = ExplainedOutcomes([resource])

@@ -24,7 +24,8 @@ if TYPE_CHECKING:
 
 MASKED_WHOLE: Final = MASK.encode()
 MASKED_WHOLE_REASON: Final = (
-    "the whole value is masked, because a masking rule covers all of it or it cannot be decoded to mask single fields"
+    "the whole value is masked, which hides its fields from the query (a masking rule covers the whole value, "
+    "or the value cannot be decoded to mask single fields)"
 )
 _HEADER_BYTES: Final = 5
 

@@ -45,12 +45,14 @@ _POLL_S: Final = 0.2
 _FETCH_BYTES: Final = 2 << 20
 _FROM_THE_END: Final = "waiting for new records; SET 'auto.offset.reset' = 'earliest' also reads the existing records"
 _FAILED_ROW: Final = "failed row"
-_FAILED_EXPRESSION: Final = "an expression is NULL after an overflow, a bad cast or a division by zero"
+_FAILED_EXPRESSION: Final = "a SQL expression caused an overflow, a bad cast or a division by zero"
 
 
 def _affected(count: int, noun: str) -> str:
     """A failed row stays in the result."""
-    return counted(count, noun) + (" processed anyway" if noun == _FAILED_ROW else " left out")
+    if noun == _FAILED_ROW:
+        return f"the query used NULL for a failed calculation in {counted(count, 'row')}"
+    return f"{counted(count, noun)} left out"
 
 
 def push_query(

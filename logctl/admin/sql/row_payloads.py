@@ -106,7 +106,7 @@ def _json_encoder(registered: RegisteredCodec) -> Callable[..., bytes]:
 
 def _not_null(value: Any) -> Any:
     if value is None:
-        raise ValueError("the registered schema forbids NULL in the column that is the record's whole key or value")
+        raise ValueError("the only column of the record's key or value is NULL, which the registered schema forbids")
     return value
 
 

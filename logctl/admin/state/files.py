@@ -234,15 +234,15 @@ def _refuse_conflicts(declared: Declared) -> None:
             raise UsageError(
                 f"{item.where}: {item} is declared under `owner: {item.owner}`, "
                 f"but matches no pattern in that owner's `scope.{item.kind}`",
-                f"add {item} to `scope.{item.kind}` in the state file with `owner: {item.owner}`, "
-                "or declare it in another owner's state file",
+                f"add {item} to `scope.{item.kind}` in the state file that contains `owner: {item.owner}`, "
+                "or move its declaration to a state file with another `owner`",
             )
         for other in declared.claimants(item.kind, thing):
             if other != item.owner:
                 raise UsageError(
                     f"{item.where}: {item} is claimed by two owners: it is declared under `owner: {item.owner}`, "
                     f"but matches `scope.{item.kind}` of `owner: {other}`",
-                    f"narrow `scope.{item.kind}` in the state file with `owner: {other}`, "
+                    f"in the state file that contains `owner: {other}`, narrow `scope.{item.kind}` to exclude {item}, "
                     f"or move the declaration of {item} to that file",
                 )
 

@@ -130,14 +130,15 @@ class ApplyState(NamedTuple):
         undeclared = [] if self.delete else [sentence for part in parts for sentence in part.undeclared]
         steps = tuple(_about(step, plan) for plan in plans for step in plan.steps)
         return Plan(
-            f"apply the state files with {' or '.join(f'`owner: {owner.name}`' for owner in self.declared.owners)}",
+            "make the cluster match the resources declared in the state files of "
+            + " and ".join(f"owner {owner.name}" for owner in self.declared.owners),
             _one_for_each(change for plan in plans for change in plan.changes),
             steps,
             () if steps else ("the cluster already matches the state files",),
             (
                 *(warning for part in parts for warning in part.warnings),
                 *dict.fromkeys(warning for plan in plans for warning in plan.warnings),
-                *(f"{thing} is not declared in the state files; --delete would remove it" for thing in undeclared),
+                *(f"{thing} is not declared in the state files; --delete would delete it" for thing in undeclared),
             ),
             snapshot.cluster_id,
             merged([plan.wants._replace(settings=(), configs=not plan.wants.services) for plan in plans]),
@@ -238,7 +239,7 @@ def is_undeclared(declared: Declared, part: KindPlan, kind: str, thing: Rule | s
             "narrow one of the scopes"
         )
     elif claimants:
-        part.undeclared.append(f"{called}, which matches `scope.{kind}` of `owner: {claimants[0]}`,")
+        part.undeclared.append(f"{called}, which is in the scope of owner {claimants[0]} (`scope.{kind}`),")
     return len(claimants) == 1
 
 
@@ -301,7 +302,7 @@ def _undoable(step: Step, have: Mapping[str, str]) -> Step:
     if step.undo is not None:
         return step
     before = {name: have.get(name) for name in step.arguments["changes"]}
-    sentence = f"restore {', '.join(before)} of topic {step.arguments['name']}"
+    sentence = f"undo the change to {', '.join(before)} of topic {step.arguments['name']}"
     return step._replace(undo=Undo(step.action, sentence, {**step.arguments, "changes": before}))
 
 

@@ -50,8 +50,8 @@ def _undeclared(report: KindPlan, declared: Declared, kind: str, noun: str, exis
         owners = declared.claimants(kind, name)
         if len(owners) == 1 and (owners[0], kind) not in declared.sections:
             kept = (
-                f"undeclared {noun}s that match `scope.{kind}` of `owner: {owners[0]}` are kept: "
-                f"that owner's state files have no section `{kind}`"
+                f"even with --delete, no {noun} in the scope of owner {owners[0]} (`scope.{kind}`) is deleted: "
+                f"that owner's state files have no section `{kind}` to declare which {noun}s should exist"
             )
             report.warnings.extend({kept} - set(report.warnings))
         elif is_undeclared(declared, report, kind, name, f"{noun} {name}"):
@@ -107,7 +107,7 @@ def _add_schemas(found: ServiceOperations, session: Session, declared: Declared,
     existing = registry.subjects() if declared.scoped("schemas") else ()
     extra = _undeclared(found.report, declared, "schemas", "subject", existing)
     if delete and extra:
-        refusal = "undeclared subject {} cannot be deleted: a declared schema refers to it"
+        refusal = "subject {} is in no state file, but cannot be deleted: a schema in the state files refers to it"
         found.report.refused.extend(refusal.format(name) for name in extra if name in referenced)
         found.taken.append(_Adjusted(DeleteSchemas(extra), Risk.DESTRUCTIVE))
 

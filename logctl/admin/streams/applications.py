@@ -191,7 +191,9 @@ def _not_an_application(name: str, groups: _Groups) -> OperationFailed:
             "for a group that does not belong to Kafka Streams, use `logctl group describe` and `logctl group reset`",
         )
     near = near_names(name, groups.names())
-    hint = f"did you mean {' or '.join(near)}?" if near else "run `logctl stream list` to list the applications"
+    hint = "run `logctl stream list` to list the applications"
+    if near:
+        hint = f"did you mean the Kafka Streams application {' or '.join(near)}?"
     message = f"Kafka Streams application {name} does not exist: it has neither a group nor internal topics"
     return OperationFailed(message, hint)
 

@@ -45,7 +45,11 @@ class ApplicationTopic(TypedDict):
 
 class ListedApplication(TypedDict):
     name: Annotated[str, "the application id"]
-    state: Annotated[str, "the group's state; Stopped: no members; NoGroup: only internal topics are left"]
+    state: Annotated[
+        str,
+        "state of the Kafka Streams application's group; Stopped: no members; "
+        "NoGroup: the group does not exist, and only the application's internal topics are left",
+    ]
     protocol: Annotated[str | None, "the group protocol, classic or streams; null: the application has no group"]
     instance_count: int
     thread_count: int

@@ -107,7 +107,7 @@ class Ownership:
         if owner is None or owner.doubt:
             return owner
         if configs is None:
-            doubt = "Kafka Streams might not have created the topic: this user may not read its settings to check"
+            doubt = "this user may not read the topic's settings, which would show whether Kafka Streams created it"
             return TopicOwner(owner.application, doubt, denied=True)
         if _SET_BY_STREAMS not in configs:
             return TopicOwner(owner.application, "the topic was not created by Kafka Streams")
@@ -133,5 +133,6 @@ class Ownership:
             doubt = f"the topic could belong to group {denied[-1]}, which this user may not describe"
             return TopicOwner(application, doubt, True)
         return TopicOwner(
-            application, f"the topic could also belong to an application named {longer[-1]} that has no group"
+            application,
+            f"the topic could belong to another Kafka Streams application named {longer[-1]} that has no group",
         )

@@ -135,7 +135,7 @@ def choose_topics(
         )
     if left := [topic for topic in internal if topic not in deleted]:
         warnings.append(
-            f"these internal topics of Kafka Streams application {application.name} are not deleted: {_some(left)}"
+            f"the reset keeps these internal topics of Kafka Streams application {application.name}: {_some(left)}"
         )
     for owner in sorted({owner.application for owner in application.foreign.values()}):
         topics = [topic for topic, found in application.foreign.items() if found.application == owner]
@@ -168,7 +168,7 @@ def _undecided(application: StreamsApplication, topics: Sequence[str]) -> Operat
     kind = AccessDenied if any(owners[topic].denied for topic in topics) else OperationFailed
     return kind(
         f"these topics might not be internal topics of Kafka Streams application {name}: {doubts}",
-        "name each topic that must not be deleted with --keep-topic or --input-topic, "
+        "use --keep-topic or --input-topic for each topic that must be kept, "
         f"and add --internal-topic '{name}-*' to delete the application's other internal topics",
     )
 

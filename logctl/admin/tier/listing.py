@@ -32,7 +32,9 @@ class ListedTier(TypedDict):
     name: Annotated[str, "the topic's name; with --partitions, TOPIC:PARTITION"]
     topic: str
     partition: Annotated[int | None, "the partition number; null in a row for a whole topic"]
-    leader: Annotated[int | None, "broker id of the partition's leader; null for a whole topic, or without a leader"]
+    leader: Annotated[
+        int | None, "broker id of the partition's leader; null in a topic's summary row, or without a leader"
+    ]
     state: Annotated[
         str,
         "tiered storage state: failing (see errors), no leader, stopped (no uploads), uploading (has a backlog), ok, "
@@ -56,15 +58,17 @@ class ListedTier(TypedDict):
         "null: no pending upload is known",
     ]
     start_offset: Annotated[
-        int | None, "the partition's first offset, local or remote; null for a whole topic, or if not reported"
+        int | None, "the partition's first offset, local or remote; null in a topic's summary row, or if not reported"
     ]
     local_start_offset: Annotated[
-        int | None, "first offset on the leader's disk; null for a whole topic, or if not reported"
+        int | None, "first offset on the leader's disk; null in a topic's summary row, or if not reported"
     ]
     tiered_end_offset: Annotated[
-        int | None, "first offset that is not in remote storage yet; null for a whole topic, or if not reported"
+        int | None, "first offset that is not in remote storage yet; null in a topic's summary row, or if not reported"
     ]
-    end_offset: Annotated[int | None, "the partition's high watermark; null for a whole topic, or if not reported"]
+    end_offset: Annotated[
+        int | None, "the partition's high watermark; null in a topic's summary row, or if not reported"
+    ]
     local_retention_ms: Annotated[
         int | None, "how long records stay on the brokers' disks; -1: no limit; null: not reported"
     ]

@@ -92,7 +92,7 @@ class RestoreRequest(NamedTuple):
         hint = "list the remote store's topics with `logctl tier list --tier URL`"
         if not ids:
             near = near_names(self.topic, sorted({name for name, _ in stored}))
-            hint = f"did you mean {near[0]}?" if near else hint
+            hint = f"did you mean the topic {near[0]}?" if near else hint
             raise OperationFailed(f"the remote store {store.url} has no topic {self.topic}", hint)
         if self.topic_id is None and len(ids) > 1:
             message = f"the remote store {store.url} has {len(ids)} topics named {self.topic} (ids {listed(ids, 10)})"

@@ -154,7 +154,7 @@ class _RestoreRun:
         held = ranges(self._cluster, [(topic.name, one.number) for one in topic.partitions], False, self._deadline)
         for place, (first, _) in held.items():
             if first:
-                detail = f"the records below offset {first} were deleted from the topic, but a restore writes from 0"
+                detail = f"the partition starts at offset {first}, but a restore needs one that starts at offset 0"
                 raise other_records(place, detail)
         return {number: end for (_, number), (_, end) in held.items()}
 
@@ -241,7 +241,8 @@ class _RestoreRun:
             number = "an unknown number" if lost else "an unknown number of offsets"
             lost.append(f"{number} at the end of {counted(self._unknown_ends, 'partition')}")
         if lost:
-            return f"{sentence}; the topic is incomplete (missing or damaged segments): skipped {' and '.join(lost)}"
+            skipped = f"the restore skipped {' and '.join(lost)}"
+            return f"{sentence}; the topic is incomplete (missing or damaged remote segments): {skipped}"
         if self._has_faults or self._skipped or any(selection.faults for selection in selections):
             return f"{sentence}; the topic may be incomplete: see the warnings about damaged objects"
         return sentence

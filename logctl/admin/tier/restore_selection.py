@@ -174,7 +174,8 @@ def _fill(
         elif one.fault is not None:
             selection.warnings.append(f"{one.fault.message}; the restore does not need this segment")
     selection.faults += [
-        f"No usable remote segment has offsets {first} to {end - 1} of partition {selection.number}"
+        f"No usable remote segment has offsets {first} to {end - 1} of partition {selection.number} "
+        f"of topic {newest.segment.partition.topic}"
         for first, end in selection.gaps
     ]
     return None

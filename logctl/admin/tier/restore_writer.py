@@ -152,7 +152,10 @@ class PartitionAppender:
             raise refusal(self._where, code, answer.error_message, hint)
         if code == errors.OUT_OF_ORDER_SEQUENCE_NUMBER:
             hint = "repeat the command when no other restore of this topic is running"
-            message = f"{self._where} no longer ends at offset {sent.offset}, where the restore was to continue"
+            message = (
+                f"the restore from remote storage cannot continue at offset {sent.offset}: "
+                f"the end offset of {self._where} has changed"
+            )
             raise OperationFailed(message, hint)
         if code and errors.describe(code).retriable:
             return refusal(self._where, code, answer.error_message)

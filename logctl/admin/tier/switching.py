@@ -119,7 +119,7 @@ class EnableTier(NamedTuple):
         self._refuse_local_above_total(after)
         plain = settings.plan_of(edits)
         if not plain.steps:
-            given = " with this retention" if self.limits else ""
+            given = " with the requested retention" if self.limits else ""
             return settings.note(title, f"topic {self.topic} already uses tiered storage{given}")
         [step] = plain.steps
         assert step.undo is not None

@@ -250,7 +250,10 @@ class AddPartitions(NamedTuple):
         arguments = {"name": self.name, "total": self.total, "assignment": [list(one) for one in self.assignment]}
         risk = Risk.DESTRUCTIVE if self.name in _LOST_BY_GROWTH else Risk.DISRUPTIVE
         step = Step("topic.add_partitions", sentence, arguments, risk, (there,))
-        remapped = "with more partitions, records with a key may go to another partition"
+        remapped = (
+            f"after partitions are added to topic {self.name}, new records may go to a different partition than "
+            "earlier records with the same key"
+        )
         effect = _LOST_BY_GROWTH.get(self.name, remapped)
         warning = f"{effect}, and partitions cannot be removed"
         return Plan(title, (change,), (step,), (), (warning,), snapshot.cluster_id, Wants((self.name,)))

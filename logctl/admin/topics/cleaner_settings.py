@@ -154,7 +154,8 @@ def _why_not_smaller(topic: str, sample: KeySample | None, sizes: LogSizes) -> t
         unread = "logctl could not read records to check for repeated keys"
         return f"{unread}; the topic may be compacted already, and {_NOT_CLEANED}", None
     if not sample.superseded:
-        return f"no key repeats in the topic's last {counted(sample.records, 'record')}", None
+        unique = f"logctl found no repeated key in the topic's last {counted(sample.records, 'record')}"
+        return f"{unique}, so there may be nothing to remove", None
     reason = (
         f"{sample.superseded:,} of the topic's last {sample.records:,} records are superseded by a newer record with "
         f"the same key, but {_NOT_CLEANED}"
@@ -311,7 +312,9 @@ class CloseTriggers(NamedTuple):
                 f"reapply the temporary compaction settings that `logctl compact trigger` set on topic {topic}",
                 _edits({topic: now}),
             )
-            sentence = f"restore the settings of topic {topic} changed by `logctl compact trigger` ({trigger.plan_id})"
+            sentence = (
+                f"restore the settings of topic {topic} changed by `logctl compact trigger` (plan id {trigger.plan_id})"
+            )
             arguments = {"before": {topic: wanted}}
             steps.append(Step("compaction.restore", sentence, arguments, about=(resource,), undo=undo))
             kept = [name for name in TEMPORARY if wanted[name] != trigger.before.get(name)]

@@ -286,8 +286,9 @@ class TriggerCompaction(NamedTuple):
         )
         step = Step(BY_SETTINGS, sentence, {**arguments, "before": before}, Risk.DISRUPTIVE)
         warnings = [
-            f"topic {name} already has {temporary}, so these values will remain after the compaction; if an "
-            "interrupted `logctl compact trigger` on another machine set them, run `logctl compact restore` there"
+            f"topic {name} already has {temporary}, which `logctl compact trigger` normally sets only temporarily, and "
+            "will keep these values after the compaction; if an interrupted `logctl compact trigger` on another "
+            "machine set them, run `logctl compact restore` on that machine"
             for name in topics
             if before[name] == TEMPORARY
         ]

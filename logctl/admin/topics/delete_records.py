@@ -77,7 +77,7 @@ class Trim(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         self.check()
-        title = f"trim {_named(list(self.cuts))}"
+        title = f"delete records from {_named(list(self.cuts))}"
         cuts: dict[TopicPartition, tuple[int, Mapping[str, Any]]] = {}
         so: list[str] = []
         for place, offset in self.cuts.items():
@@ -115,7 +115,9 @@ def _named(places: list[TopicPartition]) -> str:
     topics = list(dict.fromkeys(topic for topic, _ in places))
     if len(topics) > 1:
         return f"{len(topics)} topics"
-    return place_text(places[0]) if len(places) == 1 else f"{len(places)} partitions of topic {topics[0]}"
+    if len(places) == 1:
+        return f"partition {place_text(places[0])}"
+    return f"{len(places)} partitions of topic {topics[0]}"
 
 
 def _state(snapshot: Snapshot, place: TopicPartition) -> Mapping[str, Any]:
@@ -373,7 +375,7 @@ def _outcome(place: TopicPartition, code: int) -> LogctlError | None:
     hint = ""
     if code == errors.POLICY_VIOLATION:
         hint = "a topic with cleanup.policy=compact cannot be trimmed: add delete to its cleanup.policy first"
-    return refusal(f"cannot trim partition {place_text(place)}", code, hint=hint)
+    return refusal(f"cannot delete records from partition {place_text(place)}", code, hint=hint)
 
 
 def _no_leader(place: TopicPartition) -> LogctlError:

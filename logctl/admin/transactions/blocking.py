@@ -91,7 +91,8 @@ class BlockingTransaction(NamedTuple):
     def sentence(self) -> str:
         age = "an unknown time" if self.age_ms is None else duration_text(self.age_ms)
         if self.state is not None:
-            return f"open for {age} (timeout {duration_text(self.timeout_ms)}); {self.consequence}"
+            timeout = duration_text(self.timeout_ms)
+            return f"the transaction has been open for {age} (timeout {timeout}); {self.consequence}"
         named = "" if self.transactional_id is None else f" ({self.transactional_id})"
         state = "hangs" if self.is_hanging else "is open"
         last_write = f"at {age}" if self.age_ms is None else f"{age} ago"

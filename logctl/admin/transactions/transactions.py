@@ -87,6 +87,10 @@ class AbortHanging(NamedTuple):
 
     def _judge(self, before: Mapping[str, Any]) -> tuple[str, ...]:
         """What to warn of. Raises OperationFailed for a transaction that does not hang."""
+        loss = (
+            f"if the transaction is aborted in partition {self.partition} of topic {self.topic} and its producer "
+            "then commits it, its records in that partition are lost"
+        )
         if before.get("may_be_hidden"):
             doubt = (
                 "the transaction's producer may be running; logctl cannot check, because the current user is not "
@@ -98,7 +102,7 @@ class AbortHanging(NamedTuple):
                     "ask an administrator for the Describe permission on all transactional ids (*), "
                     "or add --force to abort the transaction anyway",
                 )
-            return (f"{doubt}; if the transaction commits after this abort, its records in this partition are lost",)
+            return (f"{doubt}; {loss}",)
         if before["held_by"] is None:
             return ()
         known = f"the coordinator reports that transactional id {before['held_by']} is in state {before['held_state']}"
@@ -108,7 +112,7 @@ class AbortHanging(NamedTuple):
                 f"run `logctl txn terminate {before['held_by']}` to end the transaction now, or add --force to "
                 "`logctl txn abort` to abort it in this partition only",
             )
-        return (f"{known}; if the transaction commits after this abort, its records in this partition are lost",)
+        return (f"{known}; {loss}",)
 
 
 def observe_open(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:

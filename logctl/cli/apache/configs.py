@@ -231,7 +231,10 @@ def _added(given: GivenOptions) -> dict[str, str]:
         found[name] = unbracketed(values[0]).strip()
         if set(found[name]) & set("[]"):
             # Apache's script drops them, and so stores another password or pattern than was given.
-            raise ScriptFailure(f"The value of {name} has square brackets inside; give it with --add-config-file")
+            raise ScriptFailure(
+                f"The value of {name} has square brackets inside it, but --add-config allows them only around "
+                "a whole value; give the setting with --add-config-file"
+            )
     return found
 
 
@@ -330,7 +333,10 @@ def _credential(mechanism: str, text: str) -> Credential:
     if found is None:
         raise ScriptFailure(f"Invalid credential property {mechanism}: write [iterations=N,password=PASSWORD]")
     if ",iterations=" in found["password"]:
-        warn("iterations= after password= is read as part of the password, as in Apache Kafka; put iterations= first")
+        warn(
+            f"in the {mechanism} credential, 'iterations=' follows 'password=', so it is read as part of the password, "
+            "as in Apache Kafka; write [iterations=N,password=PASSWORD]"
+        )
     iterations = LEAST_ITERATIONS if found["iterations"] in (None, "-1") else int(found["iterations"])
     credential = Credential(Secret(found["password"]), mechanism, iterations)
     credential.check()

@@ -110,7 +110,7 @@ def produce_options(given: GivenOptions) -> ProduceOptions:
             f"Invalid value {acks} for configuration acks: String must be one of: all, -1, 0, 1",
             "org.apache.kafka.common.config.ConfigException",
         )
-    return ProduceOptions(_ACKS[acks], codec, 120.0)
+    return ProduceOptions(_ACKS[acks], codec, 120.0, input_unit="input line")
 
 
 def _produce(session: Session, topic: str, options: ProduceOptions, reader: ConsoleReader, is_sync: bool) -> None:

@@ -135,7 +135,7 @@ def _check_bundled(flags: ApacheFlags) -> None:
     if flags.given():
         raise UsageError(
             f"{flags.given()[0]} applies only to Apache Kafka nodes",
-            f"add --engine apache, or leave out {flags.given()[0]}",
+            f"add --engine apache to run Apache Kafka instead of logctl's own broker, or leave out {flags.given()[0]}",
         )
 
 
@@ -455,7 +455,7 @@ def _refuse_another(log_dir: Path, properties: Mapping[str, str], cluster_id: st
     if theirs and cluster_id and theirs != cluster_id:
         raise UsageError(
             f"{log_dir} belongs to cluster {theirs}, not to cluster {cluster_id}",
-            "nothing was changed; check the cluster id, or use an empty log directory",
+            "nothing was changed; check the value of --cluster-id, or use an empty log directory",
         )
 
 

@@ -126,7 +126,7 @@ class DemoCluster:
                     self.sentence = line.strip()
                     self.on_progress(self.sentence)
         if not self._ready.is_set():
-            self._failure = f"the demo did not start: its process ended with the last message: {self.sentence}"
+            self._failure = f"the demo did not start: its process ended early (its last output: {self.sentence})"
         elif not self._complete.is_set():
             self._failure = "the demo cluster's process ended before it had set up the schema registry and other parts"
         self._ready.set()

@@ -37,8 +37,12 @@ class ListedEngine(TypedDict):
     engine: Annotated[str, "logctl (the bundled broker), apache (Apache Kafka) or flink (for SQL queries)"]
     version: str
     state: Annotated[str, "state of the broker or Flink installation: ready, no-java (no usable Java found) or damaged"]
-    trouble: Annotated[str | None, "why the Kafka or Flink engine cannot be used"]
-    source: Annotated[str, "origin of the engine: bundled (with logctl), maven, or distribution (--kafka-home)"]
+    trouble: Annotated[str | None, "why this installation of Apache Kafka or Apache Flink cannot be used"]
+    source: Annotated[
+        str,
+        "where the broker or Flink installation comes from: bundled (part of logctl), maven (downloaded jars), "
+        "or distribution (an unpacked Apache Kafka release, given with --kafka-home)",
+    ]
     path: Annotated[str | None, "the folder with the jars, or the unpacked distribution, of Apache Kafka or Flink"]
     size_bytes: int | None
     java: Annotated[str | None, "the Java executable that runs Apache Kafka or Apache Flink"]

@@ -86,7 +86,7 @@ def parse_services(text: str) -> Wanted:
                 f"--with names service '{kind}' twice", f"start more instances of service '{kind}' with `{command}`"
             )
         if colon and not DEFAULT_PORTS[kind]:
-            raise UsageError(f"--with: service '{kind}' does not take a port", f"write --with {kind} without a port")
+            raise UsageError(f"--with: service '{kind}' does not take a port", f"write `--with {kind}` without a port")
         if colon and not (port.isascii() and port.isdecimal() and len(port) <= 5 and int(port) <= 65535):
             raise UsageError(
                 f"--with: {port!r} is not a port", f"write SERVICE:PORT, such as `--with {kind}:{DEFAULT_PORTS[kind]}`"

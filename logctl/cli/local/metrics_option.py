@@ -30,7 +30,7 @@ def with_metrics(folder: Path | None, asked: StartFlags, port: int | None, engin
             f"give either --metrics-port or -c {SETTING}, not both",
         )
     if folder is not None and (stored or given or port is not None) and _runs_apache(folder, engine):
-        instead = "`logctl metrics run` exports the metrics of any cluster"
+        instead = "use `logctl metrics run` to export the metrics of an Apache Kafka cluster"
         if given or port is not None:
             flag = f"-c {SETTING}" if given else "--metrics-port"
             raise UsageError(f"{flag} works only with logctl's own broker, not with Apache Kafka", instead)

@@ -29,7 +29,8 @@ class RehearsedMachines:
         """Raises UsageError where there is no inventory."""
         if not self._hosts:
             raise UsageError(
-                "the playbook has steps on other machines, but no context (saved connection) in use lists machines",
+                "the playbook has steps on other machines, but logctl knows no machines: either no context "
+                "(saved connection) is in use, or the context has no inventory of machines",
                 "use -C to name a context whose inventory lists the playbook's machines",
             )
         return self._hosts

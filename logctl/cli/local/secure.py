@@ -50,10 +50,10 @@ def confirm_open_listeners(folder: Path | None, settings: Sequence[str]) -> None
     from logctl.cli.shell.confirm import agreed, can_ask
 
     warn(
-        f"listening on {', '.join(opened)} lets other machines read and delete all data without a login; "
-        "add --insecure to accept the risk"
+        f"the nodes are about to listen on {', '.join(opened)}, which lets other machines read and delete all data "
+        "without a login; --insecure accepts this risk and turns off this warning"
     )
-    if can_ask() and not agreed("Start although clients need no login"):
+    if can_ask() and not agreed("Start the nodes although other machines can access them without a login"):
         raise Declined(
             "no node was started: opening a listener without a login was not confirmed",
             "docs/security.md shows how to make clients log in on a listener",

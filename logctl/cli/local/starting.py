@@ -64,7 +64,9 @@ class StartChoice(NamedTuple):
             ConfigFileEntry(
                 name,
                 text,
-                f"-c {name}" if name in self.given else f"setting kept from last start (remove with --unset {name})",
+                f"-c {name}"
+                if name in self.given
+                else f"option -c {name} from an earlier start (remove it with --unset {name})",
             )
             for name, text in texts.items()
         ]

@@ -22,7 +22,7 @@ def with_store(asked: StartFlags, tier: str | None) -> StartFlags:
 
     if URL_SETTING in (*asked.unset, *(entry.name for entry in given_settings(asked.settings))):
         raise UsageError(
-            f"--tier sets {URL_SETTING}, which is also given with -c or --unset",
+            f"--tier sets {URL_SETTING}, so it cannot be combined with -c or --unset for that setting",
             f"give either --tier or the setting {URL_SETTING}, not both",
         )
     try:
@@ -101,12 +101,13 @@ def refuse_other_store(folder: Path, before: StartOptions, after: StartOptions) 
     if old is None or old == new or not _has_used_store(folder, before):
         return
     if new is None:
-        change, way = "without tiered storage", "if no topic has records in tiered storage any more"
+        change, way = "if they start without it", "if no topic has records in tiered storage any more"
     else:
-        change = f"after a change to {new}"
+        change = f"if they switch to {new}"
         way = "if the new tiered storage location holds the segments uploaded so far, or a copy of them"
     raise Declined(
-        f"the nodes of {folder} have used tiered storage in {old}; {change}, uploaded records would be unreadable",
+        f"the nodes in data folder {folder} have used tiered storage in {old}; "
+        f"{change}, uploaded records would be unreadable",
         f"{way}, repeat the `logctl up` command with --change-tier",
     )
 

@@ -243,7 +243,7 @@ def _check_switches(engine: str | None, *, until_eof: bool, detach: bool, epheme
 def _check_ephemeral(engine: str | None, flags: ApacheFlags, *, needs_folder: bool, with_services: str | None) -> None:
     if engine not in (None, "logctl") or flags.given():
         raise UsageError(
-            "--ephemeral works only with logctl's own broker",
+            "--ephemeral works only with logctl's own broker, not with Apache Kafka",
             "with --ephemeral, leave out --engine and the options for Apache Kafka, such as --kafka-version",
         )
     if needs_folder:
@@ -338,7 +338,7 @@ def _up_ephemeral(data: Path | None, asked: StartFlags, detach: bool, wait_s: fl
     if data is not None:
         raise UsageError(
             "--data cannot be combined with --ephemeral, which creates its own temporary data folder",
-            "leave out --data; set TMPDIR to choose the location of the temporary folder",
+            "leave out --data; set TMPDIR to choose where --ephemeral creates its temporary data folder",
         )
     prepare_store(None, asked)
     if not detach:
@@ -403,7 +403,7 @@ def down(
             raise Declined(
                 f"cannot stop node {node.node_id}: its log directory is locked by a process that is not visible here, "
                 "for example in another container",
-                "stop the node from the container or machine that started it",
+                f"stop node {node.node_id} from the container or machine that started it",
             )
     from logctl.cli.local.local_cluster import stop_all
 

@@ -162,7 +162,7 @@ def _scope(topics: _Patterns, groups: _Patterns, skip: list[str] | None, fetches
     parts = parts_without(skip or ())
     if "groups" not in parts and any(groups):
         raise UsageError(
-            "--skip groups cannot be combined with --group-filter or --group-exclude",
+            "`--skip groups` cannot be combined with --group-filter or --group-exclude",
             "leave out either `--skip groups`, or --group-filter and --group-exclude",
         )
     if "time_lag" not in parts and fetches is not None:

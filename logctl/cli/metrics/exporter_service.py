@@ -100,5 +100,6 @@ class ExporterService:
                 message = f"The metrics of the category '{part}' are incomplete: {errors[0].message}{more}"
                 self._service.log("incomplete", message, part=part)
         for part in sorted(self._incomplete - reading.failures.keys()):
-            self._service.log("complete", f"The metrics of the category '{part}' are complete again", part=part)
+            message = f"The metrics of the category '{part}' are complete again: the exporter read them without errors"
+            self._service.log("complete", message, part=part)
         self._incomplete = set(reading.failures)

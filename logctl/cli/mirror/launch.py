@@ -81,7 +81,7 @@ def _resolve(launch: ServiceLaunch, options: Mapping[str, Any], name: str, side:
     if record_settings(call.target, call.approach).masks:
         raise Declined(
             f"the mirror cannot run: masking rules apply to the {side} cluster, but a mirror copies records unmasked",
-            "run the mirror with contexts that have no masking rules",
+            "run the mirror with contexts (saved cluster connections) that set no masking rules (property logctl.mask)",
         )
     return call
 

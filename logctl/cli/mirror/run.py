@@ -110,7 +110,8 @@ _SourceRegistry = Annotated[
     _option(
         "--source-registry",
         "URL",
-        "URL of the source cluster's schema registry. Default: the context's schema.registry.url, or a local registry.",
+        "URL of the source cluster's schema registry. Default: the source context's schema.registry.url, or else the "
+        "registry that logctl runs for that cluster on this machine.",
     ),
 ]
 _TargetRegistry = Annotated[
@@ -118,7 +119,8 @@ _TargetRegistry = Annotated[
     _option(
         "--target-registry",
         "URL",
-        "URL of the target cluster's schema registry. Default: the context's schema.registry.url, or a local registry.",
+        "URL of the target cluster's schema registry. Default: the target context's schema.registry.url, or else the "
+        "registry that logctl runs for that cluster on this machine.",
     ),
 ]
 _SessionTimeout = Annotated[

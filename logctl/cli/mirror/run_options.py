@@ -112,7 +112,7 @@ def _check_patterns(options: Mapping[str, Any]) -> None:
     if sum(len(ascii(pattern)) + 4 for pattern in (*topics, *groups)) > _MAX_PATTERN_BYTES:
         raise UsageError(
             "the mirror's topic and consumer group patterns exceed 256 KiB in total",
-            "replace lists of topic or consumer group names by patterns such as 'orders-*'",
+            "give the mirror patterns such as 'orders-*' instead of long lists of topic or consumer group names",
         )
     for pattern in topics:
         if not _TOPIC_PATTERN.fullmatch(pattern):

@@ -131,7 +131,8 @@ def start(
         if settings or engine or flags.given():
             raise UsageError(
                 "`logctl node start NODE` uses the options that `logctl up` stored, and cannot override them",
-                "-c, --engine, --heap, --kafka-version and --kafka-home need `logctl up` or `node start --config`",
+                "to use -c, --engine, --heap, --kafka-version or --kafka-home, start the node with `logctl up` or "
+                "`logctl node start --config FILE`",
             )
         return start_local(options, nodes or [], data, StartFlags(log_format=log_format), detach)
     _refuse_options_of_node_ids(options, detach, data)
@@ -145,7 +146,8 @@ def start(
 def _refuse_options_of_node_ids(options: StartingOptions, detach: bool, data: Path | None) -> None:
     if options.typed:
         raise UsageError(
-            "`logctl node start --config` does not accept options such as -b, -C and --dry-run",
+            "`logctl node start --config` does not accept options that connect to a cluster (such as -b and -C) or "
+            "control a change (such as --dry-run)",
             "with --config, leave out the options that connect to a cluster (-b, -C) or control a change (--dry-run)",
         )
     if detach:
@@ -200,7 +202,7 @@ def stop(
             raise Declined(
                 f"cannot stop node {one.node_id}: its log directory is locked by a process that logctl cannot see, "
                 "for example in another container",
-                "stop the node from the container or machine that started it",
+                f"stop node {one.node_id} from the container or machine that started it",
             )
     from logctl.cli.local.local_cluster import stop_all
 

@@ -33,7 +33,7 @@ def start_local(
     if asked.log_format:
         raise UsageError(
             "--log-format works only when starting one local node, without options such as -b, -C or --dry-run",
-            "omit --log-format, or give --data DIR and the id of one node that is not suspended",
+            "omit --log-format, or give --data DIR and the id of one node whose process is not paused (SIGSTOP)",
         )
     return _start_as_change(options, node_ids, folder, names_cluster)
 

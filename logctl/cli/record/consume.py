@@ -181,9 +181,9 @@ def consume_command(
 ) -> int | None:
     """Read records, by default up to the current end of the topic, and print their values.
 
-    Reading stops at the current end even with -n; --follow waits for more. With --group, --from applies only where
-    the group has no offset. The order within a partition is kept. A record must match all filters. `record
-    produce --json` reads the output of -o json. Masking rules (the property logctl.mask) apply as in `logctl dash`.
+    Reading stops at the current end even with --max-messages; --follow waits for more. With --group, --from applies
+    only where the group has no offset. The order within a partition is kept. A record must match all filters. `record
+    produce --json` reads the output of -o json. Masking rules (the property logctl.mask) hide parts of the records.
     Exits with 4 if a record could not be decoded. Replaces kafka-console-consumer.
 
     \b
@@ -293,8 +293,8 @@ def _with_offsets(options: ConsumeOptions, offsets: str | None, group: str | Non
         found = re.fullmatch(r"([0-9]{1,9}):([0-9]{1,18})-([0-9]{1,18})", word.strip())
         if found is None or int(found[2]) > int(found[3]) or int(found[1]) in spans:
             hint = (
-                "write each offset range as PARTITION:FIRST-END, with FIRST at most END and one range per partition: "
-                "--offsets 0:100-200,3:0-50"
+                "write each offset range as PARTITION:FIRST-END (END is excluded), with FIRST at most END and one "
+                "range per partition: --offsets 0:100-200,3:0-50"
             )
             raise UsageError(f"--offsets: {word!r} is not a valid range", hint)
         spans[int(found[1])] = int(found[2]), int(found[3])

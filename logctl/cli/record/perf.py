@@ -54,7 +54,7 @@ class Mode(str, Enum):  # noqa: UP042 - Typer shows the values of a str enum as 
 
 
 class MeasuredPhase(TypedDict):
-    name: Annotated[str, "the measured phase: produce or consume"]
+    name: Annotated[str, "the phase of the performance test: produce or consume"]
     topic: str
     records: Annotated[int, "number of records acknowledged or consumed"]
     size_bytes: Annotated[int, "total size of the records' keys and values"]

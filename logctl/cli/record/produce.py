@@ -186,7 +186,7 @@ def _source(
     encoded = [flags.part for flags in schemas if flags.is_given]
     has_keys = shape.json_lines or shape.reader or plain.tombstones or (plain.separator, plain.key) != (None, None)
     if "key" in encoded and not has_keys:
-        hint = "give the records keys with --key-separator, --key, --tombstones or --json"
+        hint = "set a record key with --key, or read keys from the input with --key-separator, --json or --tombstones"
         raise UsageError("a schema for keys was requested, but the input records have no keys", hint)
     lines = _line_format(*plain)
     # Lines without keys that a schema encodes are JSON text, and may begin with a byte order mark.
@@ -199,7 +199,7 @@ def _source(
 def _options(session: Session, acks: Acks, compression: Compression, idempotent: bool) -> ProduceOptions:
     from logctl.client.producer import ProduceOptions
 
-    return ProduceOptions(acks.number, compression.value, session.timeout_s, idempotent)
+    return ProduceOptions(acks.number, compression.value, session.timeout_s, idempotent, input_unit="input line")
 
 
 def _write(
@@ -219,7 +219,7 @@ def _transaction_timeout_ms(name: str | None, timeout: str | None, acks: Acks, i
     """Raises UsageError for options that conflict with a transaction, or that need one."""
     if name is not None and (acks.number != -1 or not idempotent):
         option = f"--acks {acks.value}" if idempotent else "--no-idempotent"
-        hint = "a transaction needs acknowledgements from all in-sync replicas, and idempotence"
+        hint = f"leave out {option}: a transaction needs acks=all and an idempotent producer"
         raise UsageError(f"--transactional-id cannot be combined with {option}", hint)
     if timeout is None:
         return None
@@ -243,7 +243,7 @@ def _check_shape(shapes: set[str], plain: set[str]) -> None:
         raise UsageError(f"{first} selects the format of the input and cannot be combined with {second}")
     if "--property" in shapes and plain:
         raise UsageError(
-            f"--property selects the format of the lines and cannot be combined with {', '.join(sorted(plain))}"
+            f"--property selects the format of the input and cannot be combined with {', '.join(sorted(plain))}"
         )
     if "--raw" in shapes and "--key-separator" in plain:
         raise UsageError("--raw does not split the input and cannot be combined with --key-separator")
@@ -278,7 +278,7 @@ def _parser(shape: _Shape, encoded: Sequence[str]) -> Callable[[bytes, int], Par
     if shape.json_lines:
         return partial(parse_json_as_new if shape.as_new else parse_json, encoded=encoded)
     if shape.as_new:
-        raise UsageError("--as-new needs --json: it ignores the partition and timestamp of JSON input records")
+        raise UsageError("--as-new, which ignores the partition and timestamp of JSON input records, needs --json")
     if shape.reader:
         from logctl.admin.records.console import console_reader
 

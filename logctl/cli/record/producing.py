@@ -129,10 +129,12 @@ def progress_of(session: Session, producer: Producer) -> output.Progress:
         near = f"; did you mean {' or '.join(producer.created)}?" if producer.created else ""
         output.note(f"topic {producer.topic} did not exist, and the cluster created it{near}")
     progress = output.Progress()
-    session.cluster.client.on_throttle = announcer(
-        progress, lambda: f"{producer.tally.acknowledged:,} records acknowledged"
-    )
+    session.cluster.client.on_throttle = announcer(progress, lambda: _count_text(producer))
     return progress
+
+
+def _count_text(producer: Producer) -> str:
+    return f"{producer.tally.acknowledged:,} records {'sent' if producer.acks == 0 else 'acknowledged'}"
 
 
 def feed(producer: Producer, source: Source, interrupts: intake.Interrupts, progress: output.Progress) -> None:
@@ -148,10 +150,9 @@ def feed(producer: Producer, source: Source, interrupts: intake.Interrupts, prog
             for (record, named), line in records:
                 producer.add(record, line, source.partition if source.partition is not None else named)
         if not is_typed and progress.due():
-            tally = producer.tally
-            rate = tally.acknowledged / progress.elapsed_s
+            rate = producer.tally.acknowledged / progress.elapsed_s
             read = "" if meter.share is None else f", {meter.share:.0%} of the input read"
-            progress.show_line(f"{tally.acknowledged:,} records acknowledged, {rate:,.0f} records/s{read}")
+            progress.show_line(f"producing: {_count_text(producer)}, {rate:,.0f} records/s{read}")
 
 
 def _summary(topic: str, tally: Tally, acks: int) -> str:

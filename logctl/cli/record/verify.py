@@ -49,7 +49,11 @@ class VerifiedPartition(TypedDict):
     committed: Annotated[int, "number of transactions whose commit marker was read"]
     aborted: Annotated[int, "number of transactions whose abort marker was read"]
     open: Annotated[int, "number of transactions without a commit or abort marker in the range read"]
-    missing: Annotated[int, "number of offsets without a record; an error unless the topic is compacted"]
+    missing: Annotated[
+        int,
+        "number of offsets in the range read that have neither a record nor a transaction marker; an error unless the "
+        "topic is compacted",
+    ]
     out_of_order: Annotated[int, "number of records with an earlier timestamp than a preceding record; not an error"]
     wrong: Annotated[int, "number of errors found in the partition's data"]
     findings: Annotated[list[FoundFinding], "the first 100 errors and notes from verifying the partition"]
@@ -57,11 +61,15 @@ class VerifiedPartition(TypedDict):
 
 class SentValues(TypedDict):
     sent: Annotated[int, "number of expected record values in the --sent file, one per line"]
-    stored: Annotated[int, "number of values that occur in the topic exactly as often as in the --sent file"]
+    stored: Annotated[int, "number of record values listed in the --sent file that are neither lost nor duplicated"]
     lost: int
     duplicated: int
-    reordered: Annotated[int, "number of records stored in another order than the expected values (--sent file)"]
-    strangers: Annotated[int, "number of records whose value is not among the expected values (--sent file)"]
+    reordered: Annotated[
+        int,
+        "number of records stored out of order within their partition, compared with the file given with --sent, "
+        "which lists the record values in the order they were produced",
+    ]
+    strangers: Annotated[int, "number of records whose value is not listed in the file given with --sent"]
     lost_lines: Annotated[list[int], "line numbers in the --sent file of the first ten lost values"]
     duplicated_lines: Annotated[
         list[int], "line numbers in the --sent file of the first ten values that the topic holds too often"
@@ -251,7 +259,8 @@ def _tell(checks: Mapping[TopicPartition, PartitionCheck], result: SentResult | 
         (result.reordered, "out of order", []),
         (result.strangers, f"other stored record{'' if result.strangers == 1 else 's'} not in the --sent file", []),
     )
-    parts = [f"{count_text(result.stored)} of {count_text(result.sent)} --sent values are stored in the topic as sent"]
+    share = f"{count_text(result.stored)} of {count_text(result.sent)}"
+    parts = [f"{share} values in the --sent file are stored in the topic as sent"]
     for count, what, lines in counts:
         noun = "line" if count == 1 else "lines"
         where = f" ({noun} {', '.join(map(str, lines))}{', ...' if count > len(lines) else ''})" if lines else ""

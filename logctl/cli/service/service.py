@@ -39,10 +39,14 @@ class ListedService(TypedDict):
     ]
     pid: Annotated[int | None, "process id; null if the service does not run"]
     url: Annotated[str | None, "the URL at which the service listens; null until the service is ready"]
-    cluster_id: Annotated[str | None, "id of the Kafka cluster that the logctl service uses; null until it answers"]
+    cluster_id: Annotated[
+        str | None, "id of the Kafka cluster that the logctl service uses; null until the cluster has answered"
+    ]
     bootstrap: Annotated[str, "bootstrap addresses of the cluster"]
     context: Annotated[str | None, "the context (saved cluster connection) that the logctl service was started with"]
-    data: Annotated[str | None, "the data folder of the `logctl up` command that started the service"]
+    data: Annotated[
+        str | None, "the data folder of the `logctl up` command that started the service (such as a schema registry)"
+    ]
     started_ms: Annotated[int | None, "start time of the service's process, ms since 1970"]
     log: Annotated[str, "path of the service's log file"]
     problem: Annotated[str | None, "the service's current problem, such as why it failed to start or is restarting"]

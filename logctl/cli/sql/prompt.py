@@ -26,11 +26,11 @@ _HELP_WORDS: Final = ("help", "?", "\\?")
 _GREETING: Final = "End a statement with ';'. Tab completes, `help` shows examples, and Ctrl-D exits."
 _HELP: Final = """\
 SHOW TOPICS;  SHOW STREAMS;  SHOW TABLES;  SHOW QUERIES;
-DESCRIBE orders;                                        the columns of a topic, stream or table
-SELECT customer, sum(amount) FROM orders GROUP BY 1;    a one-time query, in DuckDB's SQL
-SELECT * FROM latest(customers);                        the last value of each key
+DESCRIBE orders;                                      -- the columns of a topic, stream or table
+SELECT customer, sum(amount) FROM orders GROUP BY 1;  -- a one-time query, in DuckDB's SQL
+SELECT * FROM latest(customers);                      -- the last value of each key
 CREATE STREAM sales (customer VARCHAR, amount INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON');
-SELECT * FROM sales EMIT CHANGES;                       new records, until Ctrl-C
+SELECT * FROM sales EMIT CHANGES;                     -- new records, until Ctrl-C
 CREATE TABLE totals AS SELECT customer, SUM(amount) AS total FROM sales GROUP BY customer;
 
 Ctrl-C stops a statement or clears the input. Up and Ctrl-R recall earlier statements.

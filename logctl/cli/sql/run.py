@@ -102,8 +102,9 @@ def _refuse_masks(call: ServiceCall) -> None:
 
     if record_settings(call.target, call.approach).masks:
         raise Declined(
-            "the SQL service cannot run: masking rules apply to this cluster, but the service copies records unmasked",
-            "run the SQL service with a context that has no masking rules",
+            "the SQL service cannot run: masking rules (property logctl.mask) apply to this cluster, but the service "
+            "copies records unmasked into the output topics of its queries",
+            "run the SQL service with a context (saved cluster connection) that does not set logctl.mask",
         )
 
 

@@ -96,7 +96,7 @@ def sql_command(
     A SELECT without EMIT is a one-time query in DuckDB's SQL: it reads the committed records of the topics in FROM,
     and needs no CREATE STREAM. Other statements have KSQL's syntax; `logctl sql run` runs the continuous queries.
     Without a statement or file, statements are read from stdin, or from a prompt at a terminal. A script stops at its
-    first failure. Changes are confirmed, and recorded for `logctl audit`.
+    first failure. Changes need your confirmation, and are recorded for `logctl audit`.
 
     \b
     Examples (the last example opens the prompt):

@@ -143,7 +143,8 @@ class ApacheNodes:
             holder = local_nodes.lock_holder(node.data)
             if holder is not None:
                 raise Declined(
-                    f"another node uses {node.data}: process {holder}", f"first stop the node that uses {node.data}"
+                    f"another node uses {node.data}; its process id is {holder}",
+                    f"first stop the node that uses {node.data}",
                 )
             _refuse_other_directories(node.data, self.layout.cluster_id, member.node_id)
             node.refuse_taken_ports()
@@ -341,8 +342,8 @@ def _restore_quorum(left: Sequence[_End], controllers: TemporaryControllers, pro
     waiting = [end.node.node_id for end in left if "broker" in end.node.roles and not end.is_approved()]
     for node_id in controllers.start() if waiting else ():
         progress(
-            f"starting node {node_id} again as a controller only, until the metadata quorum has approved the shutdown "
-            f"of broker {waiting[0]}"
+            f"starting the stopped node {node_id} again as a controller only: its vote is needed until the metadata "
+            f"quorum has approved the shutdown of broker {waiting[0]}"
         )
 
 

@@ -377,5 +377,5 @@ def given(entries: Sequence[ConfigFileEntry]) -> dict[str, str]:
         is_plugin = entry.name.startswith((LISTENER_PREFIX, *PLUGIN_PREFIXES))
         near = "" if setting or is_plugin else catalogue.similar(entry.name, known)
         if near:
-            raise UsageError(f"{entry.place}: there is no setting {entry.name!r}", f"did you mean {near}?")
+            raise UsageError(f"{entry.place}: there is no setting {entry.name!r}", f"did you mean the setting {near}?")
     return settings

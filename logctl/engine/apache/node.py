@@ -247,7 +247,7 @@ class ApacheNode:
             if time.monotonic() > deadline:
                 self.kill()
                 raise DeadlineExceeded(
-                    f"Apache Kafka did not answer on {self.address} in time: {self.why_ended()}",
+                    f"Apache Kafka did not answer on {self.address} in time; from the node's log: {self.why_ended()}",
                     f"See the node's log: {self.log}",
                 )
             time.sleep(0.02)

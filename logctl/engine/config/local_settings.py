@@ -195,8 +195,9 @@ def check_log_dirs(settings: Settings, log_dir: Path) -> None:
     if Path(settings.metadata_dir).resolve() != log_dir.resolve():
         name = "metadata.log.dir" if settings.text("metadata.log.dir") else "log.dirs"
         raise UsageError(
-            f"{settings.place(name)}: node {settings.node_id} must keep its metadata in {log_dir}, or `logctl down` "
-            "would not find the node",
-            f"to add a log directory to a single node, list the metadata directory first: -c log.dirs={log_dir},"
-            "OTHER_DIR; for several nodes or another metadata directory, use `logctl node start --config FILE`",
+            f"{settings.place(name)}: the metadata log directory of node {settings.node_id}, set by {name}, must be "
+            f"{log_dir}, or `logctl down` would not find the node",
+            "to add a log directory in a single-node cluster, list the metadata directory first: "
+            f"-c log.dirs={log_dir},OTHER_DIR; in a multi-node cluster, or for another metadata directory, use "
+            "`logctl node start --config FILE`",
         )

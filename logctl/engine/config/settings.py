@@ -355,8 +355,8 @@ class Settings:
             if name not in protocols and is_secured and name in used:
                 pairs = ",".join(f"{one}:{protocols.get(one, 'PLAINTEXT')}" for one in dict.fromkeys(used))
                 raise UsageError(
-                    f"{self.place('listeners')}: listener {name} has no security protocol, but other listeners are "
-                    "secured",
+                    f"{self.place('listeners')}: listener {name} has no security protocol in {_PROTOCOLS}, but other "
+                    "listeners are secured",
                     f"to keep listener {name} in plain text, write the line {_PROTOCOLS}={pairs}",
                 )
             protocols.setdefault(name, "PLAINTEXT")
@@ -541,7 +541,7 @@ def _hint(name: str) -> str:
     if topic is not None and topic.synonyms:
         return f"{name} is a topic setting; the broker setting for all topics is {topic.synonyms[0].name}"
     near = catalogue.similar(name, catalogue.broker_settings())
-    return f"did you mean {near}?" if near else "use the broker setting names of Apache Kafka 4.4"
+    return f"did you mean the setting {near}?" if near else "use the broker setting names of Apache Kafka 4.4"
 
 
 def _pair(text: str, place: str) -> tuple[str, str]:
@@ -579,7 +579,7 @@ def _listener(text: str, protocols: dict[str, str], place: str) -> ListenerAddre
         )
     if name.upper() not in protocols:
         raise UsageError(
-            f"{place}: listener {name} has no security protocol",
+            f"{place}: listener {name} has no security protocol in {_PROTOCOLS}",
             f"add listener {name} to listener.security.protocol.map",
         )
     return ListenerAddress(name.upper(), protocols[name.upper()], host.strip("[]"), int(port))

@@ -162,8 +162,8 @@ _TABLE: Final = (
     ),
     config(
         "remote.copy.lag.bytes", "long", "-1", at_least(-1), "log.remote.copy.lag.bytes",
-        "* With tiered storage: a segment is copied to remote storage once this many newer bytes follow it; "
-        "-1 means the value of local.retention.bytes. No effect while remote.copy.lag.ms is 0.",
+        "* With tiered storage: a segment is copied to remote storage once the later segments total this many bytes; "
+        "-1 means the value of local.retention.bytes. No effect while remote.copy.lag.ms is 0 (copy without delay).",
     ),
     config(
         "remote.copy.lag.ms", "long", "0", at_least(-1), "log.remote.copy.lag.ms",

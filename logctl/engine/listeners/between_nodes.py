@@ -61,7 +61,7 @@ def check_super_user(settings: Settings, listener: ListenerAddress, principal: s
     if authorizer is None or principal in authorizer.super_users:
         return
     given = settings.of_authorizer.get("super.users")
-    action = f"replace {given.place} by" if given else "add"
+    action = f"replace {given.place} by" if given else "in the node's settings, add"
     hint = f"{action} the line super.users={';'.join([*sorted(authorizer.super_users), principal])}"
     if principal == ANONYMOUS:
         hint += (

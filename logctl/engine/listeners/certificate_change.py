@@ -43,7 +43,7 @@ def check_subject(own: ListenerSettings, before: SecuredListener, after: Secured
     old, new = (" and ".join(sorted(map(subject, one.certificates))) for one in (before, after))
     if old != new and not own.value("ssl.allow.dn.changes"):
         raise UsageError(
-            f"listener {own.name}: the new certificate has the subject {new}, but the old one has {old}",
+            f"listener {own.name}: the new certificate is refused: it has the subject {new}, but the old one has {old}",
             "Keep the certificate's subject; to change it, restart the node or set ssl.allow.dn.changes=true",
         )
 
@@ -57,7 +57,8 @@ def check_between_nodes(own: ListenerSettings, before: SecuredListener, after: S
     clients = client_contexts(own.tls()._replace(check_host_name=False))
     if not any(_handshake_succeeds(client, after.context) for client in clients):
         raise UsageError(
-            f"listener {own.name}: nodes could not connect to each other with the new keystore and truststore",
+            f"listener {own.name}: the new keystore and truststore are refused: with them, nodes would be unable to "
+            "connect to each other",
             "Add a new certificate authority to the truststore of every node first, and remove the old authority last",
         )
 

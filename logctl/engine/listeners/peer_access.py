@@ -146,7 +146,8 @@ def _login(own: ListenerSettings, *, of_controller: bool) -> SaslLogin:
     mechanism = own.text(setting)
     if mechanism not in own.mechanisms:
         hint = f"set {setting} to one of {', '.join(own.mechanisms)}" if of_controller else f"add {login_lines(own)}"
-        raise UsageError(f"{setting}: nodes cannot log in to each other with {mechanism} at listener {own.name}", hint)
+        reason = f"listener {own.name} does not enable that mechanism"
+        raise UsageError(f"{setting}: nodes cannot log in to each other with {mechanism}, because {reason}", hint)
     if mechanism == "GSSAPI":
         return _kerberos(own.of_file(mechanism))
     if mechanism == "OAUTHBEARER":

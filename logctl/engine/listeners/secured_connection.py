@@ -92,7 +92,7 @@ class SecuredConnection(Connection):
             self._stream = self.peer.login = None
             self._stop_timer()
             self.server.log_event(
-                "plaintext", f"{self.peer.host} has connected to listener {self.peer.listener} without TLS"
+                "plaintext", f"Listener {self.peer.listener} accepted a connection from {self.peer.host} without TLS"
             )
         return self.receive(into)
 

@@ -233,19 +233,19 @@ class RealDisk:
         try:
             return os.stat(path).st_size
         except OSError as error:
-            raise _fault("Reading the status of", path, error) from None
+            raise _fault("Reading the size of", path, error) from None
 
     def modified_ms(self, path: str) -> int:
         try:
             return os.stat(path).st_mtime_ns // 1_000_000
         except OSError as error:
-            raise _fault("Reading the status of", path, error) from None
+            raise _fault("Reading the modification time of", path, error) from None
 
     def space(self, path: str) -> tuple[int, int]:
         try:
             volume = os.statvfs(path)
         except OSError as error:
-            raise _fault("Reading the status of", path, error) from None
+            raise _fault("Checking the disk space of", path, error) from None
         return volume.f_blocks * volume.f_frsize, volume.f_bavail * volume.f_frsize
 
     def read_file(self, path: str) -> bytes:

@@ -45,7 +45,7 @@ class Gaps:
         if missing is not None:
             return f"the segment that began at offset {missing} is missing"
         if self._indexed_end(base) > ended:
-            return f"the index of the segment that begins at offset {base} has offsets beyond that segment's end"
+            return f"the preceding segment (base offset {base}) has lost its last records, according to its index"
         if self._compacts or following <= self._find_compacted_end():
             return ""
         return "compaction does not explain the gap in the offsets, so records may be lost"

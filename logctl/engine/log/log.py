@@ -412,7 +412,8 @@ class Log(RetainedLog):
             self._unsealed.remove(segment)
         if self._was_taken_back(segment) and position < segment.size:
             kept = segment.keep_tail(position)
-            self.notes.append(f"Records once restored from a *.damaged file were truncated; a copy is in {kept}")
+            removed = "Log truncation removed records that had been restored earlier from a *.damaged file"
+            self.notes.append(f"{removed}; a copy of these records is in {kept}")
         self._after_cut(segment.cut(offset, position))
 
     def truncate_fully_at(self, offset: int, now_ms: int = 0) -> None:
@@ -445,9 +446,8 @@ class Log(RetainedLog):
         self._has_set_aside = False
         size = set_aside_bytes(self._disk, self.path)
         if size > _TAKEN_BACK_AT_ONCE_BYTES:
-            self.notes.append(
-                f"{size >> 20} MiB of *.damaged segment files are too large to restore to the log while the node runs"
-            )
+            kept = f"The *.damaged segments in {self.path} ({size >> 20} MiB) were not restored to the partition's log"
+            self.notes.append(f"{kept}: a newly elected leader restores at most {_TAKEN_BACK_AT_ONCE_BYTES >> 20} MiB")
         return size <= _TAKEN_BACK_AT_ONCE_BYTES
 
     def note_committed(self, high_watermark: int) -> None:
@@ -460,7 +460,7 @@ class Log(RetainedLog):
         self._forget(segment)
         if self._was_taken_back(segment):
             self._has_set_aside = True
-            segment.set_aside("The leader lacks this segment, once restored here from a *.damaged file", self.notes)
+            segment.set_aside("The leader lacks this segment, restored here earlier from a *.damaged file", self.notes)
             return
         segment.release()
         for path in segment.files():

@@ -52,7 +52,7 @@ def fitting(
     last = next((segment for segment in reversed(segments) if segment.size), segments[-1])
     reason = ""
     if bases[0] < end_offset:
-        reason = f"the log has reached offset {end_offset} without these segments"
+        reason = f"their offsets overlap those of the log, which now ends at offset {end_offset}"
     elif any(re.fullmatch(rf"{last.base:020d}\.log\.\d+\.damaged", name) for name in names):
         reason = f"the end of the preceding segment, {last.path('.log')}, is damaged"
     else:
@@ -61,12 +61,14 @@ def fitting(
     while not reason and count < len(bases):
         following = _first_epoch(disk, f"{path}/{bases[count]:020d}.log.damaged")
         if following < epoch:
-            reason = f"newer records have been appended in leader epoch {epoch}"
+            reason = f"newer records have been appended to the log in leader epoch {epoch}"
         else:
             count, epoch = count + 1, following
     if reason:
-        kept = f"The segments set aside earlier in {path} (count: {len(bases) - count}), from offset {bases[count]} on"
-        notes.append(f"{kept}, were not restored to the log and remain *.damaged files: {reason}")
+        notes.append(
+            f"The segments in {path} that this node had set aside as *.damaged files (count: {len(bases) - count}, "
+            f"first offset: {bases[count]}) were not restored to the partition's log: {reason}"
+        )
     return bases[:count]
 
 

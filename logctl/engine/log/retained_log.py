@@ -196,7 +196,7 @@ class RetainedLog(Appender):
             self._restore_snapshot(count)
             self.mark_remote_part()
         self._remove_segments(count, now_ms)
-        removed = f"{count} uploaded segment{'s' * (count != 1)} removed"
+        removed = f"local files of {count} uploaded segment{'s' * (count != 1)} removed"
         return f"{self.name}: {removed}; the local log now starts at offset {self.local_start_offset}"
 
     def _restore_snapshot(self, count: int) -> None:

@@ -44,7 +44,8 @@ def of_server(server: Server, listeners: Iterable[str], idle_ratio: float) -> li
         counter("network_sent_bytes", "Bytes sent on the listeners.", totals.bytes_out),
         counter(
             "fast_path_requests",
-            "Requests answered without being fully decoded, such as Produce, group heartbeats and OffsetCommit.",
+            "Number of requests served on the fast path, which saves CPU time by decoding only part of a request "
+            "(for example Produce, group heartbeats and OffsetCommit).",
             totals.requests_quick,
         ),
         counter("request_faults", "Requests that ended in an internal fault of the node.", totals.requests_failed),

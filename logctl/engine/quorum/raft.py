@@ -333,7 +333,7 @@ class RaftNode:
     # ---- transitions ----
 
     def _become(self, role: Role, log_line: str) -> None:
-        assert type(role) in NEXT[type(self.role)], f"{self.role} does not become {role}"
+        assert type(role) in NEXT[type(self.role)], f"illegal Raft state transition from {self.role} to {role}"
         self.role = role
         if isinstance(role, LeaderState | FollowerState):
             self._leaderless_epochs = 0

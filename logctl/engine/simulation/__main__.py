@@ -47,12 +47,18 @@ def main(arguments: list[str] | None = None) -> int:
         "--minutes",
         type=float,
         default=MINUTES,
-        help="minutes to simulate in a run with several nodes, --storage, --transactions or --tiering "
-        f"(default: {MINUTES})",
+        help="length of the simulation in simulated minutes; applies only if --nodes is above 1, or if --storage, "
+        f"--transactions or --tiering is given (default: {MINUTES})",
     )
-    parser.add_argument("--storage", action="store_true", help="simulate compaction, retention and replica moves")
-    parser.add_argument("--transactions", action="store_true", help="simulate transactions (implies --storage)")
-    parser.add_argument("--tiering", action="store_true", help="simulate tiered storage with a failing object store")
+    parser.add_argument(
+        "--storage", action="store_true", help="test compaction, retention and replica moves on simulated nodes"
+    )
+    parser.add_argument(
+        "--transactions", action="store_true", help="test transactions on simulated nodes (implies --storage)"
+    )
+    parser.add_argument(
+        "--tiering", action="store_true", help="test tiered storage on simulated nodes with a failing object store"
+    )
     parser.add_argument("--last", type=int, default=0, help="print only this many final lines of the simulation trace")
     given = parser.parse_args(arguments)
     world = new_world(
@@ -73,12 +79,13 @@ def main(arguments: list[str] | None = None) -> int:
             f"{''.join(traceback.format_exception(problem))}"
         )
     else:
-        outcome = f"seed {given.seed}: every invariant held"
+        outcome = f"simulation seed {given.seed}: the simulated nodes passed every correctness check"
     if given.last:
         print(world.trace.last(given.last))
     print(outcome)
     cpu_s, lines = time.process_time() - begun_s, len(world.trace.lines)
-    print(f"simulated {world.time():.0f} s ({lines} trace lines) in {cpu_s:.1f} s of CPU time", file=sys.stderr)
+    covered = f"the simulation ran its nodes for {world.time():.0f} s of simulated time"
+    print(f"{covered}, logged {lines} events and used {cpu_s:.1f} s of CPU time", file=sys.stderr)
     return 0 if world.problem is None else 1
 
 

@@ -197,7 +197,7 @@ class ClientLedger:
         for topic in self.topics.values():
             for number in range(topic.partitions):
                 replica = broker.replicas.get(topic.name, number)
-                ensure(replica is not None, f"metadata: after a restart, partition {topic.name}-{number} has no log")
+                ensure(replica is not None, f"metadata: the restarted node has no log for {topic.name}-{number}")
                 self.check_log((topic.topic_id, number), replica)
 
     def _check_topics(self, image: Any) -> None:
@@ -231,7 +231,8 @@ class ClientLedger:
             value = configs.get(name, "")
             ensure(
                 value in acceptable,
-                f"metadata: config {name} of topic {topic.name} is {value!r}; clients expect one of {acceptable}",
+                f"metadata: config {name} of topic {topic.name} is {value!r}, but after the config changes that "
+                f"the simulated clients requested it must be one of {sorted(acceptable)}",
             )
             topic.configs[name] = {value}
 
@@ -251,7 +252,7 @@ class ClientLedger:
             f"deleted: {name} begins at offset {start}, but deletion was requested only below offset {cut}",
         )
         twice = [value for value, count in Counter(value for _, value in records).items() if count > 1]
-        ensure(not twice, f"once: partition {name} holds the record values {twice} more than once")
+        ensure(not twice, f"once: partition {name} holds duplicates of the records with the values {twice}")
         unknown = {value for _, value in records} - self.sent.get(partition, set())
         ensure(not unknown, f"known: {name} holds the record values {unknown}, which no producer sent")
         if self.is_lossy(partition):

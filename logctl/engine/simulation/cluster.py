@@ -287,8 +287,8 @@ class SimulatedCluster:
         if not late:
             self._last_comparison()
         elif self.time() > self._deadline_s:
-            quiet = f"the simulation injected no fault for {_RECOVERY_S:.0f} s"
-            self.fail(InvariantViolation(f"liveness: {quiet}, but {late}"))
+            stuck = f"the simulated cluster has not recovered {_RECOVERY_S:.0f} s after the last injected fault"
+            self.fail(InvariantViolation(f"liveness: {stuck}: {late}"))
         else:
             self.loop.call_later(0.1, self._watch_recovery)
 

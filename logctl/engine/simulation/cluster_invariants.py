@@ -293,7 +293,8 @@ class ClusterInvariants:
             value = configs.get(name, "")
             ensure(
                 value in acceptable,
-                f"admin: config {name} of topic {topic.name} is {value!r}; clients expect one of {sorted(acceptable)}",
+                f"admin: config {name} of topic {topic.name} is {value!r}, but after the config changes that the "
+                f"simulated clients requested it must be one of {sorted(acceptable)}",
             )
 
     # Partitions.

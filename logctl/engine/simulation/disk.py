@@ -312,7 +312,7 @@ class SimulatedDisk:
     def _inode(self, path: str) -> _Inode:
         inode = self._names.get(path)
         if inode is None:
-            raise DiskFault("Reading the status of", path, errno.ENOENT)
+            raise DiskFault("Looking up the file", path, errno.ENOENT)
         return inode
 
     def _change_name(self, path: str, inode: _Inode | None) -> None:

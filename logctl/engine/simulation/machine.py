@@ -17,7 +17,7 @@ from logctl.engine.log.disk import DiskFault
 from logctl.engine.network.event_loop import asyncio
 from logctl.engine.simulation.client_ledger import ClientLedger, InvariantViolation, ensure
 from logctl.engine.simulation.disk import ProcessEnds, SimulatedDisk
-from logctl.engine.simulation.node import BETWEEN_NODES, SimulatedNode
+from logctl.engine.simulation.node import BETWEEN_NODES, SimulatedNode, describe_change
 from logctl.engine.simulation.remote_storage import SimulatedBucket
 from logctl.engine.simulation.simulated_peers import Dial
 from logctl.engine.simulation.trace import Trace
@@ -100,7 +100,8 @@ class Machine:
         if self.node_id not in voters:
             given |= {"process.roles": "broker", "listeners": f"PLAINTEXT://{address}:9092"}
         given |= self._world.settings
-        self._note("settings", f"clock rate {self._pace}, clock skew {self._skew_ms} ms, log.dirs={given['log.dirs']}")
+        clock = f"the simulated node's clock runs at {self._pace} times normal speed with a skew of {self._skew_ms} ms"
+        self._note("settings", f"{clock}; log.dirs={given['log.dirs']}")
         return Settings.of(ConfigFileEntry(name, text, "simulation") for name, text in given.items())
 
     def _format(self) -> None:
@@ -214,11 +215,7 @@ class Machine:
             after = node.state(groups=False)[what]
             for where in sorted(before.keys() & after.keys(), key=str):
                 was, now = before[where], after[where]
-                ensure(
-                    was == now,
-                    f"replay: a restart changed the state of the {what} of {where} from {was} to {now} (per producer "
-                    "id: epoch, latest batches, start of the open transaction)",
-                )
+                ensure(was == now, f"replay: a restart of {self.name} changed {describe_change(what, where, was, now)}")
         ends = " ".join(f"{one.topic}-{one.partition}:{one.log.end_offset}" for one in node.broker.replicas)
         self._note("holds", ends)
 
@@ -303,7 +300,8 @@ class Machine:
         """The process has ended during a change to its disk."""
         survivor = self.disk.survivor()
         power = survivor is not self.disk
-        self._note("power failed" if power else "node killed", "during a file change (injected fault)")
+        details = "the simulation injected this fault while the node was writing to its disk"
+        self._note("power failed" if power else "node killed", details)
         self.disk = survivor
         self._live = {}
         self._end(power=power)

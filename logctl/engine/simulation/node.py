@@ -49,6 +49,16 @@ def _no_other_node(node_id: int, lane: str) -> OutgoingEnd:
     raise AssertionError(f"there is no node {node_id}")
 
 
+def describe_change(what: str, where: object, was: object, now: object) -> str:
+    """In words, how an entry of `SimulatedNode.state` has changed."""
+    if what == "groups":
+        return f"the committed offsets in __consumer_offsets-{where} from {was} to {now}"
+    return (
+        f"the producer state of {where} from {was} to {now}; the format is {{producer id: (epoch, "
+        "[(last sequence, last offset, offset delta) per batch], first offset of the open transaction or -1)}"
+    )
+
+
 class ProcessLoop:
     """The event loop of one process: its callbacks are dropped when it ends. Its time runs at `pace`."""
 
@@ -349,7 +359,7 @@ class SimulatedNode:
         the timestamps of batches: a snapshot has one timestamp for a producer, which may be that of a marker."""
         found: dict[str, Any] = {
             "producers": {
-                f"{one.topic}-{one.partition} ({one.topic_id.hex()})": {
+                f"{one.topic}-{one.partition} (topic id {one.topic_id.hex()})": {
                     producer_id: (state.epoch, [batch[:3] for batch in state.batches], state.transaction_start)
                     for producer_id, state in one.log.producers.items()
                     if state.batches

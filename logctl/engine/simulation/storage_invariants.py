@@ -134,7 +134,8 @@ class StorageLedger(ClientLedger):
         wrong = sorted(record.offset for _, record in replayed.items() ^ _table(expected).items())
         ensure(
             not wrong,
-            f"table: {log.path} has lost the latest record of some keys; see offsets {wrong}",
+            f"table: {log.path} has lost the latest record of some keys; offsets of the lost records and of any "
+            f"older records left in their place: {', '.join(map(str, wrong))}",
         )
 
 

@@ -160,7 +160,7 @@ class TieringSimulation(TransactionSimulation):
                         return f"node {broker.node_id} has not loaded the remote segments of {replica.log.name}"
                     if backlog := self.ledger.backlog(replica, partition.remote.end_offset):
                         return f"on node {broker.node_id} {backlog}"
-        return "" if self._reader.has_read_all else "the consumer could not read every record"
+        return "" if self._reader.has_read_all else "the simulated consumer has not read every record"
 
     def _take_turns(self, client: SimulatedClient) -> None:
         if not self._is_resting:
@@ -194,8 +194,9 @@ class TieringSimulation(TransactionSimulation):
                 states = {key: (one.epoch, one.batches[-1][:3]) for key, one in log.producers.items() if one.batches}
                 ensure(
                     first.setdefault(replica.topic_id, states) == states,
-                    f"producers: the replicas of {log.name} differ in producer state; one replica has {states} (per "
-                    "producer id: epoch, latest batch)",
+                    f"producers: the replicas of {log.name} differ in producer state: one has {states}, another has "
+                    f"{first[replica.topic_id]}; the format is {{producer id: (epoch, (last sequence, last offset, "
+                    "offset delta) of the latest batch)}",
                 )
 
 

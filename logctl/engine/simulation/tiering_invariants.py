@@ -154,8 +154,8 @@ class TieringLedger(TransactionLedger):
                 offset = end
         ensure(
             offset >= log.local_start_offset,
-            f"copied: {log.path} has no local segment below offset {log.local_start_offset}, and no remote copy of "
-            f"offset {offset}",
+            f"copied: offset {offset} of {log.path} is lost: remote storage has no copy of it, and the local log "
+            f"begins only at offset {log.local_start_offset}",
         )
 
     def _content_of(self, segment: RemoteSegment) -> list[tuple[int, int, int]]:
@@ -197,8 +197,8 @@ class TieringLedger(TransactionLedger):
             is_passed = record.timestamp >= timestamp_ms and record.offset < (end_offset if offset < 0 else offset)
             ensure(
                 not is_passed,
-                f"lookup: timestamp {timestamp_ms} resolved to offset {offset}; expected "
-                f"{self._name((partition, record.offset))}",
+                f"lookup: a search by timestamp {timestamp_ms} returned offset {offset}, but the first record with "
+                f"that timestamp or a later one is at {self._name((partition, record.offset))}",
             )
 
     # After the last fault.

@@ -322,7 +322,8 @@ class Processor(TransactionWriter, CommittedReader):
             return False
         found = response.groups[0].topics[0].partitions[0]
         transaction.group, transaction.predecessor = group, int(found.metadata or 0)
-        self.note("finds", f"group offset {found.committed_offset}, committed by transaction {transaction.predecessor}")
+        fetched = f"OffsetFetch returned offset {found.committed_offset} of {topic.name}-0 for group {group}"
+        self.note("group offset", f"{fetched}, committed by simulated transaction {transaction.predecessor}")
         ledger.offset_fetched(group, transaction.predecessor, least)
         records, position = yield from self.read((topic.topic_id, 0), max(found.committed_offset, 0))
         if not (yield from self.write(transaction, 1 + min(len(records), 3))):

@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 COMMIT: Final = "commit"
 ABORT: Final = "abort"
 _ANSWER: Final = "the response to EndTxn"
-_OFFSETS: Final = "the consumer group's offset in the response to OffsetFetch"
+_OFFSETS: Final = "an OffsetFetch response that contains the group offset written by this transaction"
 _LATE_REQUEST_MS: Final = 10_000
 """A request without a response may still be handled for so long, by a node that was suspended."""
 
@@ -68,7 +68,7 @@ class ExpectedTransaction:
 
     def __str__(self) -> str:
         return (
-            f"transaction {self.number} of transactional id {self.transactional_id} "
+            f"simulated transaction {self.number} of transactional id {self.transactional_id} "
             f"(producer id {self.producer.producer_id}, epoch {self.producer.epoch})"
         )
 
@@ -139,8 +139,8 @@ class TransactionLedger(StorageLedger):
         """A stable offset is that of transaction `number`, or 0. `least`: `last_committed` when it was requested."""
         ensure(
             number >= least,
-            f"atomic: group {group} still has the offset from transaction {number}, though transaction {least} has "
-            "committed a later offset for the group",
+            f"atomic: OffsetFetch returned a stale offset of orders-0 for group {group}: the offset is from simulated "
+            f"transaction {number}, but the later transaction {least} had already replaced it",
         )
         if number:
             self._decide(self.transactions[number], COMMIT, _OFFSETS)
@@ -226,7 +226,7 @@ class TransactionLedger(StorageLedger):
         ensure(
             transaction.requested == outcome or (outcome == ABORT and self._may_be_aborted(transaction)),
             f"{'atomic' if evidence == _OFFSETS else 'unrequested'}: the outcome of {transaction} is {outcome} "
-            f"according to {evidence}, but its producer did not request that outcome",
+            f"according to {evidence}, but the producer did not request that outcome",
         )
         transaction.outcome, transaction.evidence = outcome, evidence
         if outcome == COMMIT:

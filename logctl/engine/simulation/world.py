@@ -33,7 +33,7 @@ from logctl.engine.simulation.clients import (
 from logctl.engine.simulation.clock import VirtualLoop
 from logctl.engine.simulation.disk import ProcessEnds, SimulatedDisk
 from logctl.engine.simulation.network import ClientEnd
-from logctl.engine.simulation.node import SimulatedNode
+from logctl.engine.simulation.node import SimulatedNode, describe_change
 from logctl.engine.simulation.session import SimulatedSession
 from logctl.engine.simulation.trace import Trace
 from logctl.engine.storage.meta_properties import format_directories
@@ -257,7 +257,7 @@ class SimulatedNodeWorld:
             self._process_ended()
         except (LogctlError, DiskFault) as refusal:
             if not self._faulty:
-                message = f"start: no injected disk fault is active, but the simulated node refuses to start: {refusal}"
+                message = f"start: the simulated node refuses to start on a healthy disk: {refusal}"
                 raise InvariantViolation(message) from refusal
             self.trace.note("node", "cannot start", str(refusal))
             self._ended()
@@ -266,7 +266,7 @@ class SimulatedNodeWorld:
 
     def _compare(self, node: SimulatedNode) -> None:
         if node.has_failed_dir:
-            message = "start: no injected disk fault is active, but a log directory of the simulated node is offline"
+            message = "start: a log directory of the simulated node is offline on a healthy disk"
             ensure(self._faulty, message)
             return
         self.ledger.check(node.broker)
@@ -275,7 +275,7 @@ class SimulatedNodeWorld:
             after = node.state(groups="groups" in live)[what]
             for where in sorted(before.keys() & after.keys(), key=str):
                 was, now = before[where], after[where]
-                ensure(was == now, f"replay: {what} of {where} were {was}, and are {now} after the restart")
+                ensure(was == now, f"replay: a restart of the node changed {describe_change(what, where, was, now)}")
         ends = " ".join(f"{one.topic}-{one.partition}:{one.log.end_offset}" for one in node.broker.replicas)
         self.trace.note("node", "holds", ends)
 
@@ -319,9 +319,8 @@ class SimulatedNodeWorld:
         """The process has ended during a change to its disk."""
         survivor = self.disk.survivor()
         with_power = survivor is self.disk
-        self.trace.note(
-            "world", "node killed" if with_power else "power failed", "during a file change (injected fault)"
-        )
+        details = "the simulation injected this fault while the node was writing to its disk"
+        self.trace.note("world", "node killed" if with_power else "power failed", details)
         self.disk = survivor if with_power else self._without_power(survivor)
         self._live = {}
         self._ended()
@@ -337,7 +336,7 @@ class SimulatedNodeWorld:
         self._heal()
         self.loop.call_later(self.random.uniform(0.001, 0.1), self.start)
         if not self.recovering and self.random.random() < 0.1:
-            self.trace.note("world", "another crash of the simulated node will be injected soon")
+            self.trace.note("world", "crash planned", "the simulation will crash the node during a later disk write")
             self.disk.end_after(self.random.randint(0, 40), power=self.random.random() < 0.5)
 
     # Recovery and the final checks.
@@ -364,8 +363,8 @@ class SimulatedNodeWorld:
         if self.time() > self._deadline_s:
             self._fail(
                 InvariantViolation(
-                    f"liveness: the simulation injected no fault for {_RECOVERY_S:.0f} s, "
-                    f"but clients {late or busy} made no progress"
+                    f"liveness: the simulated node has not recovered {_RECOVERY_S:.0f} s after the last injected "
+                    f"fault: clients {late or busy} made no progress"
                 )
             )
             return

@@ -63,7 +63,7 @@ class LogDirSetup:
         if lock is None:
             holder = local_nodes.lock_holder(Path(path))
             raise Declined(
-                f"another node uses the log directory {path}" + (f": process {holder}" if holder else ""),
+                f"another node uses the log directory {path}" + (f"; its process id is {holder}" if holder else ""),
                 f"stop the node that uses {path}, or give this node a log directory of its own",
             )
         self._locks.append(lock)

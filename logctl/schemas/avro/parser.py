@@ -210,4 +210,5 @@ def _check_unique(names: Iterable[str], noun: str, path: str) -> None:
 
 
 def _invalid(path: str, problem: str) -> InvalidSchema:
-    return InvalidSchema(f"{shortened(path, 300) or 'top level'}: {problem}")
+    place = f"schema path {shortened(path, 300)}" if path else "the schema's top level"
+    return InvalidSchema(f"at {place}: {problem}")

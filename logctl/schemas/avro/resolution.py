@@ -117,7 +117,10 @@ def _default(field: AvroField) -> list[Mismatch]:
     if field.default is NO_DEFAULT:
         problem = f"the field has no default in {READER} and is missing in {WRITER}"
     elif not _fits(field.default, field.type, {}):
-        problem = f"the field is missing in {WRITER}, and its default {quoted(field.default)} does not fit its type"
+        problem = (
+            f"the field is missing in {WRITER}, and its default {quoted(field.default)} in {READER} "
+            "does not fit the field's type"
+        )
     else:
         return []
     return [Mismatch("READER_FIELD_MISSING_DEFAULT_VALUE", f".{field.name}", problem)]

@@ -123,7 +123,7 @@ class ContentRules:
         if found and written.is_unconstrained:
             is_list = noun == "ITEMS" and not self.reader.named("prefixItems")
             restricted = "the items of the array" if is_list else f"additional {noun.lower()}"
-            problem = f"{READER} restricts {restricted}, and {WRITER} does not"
+            problem = f"{READER} restricts {restricted}, and {WRITER} allows any value there"
             return [Mismatch("SCHEMA_ADDED" if is_list else f"ADDITIONAL_{noun}_NARROWED", path, problem)]
         return found
 
@@ -171,7 +171,10 @@ class ContentRules:
             self.workspace.spend(0.05)
             if name in written or self._has_default(name):
                 continue
-            problem = f"{READER} requires the property {quoted(name)} without a default, and {WRITER} may omit it"
+            problem = (
+                f"{READER} requires the property {quoted(name)} without a default, "
+                f"and data written with {WRITER} may omit it"
+            )
             if name in declared or self._written_property(name).is_unconstrained:
                 found.append(Mismatch("REQUIRED_ATTRIBUTE_ADDED", pointer_below("", "required", name), problem))
             else:
@@ -208,7 +211,10 @@ class ContentRules:
             path, same = self._dependency_path("dependentSchemas", name), self.writer.inner("dependentSchemas", name)
             inner = yield from below(path, node, self.workspace.guarantees(same))
             if inner and (yield node, self.workspace.guarantees(same, self.writer.parts)):
-                problem = f"{READER} has a dependent schema for this property, and {WRITER} has none"
+                problem = (
+                    f"{READER} adds constraints (a dependent schema) to objects that have the property "
+                    f"{quoted(name)}, and data written with {WRITER} may violate them"
+                )
                 found += inner if same else [Mismatch("DEPENDENCY_SCHEMA_ADDED", path, problem)]
         return found
 

@@ -143,5 +143,7 @@ class _Comparison:
         kept = {*members, *(was_in[number] for numbers in members.values() for number in numbers)} - {""}
         for number, field in written.items():
             if was_in[number] in kept and number not in read:
-                problem = f"field {number} is in the oneof {was_in[number]} in {WRITER} and missing in {READER}"
+                problem = (
+                    f"field {number} is in the oneof {was_in[number]} in {WRITER}, and {READER} has no field {number}"
+                )
                 yield Mismatch("ONEOF_FIELD_REMOVED", f"{path}.{field.name}", problem)

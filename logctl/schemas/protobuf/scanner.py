@@ -137,7 +137,7 @@ class _Scanner:
             (self.scope_bytes, MAX_SCOPE_BYTES, "bytes of fully qualified names in total"),
         ):
             if count > limit:
-                raise self.invalid(f"the schema has more than {limit} {noun}")
+                raise self.invalid(f"the Protobuf schema has more than {limit} {noun}")
 
     def _top_level(self, words: list[str]) -> None:
         if words[0] == "edition":
@@ -152,8 +152,8 @@ class _Scanner:
         ranges = self.blocks[-1].ranges
         numbers, _, options = " ".join(words[1:]).partition(" [")
         if options and numbers.count(" , ") >= MAX_RANGES_WITH_OPTIONS:
-            problem = f"lists more than {MAX_RANGES_WITH_OPTIONS} ranges of field numbers"
-            raise self.invalid(f"the Protobuf `{words[0]}` statement has options and {problem}")
+            problem = f"may list at most {MAX_RANGES_WITH_OPTIONS} ranges of field numbers"
+            raise self.invalid(f"a Protobuf `{words[0]}` statement with options {problem}")
         for item in numbers.split(" , "):
             if found := _RANGE.match(item):
                 first = _number(found[1], found[2])

@@ -99,7 +99,7 @@ class ScramDialogue:
             raise AccessDenied(
                 "the server accepted the login but did not prove that it knows the password: its SCRAM signature is "
                 "wrong",
-                "the connection may be intercepted: do not trust this server's responses",
+                "an attacker may be posing as the Kafka broker: do not trust responses from the broker's address",
             )
 
     def _hmac(self, key: bytes, message: bytes) -> bytes:

@@ -43,7 +43,7 @@ def _of_flag(pair: str, embedded: FindSecrets) -> tuple[str, str]:
         )
         raise UsageError(
             f"-c {name}: a secret on the command line can be seen by every user of this machine",
-            f"{source}, or put the setting in a --config file",
+            f"{source}, or put the setting {name} in a --config file",
         )
     return name, value
 

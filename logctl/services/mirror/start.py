@@ -108,14 +108,14 @@ def refuse_other_mirror(stored: MirrorDefinition, wanted: MirrorDefinition) -> N
     other_name = f"choose another mirror name with --mirror, or delete the old mirror: `logctl mirror delete {name}`"
     if stored.source_cluster_id != wanted.source_cluster_id:
         raise UsageError(
-            f"mirror {name} copies from cluster {stored.source_cluster_id} ({stored.source}), but {wanted.source} is "
-            f"cluster {wanted.source_cluster_id}",
+            f"mirror {name} copies from cluster {stored.source_cluster_id} ({stored.source}), but the given source "
+            f"{wanted.source} is cluster {wanted.source_cluster_id}",
             other_name,
         )
     if stored.target_topic("") != wanted.target_topic(""):
         prefix = stored.target_topic("")
         naming = f"prefixes target topic names with {prefix!r}" if prefix else "keeps the source's topic names"
-        same = f"give --prefix --source-alias {stored.source_alias}" if prefix else "leave out --prefix"
+        same = f"give both --prefix and --source-alias {stored.source_alias}" if prefix else "leave out --prefix"
         raise UsageError(f"mirror {name} {naming}, and this naming cannot be changed", f"{same}, or {other_name}")
 
 

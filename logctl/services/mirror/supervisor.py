@@ -185,8 +185,8 @@ class MirrorSupervisor:
         if self._definition.reverses is not None:
             earlier = self._definition.reverses
             message = (
-                f"Mirror {self._mirror} copies in the opposite direction of the mirror named {earlier}, "
-                "starting at the offsets where that mirror ended"
+                f"Mirror '{self._mirror}' copies in the opposite direction of mirror '{earlier}', "
+                f"starting at the offsets where '{earlier}' ended"
             )
             self._service.log("definition", message)
 
@@ -358,7 +358,7 @@ class MirrorSupervisor:
 
     def _report_problem(self) -> None:
         """The gravest problem goes to `service list` and to the log."""
-        progress, waits = self._worker.progress(), "the mirror retries the failed operation automatically"
+        progress, waits = self._worker.progress(), "the mirror keeps retrying automatically"
         sides = {"source": progress.source_away, "target": progress.target_away}
         found = [
             Problem(f"the {side} cluster does not answer: {cause}", waits) for side, cause in sides.items() if cause

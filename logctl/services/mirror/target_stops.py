@@ -36,12 +36,12 @@ def _at_end(part: CopiedPartition, end: int) -> CopyPosition:
 
 
 def foreign_records(part: CopiedPartition, offset: int, end: int) -> PartitionStop:
-    or_else = "" if part.position.target_offset else ", or instead delete that producer's records"
+    or_else = "" if part.position.target_offset else ", or delete its records instead of resuming"
     return PartitionStop(
         StopCause.FOREIGN_RECORDS,
         f"{part.target_name} has records that the mirror did not write, the first at offset {offset}",
-        f"stop the other producer that writes to the target topic; then run {_resume(part)} to keep that producer's "
-        f"records and append after them{or_else}",
+        f"stop any producer other than the mirror that writes to {part.target_name}; then run {_resume(part)} to keep "
+        f"that producer's records and append after them{or_else}",
         _at_end(part, end)._replace(target_only=part.position.target_only.joined(offset, end, end - offset)),
     )
 

@@ -74,7 +74,7 @@ def version_of(request: web.Request) -> int:
 def id_of(request: web.Request) -> int:
     text = request.match_info["id"]
     if not _INTEGER.fullmatch(text):
-        raise RegistryError(Code.SCHEMA_NOT_FOUND, f"Schema {text[:100]} not found")
+        raise RegistryError(Code.SCHEMA_NOT_FOUND, f"Schema {text[:100]} not found: a schema id has 1 to 10 digits")
     return int(text)
 
 

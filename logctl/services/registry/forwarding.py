@@ -162,7 +162,7 @@ class Forwarder:
             message = f"The schema registry's leader at {writer} responded: {answer.decode(errors='replace')}"
             raise Retriable(Code.FORWARDING_FAILED, message)
         if status not in _WITHOUT_POSITION and _POSITION not in sent.headers:
-            raise _unanswered(request, writer, "the response came from a program other than this registry")
+            raise _unanswered(request, writer, "the program that answered there is not a logctl schema registry")
         return web.Response(status=status, body=answer, headers={"Content-Type": MEDIA_TYPE}), int(position)
 
     def _client(self) -> aiohttp.ClientSession:

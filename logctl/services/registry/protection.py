@@ -18,7 +18,7 @@ def read_passwords(logins: list[str], ask: Callable[[str], str]) -> dict[str, Se
         user, equals, source = login.partition("=")
         if not (user and equals) or ":" in user:
             raise UsageError(
-                "--login must have the form USER=SOURCE, without a colon in the user's name",
+                "--login must have the form USER=SOURCE, such as ann=env:PASSWORD, without a colon in the user's name",
                 f"in --login USER=SOURCE, SOURCE says where to read the password: {WAYS}",
             )
         if user in passwords:

@@ -156,7 +156,7 @@ class RegistryState:
         versions = self.existing_versions(subject, deleted)
         if number == LATEST:
             return versions[-1]
-        raise RegistryError(Code.VERSION_NOT_FOUND, f"Version {number} not found.")
+        raise RegistryError(Code.VERSION_NOT_FOUND, f"Version {number} not found in subject '{subject}'.")
 
     def with_id(self, schema_id: int) -> list[Version]:
         if found := self.by_id.get(schema_id):

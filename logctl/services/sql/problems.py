@@ -16,7 +16,6 @@ from logctl.sql.status import skip_advice
 
 GRANT_ADVICE: Final = "grant the SQL service's Kafka user the missing ACL with `logctl acl grant`"
 _RETRIED: Final = "the SQL service retries the query automatically"
-_LINES: Final = re.compile(r"^(?:line \d+|\d+ records of input lines \d+ to \d+): ")
 """The producer's numbers for the records of a step, which mean nothing to the operator."""
 _REFUSED_TOPIC: Final = re.compile(r"([\w.-]+): TOPIC_AUTHORIZATION_FAILED")
 
@@ -71,7 +70,7 @@ def restart_advice(query: QueryDefinition) -> str:
 
 
 def _cluster_problem(error: LogctlError, query: QueryDefinition) -> QueryProblem:
-    sink, message = query.sink.topic, _LINES.sub("", error.message)
+    sink, message = query.sink.topic, error.message
     rights = {
         "TOPIC_AUTHORIZATION_FAILED": _topic_right(message, query),
         "GROUP_AUTHORIZATION_FAILED": f"Read on group {query.group_id}",
@@ -82,14 +81,15 @@ def _cluster_problem(error: LogctlError, query: QueryDefinition) -> QueryProblem
     if error.kafka_name in ("MESSAGE_TOO_LARGE", "RECORD_LIST_TOO_LARGE"):
         return QueryProblem(
             f"a result record of the query is larger than topic {sink} accepts",
-            f"raise the limit with `logctl topic alter {sink} --config max.message.bytes=BYTES`; no result is lost",
+            f"raise the topic's record size limit with `logctl topic alter {sink} --config max.message.bytes=BYTES`; "
+            "no query result is lost",
         )
     if error.kafka_name == "INVALID_TIMESTAMP":
         return QueryProblem(
             f"topic {sink} refuses a query result whose ROWTIME differs from the broker's clock by more than "
             f"message.timestamp.after.max.ms or message.timestamp.before.max.ms allows: {message}",
-            f"if the refused result's ROWTIME is wrong, {skip_advice(query.id)}. "
-            "If it is right, raise the topic's timestamp limit: "
+            f"if the query result that topic {sink} refused has a wrong ROWTIME, {skip_advice(query.id)}. "
+            "If the ROWTIME is right, raise the topic's timestamp limit: "
             f"`logctl topic alter {sink} --config message.timestamp.after.max.ms=MS`; the query then continues, "
             "but a ROWTIME in the future closes the query's current windows",
         )
@@ -99,7 +99,9 @@ def _cluster_problem(error: LogctlError, query: QueryDefinition) -> QueryProblem
             f"if the query's results have no key, run `logctl topic alter {sink} --config cleanup.policy=delete`",
         )
     if isinstance(error, ProducerFenced):
-        return QueryProblem(error.message, "the elected SQL service instance continues from the query's last commit")
+        return QueryProblem(
+            error.message, "the SQL service instance that now runs the query continues from the query's last commit"
+        )
     return QueryProblem(message, error.hint or f"check the brokers with `logctl cluster health`; {_RETRIED}")
 
 

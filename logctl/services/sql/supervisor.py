@@ -226,7 +226,7 @@ class QuerySupervisor:
             reported.get(query_id, QueryStatus(query_id, "failed"))._replace(
                 state="failed",
                 instance=self._instance,
-                problem=f"the SQL service cannot read the record that defines the query: {reason}",
+                problem=f"the SQL service cannot read the record that defines query {query_id}: {reason}",
                 advice="run the SQL service with the version of logctl that created the query",
             )
             for query_id, reason in defined.unreadable.items()

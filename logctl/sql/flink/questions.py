@@ -53,7 +53,7 @@ class FlinkQuestion:
         except (SqlglotError, RecursionError) as error:
             raise UsageError(f"the SELECT cannot be translated for Flink: {_first_line(error)}") from None
         if not isinstance(tree, exp.Query):
-            raise unsupported("a statement that is not a SELECT")
+            raise unsupported("a DuckDB statement that is not a SELECT")
         self._tree = tree
         tables = [source for scope in scopes for source in scope.sources.values() if isinstance(source, exp.Table)]
         for table in tables:

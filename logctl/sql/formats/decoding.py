@@ -275,12 +275,12 @@ class RowDecoder:
 
     def _reason(self, marked: _MarkedRow) -> str:
         if marked.faults & _BAD_WINDOW:
-            return "the record's key does not end with a window's start timestamp"
+            return "the record's key does not end with a window's start timestamp, as a windowed key must"
         for reader in (self._key, self._value):
             if marked.faults & reader.fault:
                 return reader.reason(marked.chunk, marked.row)
         if self._relation.timestamp_column is None:
-            return "the record has no timestamp between the years 1970 and 9999"
+            return "the record's timestamp is missing or is not between the years 1970 and 9999"
         return (
             f"the record's TIMESTAMP column {self._relation.timestamp_column} is null "
             "or is not a time between the years 1970 and 9999"

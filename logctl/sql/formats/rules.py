@@ -48,7 +48,7 @@ def _check_schema(column_type: ColumnType, data_format: DataFormat) -> None:
             )
     for member in column_type.members:
         if data_format == "PROTOBUF" and {column_type.kind, member.kind} <= {"ARRAY", "MAP"}:
-            hint = "put the inner array or map into a STRUCT, or use the format AVRO"
+            hint = f"put the inner {member.kind} of {column_type} into a STRUCT, or use the format AVRO"
             raise UsageError(f"the format PROTOBUF cannot hold the type {column_type}", hint)
         _check_schema(member, data_format)
 

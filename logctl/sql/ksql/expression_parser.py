@@ -126,7 +126,8 @@ class ExpressionParser(TokenCursor):
             inner = self.expect_expression()
             if self.word() == ",":
                 self.fail(
-                    "A list in parentheses is not supported here.", "Write the list of expressions without parentheses."
+                    "A list in parentheses is not supported here.",
+                    "Write the list of expressions without parentheses: a, b instead of (a, b).",
                 )
             self.expect(")")
             return exp.Paren(this=inner)

@@ -227,7 +227,7 @@ class _StatementParser(SelectParser):
         position = self.position
         name = self.take_string()
         if name is None:
-            self.fail_expecting("a property in single quotes", "Write SET 'auto.offset.reset' = 'earliest'.")
+            self.fail_expecting("a property name in single quotes", "Write SET 'auto.offset.reset' = 'earliest'.")
         if name.lower().removeprefix("ksql.streams.") != "auto.offset.reset":
             hint = "The SET and UNSET statements support only the property 'auto.offset.reset'."
             raise refusal(position, f"The property {name!r} is not supported in SET or UNSET.", hint)

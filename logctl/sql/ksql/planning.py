@@ -103,9 +103,8 @@ def _check_clauses(select: SelectClauses, source: SqlRelation) -> None:
     if source.window_size_ms is not None and (keys := select.group_by or select.partition_by):
         clause = "GROUP BY" if select.group_by else "PARTITION BY"
         message = f"{clause} over the {source.kind.lower()} {source.name}, which has windowed keys, is not supported."
-        raise refusal(
-            keys[0], message, "Query the stream that the windowed results come from, or use a SELECT without EMIT."
-        )
+        hint = f"Query the stream that {source.name} is computed from, or use a SELECT without EMIT."
+        raise refusal(keys[0], message, hint)
 
 
 def _plan_groups(

@@ -34,6 +34,8 @@ def name_hint(name: str, known: Iterable[str], plural: str) -> str:
     names = {candidate.upper(): candidate for candidate in known}
     if close := difflib.get_close_matches(name.upper()[:100], names, n=1, cutoff=0.7):
         nearest = names[close[0]]
-        return f"Did you mean {nearest}?" if nearest == close[0] else f"Did you mean `{nearest}`, in backticks?"
+        kind = " or ".join(word.removesuffix("s") for word in plural.split(" and "))
+        written = nearest if nearest == close[0] else f"`{nearest}`, in backticks"
+        return f"Did you mean the {kind} {written}?"
     listed = ", ".join(list(names.values())[:_LISTED_NAMES]) + (", ..." if len(names) > _LISTED_NAMES else "")
     return f"The {plural} are: {listed}." if names else f"There are no {plural}."

@@ -45,7 +45,7 @@ class SelectParser(ExpressionParser):
         source = self._from_item()
         join = self._join()
         if self.word() in _JOIN_WORDS:
-            hint = "Join the first two streams or tables in a separate query."
+            hint = "Join two of the streams or tables in a separate query, then join its result with the next one."
             self.fail("A join of more than two inputs is not supported.", hint)
         window = self._window() if self.word() == "WINDOW" else None
         where = self.expect_expression() if self.take("WHERE") else None

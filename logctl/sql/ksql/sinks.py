@@ -109,7 +109,7 @@ def _fitted(column: OutputColumn, type_: str) -> SqlExpression:
 def _selected_key(key: ResultKey, columns: Sequence[OutputColumn], position: TextPosition) -> OutputColumn:
     found = key.find(columns)
     if not found:
-        hint = "Add the key column or expression to the SELECT list: the result's records need it as their key."
+        hint = f"Add {key.label} to the SELECT list: the result's records need it as their key."
         raise refusal(position, f"The SELECT must include {key.label}.", hint)
     if len(found) > 1:
         hint = "Copy a key into the value with AS_VALUE(key) AS name."

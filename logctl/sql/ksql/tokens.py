@@ -192,7 +192,7 @@ class TokenCursor(Parser):
                 self.fail(f"The type {simple} takes no length.")
             return SIMPLE_TYPES[simple]
         if self.take("DECIMAL"):
-            digits = self.enclosed(lambda: self.expect_integer("a number of digits"))
+            digits = self.enclosed(lambda: self.expect_integer("an integer for the precision or scale of DECIMAL"))
             if len(digits) != 2 or not 1 <= digits[0] <= MAX_PRECISION or digits[1] > digits[0]:
                 message = f"DECIMAL needs a precision from 1 to {MAX_PRECISION} and a scale up to the precision."
                 raise refusal(position, message)

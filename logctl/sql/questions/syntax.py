@@ -82,7 +82,7 @@ class QuestionSyntax:
                 written = (_CALL if table.function else _TABLE).match(text, table.start)
                 if written is None:
                     hint = "remove SQL comments inside the table name"
-                    raise UsageError(f"the table name {table.name} cannot be parsed", hint)
+                    raise UsageError(f"the reference to table {table.name} cannot be parsed as written", hint)
                 view = quote_name(views[table.start])
                 if not table.alias and table.start not in self._bare_starts:
                     view += f" {quote_name(table.visible_name)}"
@@ -157,7 +157,8 @@ class QuestionSyntax:
             tree = sqlglot.parse_one(text, dialect="duckdb")
         except sqlglot.errors.SqlglotError:
             raise UsageError(
-                "cannot determine which tables this PIVOT reads", "list the pivot values with ON ... IN"
+                "cannot determine which tables this PIVOT reads",
+                "write the pivot values in the PIVOT statement, as in ON year IN (2024, 2025)",
             ) from None
         self.needs_all_columns = True
         self.names.update(identifier.name for identifier in tree.find_all(exp.Identifier))

@@ -49,7 +49,7 @@ class JobProgress:
         elif isinstance(event, Progressed):
             self._advance(event)
         elif isinstance(event, Waiting):
-            self.text = f"{event.total - event.unseen} of {event.total} accepted changes have taken effect"
+            self.text = f"{event.total - event.unseen} of {event.total} changes sent to the cluster have taken effect"
 
     def _start(self, event: StepStarted) -> None:
         self._earlier += self._wave

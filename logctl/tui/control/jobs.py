@@ -58,8 +58,8 @@ _numbers: Final = count(1)
 
 class JobState(Enum):
     PLANNING = "planning"
-    ASKING = "asks for a password"
-    APPROVING = "asks for approval"
+    ASKING = "job needs a password"
+    APPROVING = "job needs approval"
     READY = "to be confirmed"
     RUNNING = "running"
     DONE = "done"

@@ -91,7 +91,7 @@ class PlaybookJobRun(ChecklistRun):
         if isinstance(event, PlaybookRollsBack):
             return "a playbook step has failed: the earlier steps are being undone"
         if isinstance(event, PlaybookWaits):
-            sentence = f"waiting up to {duration_text(round(event.left_s) * 1000)}: {event.sentence}"
+            sentence = f"{event.sentence}; the wait times out in {duration_text(round(event.left_s) * 1000)}"
             for step in self.checklist.steps:
                 if step.key == event.key:
                     self.checklist.put(step._replace(state=StepState.RUNNING, sentences=(sentence,)))

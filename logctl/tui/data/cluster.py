@@ -75,7 +75,7 @@ class ShownCluster(NamedTuple):
         line = shell_words.join([*words[:end], *flags, *words[end:]]) if words else ""
         # A shell would cut the name at the NUL, and the command would change another resource.
         has_nul = any("\0" in word for word in words)
-        return f"# do not run, a shell cannot pass a NUL byte: {line}" if has_nul else line
+        return f"# for reference only, do not run (a shell cannot pass a NUL byte): {line}" if has_nul else line
 
     def _service_flags(self, noun: str) -> list[str]:
         """The flags for the services that the dashboard's own flags name, where the noun's commands use them."""

@@ -66,7 +66,7 @@ def _risk_line(job: Job) -> Line:
     if job.checklist or (risk is Risk.SAFE and not job.can_be_undone):
         way_back = ""
     elif job.can_be_undone:
-        way_back = ", undo cannot restore deleted data" if risk is Risk.DESTRUCTIVE else ", can be undone"
+        way_back = ", and undo cannot restore the data it deletes" if risk is Risk.DESTRUCTIVE else ", can be undone"
     else:
         way_back = ", cannot be undone"
     return [

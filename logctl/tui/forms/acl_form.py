@@ -31,10 +31,10 @@ _CONSUMER: Final = "acl preset consumer"
 _PRODUCER: Final = "acl preset producer"
 _ROLES: Final = {"allow": "allow", _CONSUMER: "consumer", _PRODUCER: "producer", "deny": "deny"}
 _ROLE_HELP: Final = {
-    "allow": "Allow the chosen ACL operations on a resource.",
+    "allow": "Create ACLs that allow the operations you choose on a resource.",
     _CONSUMER: "Consumer access: read and describe on the topics, and read on the consumer group.",
     _PRODUCER: "Producer access: write, describe and create on the topics.",
-    "deny": "Deny the chosen ACL operations, even if other ACLs allow them.",
+    "deny": "Create ACLs that deny the operations you choose, even if other ACLs allow them.",
 }
 _RESOURCES: Final = {"topic": "topic", "group": "group", "cluster": "cluster", "transactional_id": "transactional id"}
 
@@ -78,7 +78,13 @@ class AclForm(HandMadeForm):
             ),
             FormField("role", "Access", FieldKind.CHOICE, _ROLE_HELP[role], options=_ROLES),
             FormField(
-                "resource", "Resource", FieldKind.CHOICE, "The ACL resource type.", "", _RESOURCES, is_hidden=is_preset
+                "resource",
+                "Resource",
+                FieldKind.CHOICE,
+                "Choose the type of resource that the ACLs apply to, such as topic or group.",
+                "",
+                _RESOURCES,
+                is_hidden=is_preset,
             ),
             names._replace(label="Topic" if is_preset else "Name", is_hidden=not has_names),
             FormField(
@@ -119,7 +125,7 @@ class AclForm(HandMadeForm):
         if (resource := _resource(values)) != "cluster":
             require(values, "names", f"name a {_RESOURCES[resource]}")
         if values["role"] == _CONSUMER:
-            require(values, "group", "enter the consumer group for the ACLs")
+            require(values, "group", "the ACLs for a consumer need a consumer group: enter its name")
         elif values["role"] != _PRODUCER:
             require(values, "operation", "choose at least one ACL operation")
 
@@ -143,9 +149,8 @@ class AclForm(HandMadeForm):
             for (permission, principal, resource), operations in granted.items()
         ]
         existing = len(grant.rules) - len(plan.changes)
-        remarks: list[Line] = [[(f"{existing} of {amount(len(grant.rules), 'ACL')} already granted", MUTED)]] * bool(
-            existing
-        )
+        remark = f"the cluster already has {existing} of {amount(len(grant.rules), 'requested ACL')}"
+        remarks: list[Line] = [[(remark, MUTED)]] if existing else []
         warnings = [*_unknown_names(session, grant.rules), *plan.warnings]
         return [*lines, *([(warning, WARNING)] for warning in warnings), *remarks]
 

@@ -33,7 +33,7 @@ _TITLE_NOUNS: Final = {"acl": "ACL", "logdir": "Log directory", "txn": "Transact
 _LABELS: Final = {
     "add_config_file": "Settings file",
     "allow": "Skip safety checks",
-    "batch": "Partitions at a time",
+    "batch": "Partitions moved at once",
     "blocking": "Allow outage",
     "broker_defaults": "All brokers",
     "by_duration": "Time before now",
@@ -89,7 +89,7 @@ _PLACEHOLDERS: Final = {
     "LIST": "a,b,c",
     "GATE": "none",
 }
-_PASSWORD_HELP: Final = "The password, or its source: env:NAME, file:PATH or keyring:SERVICE/USER."
+_PASSWORD_HELP: Final = "The user's password, or its source: env:NAME, file:PATH or keyring:SERVICE/USER."
 
 
 class GenericForm(FormModel):

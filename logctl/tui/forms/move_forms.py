@@ -139,7 +139,9 @@ class NodeForm(HandMadeForm):
     def fields(self, values: FieldValues) -> Sequence[FormField]:
         taken = self._taken(values)
         optional = [
-            FormField("drain", "Drain first", FieldKind.SWITCH, "Move the node's replicas to the other brokers first."),
+            FormField(
+                "drain", "Drain first", FieldKind.SWITCH, "Before removing the node, move its replicas off it."
+            ),
             _THROTTLE,
             FormField(
                 "cordon", "Cordon", FieldKind.SWITCH, "Keep new replicas off the broker until `logctl node undrain`."

@@ -69,7 +69,7 @@ class QuotaForm(HandMadeForm):
         about = "The quota's entity type. IP quotas limit only the connection rate."
         fields = [FormField("of", "Quota type", FieldKind.CHOICE, about, "", kinds)]
         for name, (label, _) in _ENTITIES.items():
-            about = f"The quota's entity; {DEFAULT_ENTITY} means each entity without its own quota."
+            about = f"{label} that the quota applies to; {DEFAULT_ENTITY} means each one without its own quota."
             fields.append(
                 FormField(
                     name,

@@ -39,7 +39,7 @@ _TYPED: Final = {
         placeholder="-100",
     ),
 }
-_REMOVAL_HELP: Final = "Removes the group's members first; consumers rejoin at the reset offsets."
+_REMOVAL_HELP: Final = "Remove the group's members before resetting its offsets; they rejoin at the new offsets."
 
 
 class ResetForm(HandMadeForm):

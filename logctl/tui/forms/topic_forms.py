@@ -32,6 +32,7 @@ _POLICY: Final = "cleanup.policy"
 _FOREVER: Final = "forever"
 _POLICIES: Final = {"": "default", "delete": "delete", "compact": "compact", "compact,delete": "both"}
 _RETENTION_UNITS_MS: Final = {"log.retention.ms": 1, "log.retention.minutes": 60_000, "log.retention.hours": 3_600_000}
+_DEFAULT_NOUNS: Final = {"partitions": "partition count", "replication_factor": "replication factor"}
 _BAR_CELLS: Final = 12
 
 
@@ -77,13 +78,17 @@ class CreateTopicForm(HandMadeForm):
 
     def _default(self, name: str) -> str:
         value = self.facts.get("defaults", {}).get(name)
-        return "the brokers' default" if value is None else f"{value} (the brokers' default)"
+        about = f"the brokers' default {_DEFAULT_NOUNS.get(name, name)}"
+        return about if value is None else f"{value} ({about})"
 
     def fields(self, values: FieldValues) -> Sequence[FormField]:
         def typed(name: str, label: str, about: str) -> FormField:
             return FormField(name, label, help=about, placeholder=self._default(name))
 
-        cleanup = f"Delete old records, or keep the newest record of each key. Default: {self._default('policy')}."
+        cleanup = (
+            "The topic's cleanup.policy: 'delete' removes old records, 'compact' keeps each key's newest record. "
+            f"Default: {self.facts.get('defaults', {}).get('policy', 'set by the brokers')}."
+        )
         return [
             FormField(
                 "topics",
@@ -132,18 +137,21 @@ class CreateTopicForm(HandMadeForm):
         parts += _kept_records(config.get(_POLICY) or defaults.get("policy", ""), kept)
         min_isr = str(config.get("min.insync.replicas") or defaults.get("min_isr", "1"))
         if replicas and int(replicas) > brokers:
-            warnings.insert(0, [(f"the cluster has only {amount(brokers, 'running broker')}", ALERT)])
+            problem = f"replication factor {replicas} exceeds the cluster's {amount(brokers, 'running broker')}"
+            warnings.insert(0, [(problem, ALERT)])
         elif replicas and int(replicas) == 1 < brokers:
             warnings.append([("with one replica, a partition is offline while its broker is down", WARNING)])
         elif replicas and min_isr.isdecimal() and 1 < int(replicas) <= int(min_isr):
             warnings.append([(f"min.insync.replicas={min_isr}: acks=all writes stop if a broker is down", WARNING)])
-        return [[(", ".join(parts) or "the topic uses the brokers' defaults", GOOD)], *warnings]
+        summary = f"new topic: {', '.join(parts)}" if parts else "the topic uses the brokers' defaults"
+        return [[(summary, GOOD)], *warnings]
 
 
 def _kept_records(policy: str, retention: str | None) -> list[str]:
     span = "" if retention is None else f" {_FOREVER}" if retention == _FOREVER else f" for {retention}"
     if "compact" in policy:
-        return [f"keeps each key's newest record{span if 'delete' in policy else ''}"]
+        limit = span if retention in (None, _FOREVER) else f" until it is {retention} old"
+        return [f"keeps each key's newest record{limit if 'delete' in policy else ''}"]
     return [f"keeps records{span}"] if span else []
 
 
@@ -177,13 +185,13 @@ class CompactForm(HandMadeForm):
         size, dirty, held = (
             sum(row[name] or 0 for row in rows) for name in ("size_bytes", "dirty_bytes", "held_bytes")
         )
-        lines: list[Line] = [[(f"compacts {amount(len(rows), 'partition')}, {size_text(size)} in total", "")]]
+        summary = f"this change will compact {amount(len(rows), 'partition')}, {size_text(size)} in total"
+        lines: list[Line] = [[(summary, "")]]
         if all(row["dirty_bytes"] is None for row in rows):
             return [*lines, [("the cluster does not report how much data is uncompacted", MUTED)], *warnings]
         share = min(1.0, (dirty + held) / size) if size else 0.0
-        lines.append(
-            [*bar(share, _BAR_CELLS, WARNING), (f" {share:.0%} not compacted yet ({size_text(dirty + held)})", "")]
-        )
+        uncompacted = f" partition data not compacted yet: {share:.0%} ({size_text(dirty + held)})"
+        lines.append([*bar(share, _BAR_CELLS, WARNING), (uncompacted, "")])
         if reasons := sorted({row["held_by"] for row in rows if row["held_by"] not in (None, "", "active segment")}):
             lines.append([(f"some records cannot be compacted yet because of {' and '.join(reasons)}", WARNING)])
         return [*lines, *warnings]

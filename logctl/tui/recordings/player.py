@@ -149,7 +149,8 @@ class RecordingPlayer(Collector):
             return Reading(source, error=OperationFailed("this view's data is not in the dashboard recording"))
         if place < 0:
             first = time_text(int(found.times[0] * 1000))
-            return Reading(source, error=OperationFailed(f"the recording has this view's data only from {first} on"))
+            problem = f"the dashboard recording has this view's data only from {first} on"
+            return Reading(source, error=OperationFailed(problem))
         reading = found[place].reading
         if part and reading.value is not None:
             value = reading.value

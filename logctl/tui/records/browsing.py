@@ -51,8 +51,8 @@ if TYPE_CHECKING:
 Pages = Callable[[TopicScan], Iterator[RecordPage]]
 
 _REPORT_EVERY_S: Final = 0.1
-_RECREATED: Final = "the topic was deleted and created again"
-_REPLACED: Final = "some offsets now hold different records than were shown before"
+_RECREATED: Final = "topic {topic} was deleted and created again: view reloaded"
+_REPLACED: Final = "some offsets of topic {topic} hold different records than at the previous read"
 
 
 class _Operation:
@@ -70,7 +70,7 @@ class _Operation:
 
     def check(self) -> None:
         if self.is_stopped:
-            raise Cancelled("reading the records was stopped")
+            raise Cancelled("the dashboard cancelled its read of the topic's records")
 
     def stop(self) -> None:
         self.is_stopped = True
@@ -176,7 +176,7 @@ class TopicBrowsing:
             self.follow()
         else:
             self._go(END)
-        self.notice = _RECREATED
+        self.notice = _RECREATED.format(topic=self.topic)
 
     def again(self) -> None:
         """Repeat the last operation."""
@@ -307,7 +307,7 @@ class TopicBrowsing:
             check()
             self._rows, self.items, self.page = rows, list(rows.values()), page
             if is_replaced:
-                self.notice, self._unsearched = _REPLACED, (RecordPage(), True)
+                self.notice, self._unsearched = _REPLACED.format(topic=self.topic), (RecordPage(), True)
         for item in self.items:  # a column may have been added meanwhile
             add_fields(item, self._fields, self.decoder)
 

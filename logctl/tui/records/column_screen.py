@@ -65,7 +65,8 @@ class ColumnScreen(Dialog[str]):
     def compose(self) -> ComposeResult:
         with Vertical(classes="workbench") as frame:
             frame.border_title = content([[("Columns", KEY)]])
-            yield Input(compact=True, placeholder="search fields, or add a column: $.path, key:$.path, header:NAME")
+            hint = "find a record field, or add a column: $.path, key:$.path, header:NAME"
+            yield Input(compact=True, placeholder=hint)
             yield self._options
             yield Static(id="column-problem", classes="line")
         yield WorkbenchKeys([("enter", "add/remove selected column"), ("esc", "back"), ("↑ ↓", "choose")])

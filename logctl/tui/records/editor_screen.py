@@ -104,17 +104,17 @@ class EditorScreen(Dialog[RecordDraft]):
 
     def _about(self, value: bytes | None) -> Span:
         if value is None:
-            return "null value: deletes the key in a compacted topic", WARNING
+            return "writing null deletes a key in a compacted topic", WARNING
         size = size_text(len(value))
         if self._forms["value"] == SCHEMA:
-            return "value will be encoded with a registry schema", MUTED
+            return "a registry schema will encode the record value", MUTED
         if self._source.has_schema:
-            return f"{size} value, edits may break its schema", WARNING
+            return f"{size} record value must still match its schema", WARNING
         if self._draft.value == self._source.draft.value and value:
-            return f"{size} value, unchanged", MUTED
+            return f"{size} record value, unchanged", MUTED
         if self._source.is_compacted(self._draft):
-            return f"{size} value, {COMPACTED}", MUTED
-        return size + (" value, original JSON whitespace kept" if self._forms["value"] == JSON else " value"), MUTED
+            return f"{size} record value will be {COMPACTED}", MUTED
+        return f"{size} record value" + (" will keep its JSON spacing" if self._forms["value"] == JSON else ""), MUTED
 
     def _show(self, selector: str, span: Span) -> None:
         self.query_one(selector, Static).update(content([[span]]))

@@ -27,7 +27,7 @@ def record_detail(item: Item, width: int) -> Detail:
     lines = [*(cut(line, width) for line in labelled(fields)), *_value_lines(item["value_start"], width)]
     is_cut = item["record"].is_cut or len(item["record"].record.value or b"") > DETAIL_LENGTH
     is_cut |= len(item["value_start"] or "") >= DETAIL_LENGTH  # hexadecimal and decoded texts are longer than the bytes
-    return Detail(title, [*lines, *([[("… press enter for the whole value", MUTED)]] if is_cut else [])])
+    return Detail(title, [*lines, *([[("… press enter for the whole record value", MUTED)]] if is_cut else [])])
 
 
 def _value_lines(text: str | None, width: int) -> list[Line]:

@@ -120,7 +120,7 @@ def source_of(
     key = _field(record.key, one_line=True) if record.key is not None else DraftField()
     text = headers_text(record.headers)
     is_editable = text is not None and len(text) <= EDITED_BYTES_MAX
-    locked = "the headers cannot be edited and will be sent unchanged"
+    locked = "the record's headers cannot be edited and will be sent unchanged"
     headers = DraftField(text or "") if is_editable else DraftField(locked=locked)
     value = _field(record.value, form=HEX if has_schema else "")
     if (decoded := _decoded(record.key, schemas)) is not None:
@@ -150,7 +150,7 @@ def _field(data: bytes | None, form: str = "", *, one_line: bool = False) -> Dra
         return DraftField(form=NULL)
     if len(data) > EDITED_BYTES_MAX:
         return DraftField(
-            locked=f"{'key' if one_line else 'value'} of {size_text(len(data))}, too large to edit: sent unchanged"
+            locked=f"record {'key' if one_line else 'value'} too large to edit ({size_text(len(data))}), kept as is"
         )
     form = form or form_of(data, one_line=one_line)
     return DraftField(as_text(data, form) or "", form)
@@ -169,9 +169,10 @@ def converted(field: DraftField, form: str, *, one_line: bool = False, original:
     data = as_bytes(field.text, field.form, "the field", original) or b""
     text = None if one_line and form == TEXT and form_of(data, one_line=True) != TEXT else as_text(data, form)
     if text is None:
+        part = "key" if one_line else "value"
         raise UsageError(
-            f"the key or value cannot be converted to {form} without changing its bytes",
-            "keep editing the key or value in hex, or clear its input box before you switch the format",
+            f"the record's {part} cannot be edited as {form} without changing its bytes",
+            f"keep editing the record's {part} in hex, or clear its input box before you switch the format",
         )
     return DraftField(text, form)
 

@@ -133,7 +133,7 @@ class RecordScreen(Dialog[tuple[int, bool]]):
     def _made_document(self, number: int, browsed: BrowsedRecord, forms: Mapping[str, str]) -> RecordDocument:
         def check() -> None:
             if number != self._number:
-                raise Cancelled("decoding the record was cancelled because another record is shown")
+                raise Cancelled("the dashboard stopped decoding a record because the result is no longer needed")
 
         try:
             return record_document(self._whole(browsed).record, self._decoder, forms, check)

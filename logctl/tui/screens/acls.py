@@ -133,7 +133,7 @@ class AclsView(OptionalView):
             "n",
             takes=0,
         ),
-        changes("acls.grant-like", "Grant a similar ACL", ("acl", "grant"), _like, "K", ONE),
+        changes("acls.grant-like", "New ACL from this row", ("acl", "grant"), _like, "K", ONE),
         Action("acls.explain", "Explain", _explain, "enter", ONE),
         Action("acls.revoke", "Revoke", _revoke, "ctrl+d", SOME, ("acl", "revoke")),
         changes(

@@ -126,7 +126,7 @@ def _state_style(status: Item) -> str:
 
 def _status_fields(status: Item) -> list[tuple[str, str | Line]]:
     if status.get("uncompacted") is None:
-        return [("state", [("unknown: this cluster reports no compaction state", MUTED)])]
+        return [("state", [("this cluster does not report the compaction state", MUTED)])]
     held_by = f" by {', '.join(status['held_by'])}" if status["held_by"] else ""
     return [
         ("state", [(status["state"], _state_style(status))]),

@@ -89,7 +89,8 @@ class ConnectorsView(ReadView):
         failed = [item for item in self.items() if item["failed"]]
         if not failed:
             return ()
-        return [[(f"{counted(len(failed), 'connector')} with failures", ALERT), ("; R restarts failed tasks", MUTED)]]
+        hint = "; select one and press R to restart failed tasks"
+        return [[(f"{counted(len(failed), 'connector')} with failures", ALERT), (hint, MUTED)]]
 
     def detail(self, item: Item, width: int) -> Detail:
         return Detail(item["name"], instance_lines(item, width))

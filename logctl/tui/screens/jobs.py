@@ -55,7 +55,7 @@ def _stop(dashboard: Dashboard, items: Sequence[Item]) -> None:
     for job in running:
         job.cancel()
     if not running:
-        dashboard.say("nothing to stop: the selected changes have already ended")
+        dashboard.say("nothing to stop: the selected jobs have already ended")
 
 
 class JobsView(ResourceView):

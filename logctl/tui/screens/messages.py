@@ -185,7 +185,7 @@ def _edit(dashboard: Dashboard, items: Sequence[Item]) -> None:
 
     app, browsing, browsed = cast("DashboardApp", dashboard), _browsing(dashboard), items[0]["record"]
     if len(items) > 1:
-        raise UsageError("only one record can be edited at a time", "press U to unmark the records")
+        raise UsageError("only one record can be edited at a time", "press U to deselect all marked records")
 
     def read_whole() -> str:
         whole = _whole(app, browsing)(browsed)
@@ -202,7 +202,7 @@ def _produce(dashboard: Dashboard, items: Sequence[Item]) -> None:
     from logctl.tui.records.write_actions import write_copy
 
     if len(items) > 1:
-        raise UsageError("only one record can be copied to a topic at a time", "press E to export the marked records")
+        raise UsageError("cannot copy several marked records to a topic", "press E to export the marked records")
     write_copy(cast("DashboardApp", dashboard), _browsing(dashboard), items[0]["record"])
 
 
@@ -249,7 +249,7 @@ class Messages(ResourceView):
         Action("messages.newer", "Newer records", _on_browsing(_newer), "N", hint=False),
         Action("messages.export", "Export", _export, "E", SOME),
         Action("messages.copy", "Copy as JSON", _copy, "c", SOME),
-        Action("messages.produce", "Copy to a topic", _produce, "P", ONE, _WRITES),
+        Action("messages.produce", "Copy record to a topic", _produce, "P", ONE, _WRITES),
         Action("messages.no-columns", "Reset the columns", lambda app, items: _show_fields(app, ()), "A", hint=False),
         Action("messages.configs", "Settings", _open_settings, "s", hint=False),
         Action("messages.stop", "Stop reading", _on_browsing(lambda browsing: browsing.stop()), "x", hint=False),

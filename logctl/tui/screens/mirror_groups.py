@@ -23,7 +23,7 @@ class MirrorGroupsView(MirrorPage):
     title = "Groups of mirror"
     read = "mirror groups"
     interval_s = 10.0
-    actions = (opens("mirror-groups.lag", "Group's lag on target", "lag", "enter", of="group"),)
+    actions = (opens("mirror-groups.lag", "Lag on target cluster", "lag", "enter", of="group"),)
 
     def arguments(self) -> Mapping[str, Any]:
         return {"mirror": self.argument}

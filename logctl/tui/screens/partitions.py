@@ -201,8 +201,8 @@ def _meaning(item: Item, fault: str) -> str:
     """What the fault means for clients."""
     in_sync = len(item["isr"])
     return {
-        "offline": "no leader, so records can be neither read nor written",
-        "under-min-isr": f"{in_sync} of {item['min_isr']} required replicas in sync: acks=all writes fail",
+        "offline": "the partition has no leader, so reads and writes fail",
+        "under-min-isr": f"partition has {in_sync} of {item['min_isr']} required replicas in sync: acks=all fails",
         "at-min-isr": "acks=all writes fail if one more replica falls behind",
         "under-replicated": f"{in_sync} of {len(item['replicas'])} replicas are in sync",
         "no-preferred-leader": f"the preferred leader, broker {item['replicas'][0]}, is not the current leader",

@@ -63,7 +63,8 @@ def _about(playbook: Playbook) -> Iterator[Line]:
     risk = ("Changes nothing.", GOOD) if reads else ("The playbook makes changes, after showing a preview.", WARNING)
     yield [(playbook.summary.removesuffix(" Changes nothing.") + " ", ""), risk]
     if playbook.contexts:
-        yield [(f"The playbook runs only in a context that matches: {', '.join(playbook.contexts)}.", WARNING)]
+        patterns = " or ".join(playbook.contexts)
+        yield [(f"The playbook refuses to run unless the context's name matches {patterns}.", WARNING)]
     cells = max((len(parameter.name) for parameter in playbook.parameters), default=0) + 2
     for parameter in playbook.parameters:
         default = "" if parameter.default is None else f" (default: {parameter.default})"

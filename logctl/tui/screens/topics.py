@@ -210,7 +210,7 @@ class Topics(ResourceView):
             for span in ((", ", ""), (group, ""), (f" ({counted(members, 'member') if members else 'idle'})", MUTED))
         ][1:]
         more = [(f" and {len(readers) - _READERS_SHOWN:,} more", "")] if len(readers) > _READERS_SHOWN else []
-        doubt = "; some consumer groups could not be checked"
+        doubt = "; groups that could not be checked may also read the topic"
         unread = [(doubt, MUTED)] if self.store.fact(_READERS, "failures") else []
         return [*(spans or [("none", MUTED)]), *more, *unread]
 

@@ -84,7 +84,7 @@ def _to_abort(items: Sequence[Item]) -> Mapping[str, Any]:
     if item["state"] != HANGS:
         raise UsageError(
             f"the transaction of transactional id {item['name']} is not hanging",
-            "press ctrl+d to terminate the transaction",
+            "press ctrl+d to abort the selected transaction and fence its producer",
         )
     return {"topic": item["topic"], "partition": item["partition"], "start_offset": item["start_offset"]}
 
@@ -93,7 +93,8 @@ def _to_terminate(items: Sequence[Item]) -> Mapping[str, Any]:
     [item] = items[:1]
     if item["state"] == HANGS:
         raise UsageError(
-            "the selected transaction is hanging: no coordinator can terminate it", "press A to abort the transaction"
+            "the selected transaction is hanging: no coordinator can terminate it",
+            "press A to abort the selected hanging transaction",
         )
     return {"transactional_id": item["name"]}
 

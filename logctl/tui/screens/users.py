@@ -59,7 +59,7 @@ class UsersView(OptionalView):
         for quota in self.store.items(QUOTAS.name):
             if {"type": "user", "name": item["name"]} in quota["entity"]:
                 clients = [part["name"] or "<default>" for part in quota["entity"] if part["type"] != "user"]
-                scope = (f" with client id {clients[0]}" if clients else "", MUTED)
+                scope = (f", for client id {clients[0]}" if clients else "", MUTED)
                 lines += [[("quota  ", MUTED), (f"{name} ", ""), *value, scope] for name, value in limits_of(quota)]
         return Detail(_principal(item), lines)
 

@@ -67,7 +67,8 @@ def _band(store: ReadingStore, waiting_text: str) -> Span:
     verdict = store.fact(HEALTH.name, "verdict")
     if causes and causes[0]["kind"] == NO_ANSWER:
         age_s = store.age_s(HEALTH.name)
-        return "NO ANSWER" if age_s is None else f"NO ANSWER for {seconds_text(age_s)}", f"{ALERT} {REVERSED}"
+        span = "" if age_s is None else f" for {seconds_text(age_s)}"
+        return f"NO ANSWER from brokers{span}", f"{ALERT} {REVERSED}"
     if causes and causes[0]["kind"] == REFUSED_LOGIN:
         return "LOGIN REFUSED", f"{ALERT} {REVERSED}"
     if verdict is None:

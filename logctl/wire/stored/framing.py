@@ -80,7 +80,7 @@ def _read_frame(value: Buffer) -> tuple[int, int, int]:
     """Type, version, and where the body begins."""
     frame_version, position = uvarint(value, 0)
     if frame_version != FRAME_VERSION:
-        raise MalformedMessage(f"a metadata record has frame version {frame_version}; expected {FRAME_VERSION}")
+        raise MalformedMessage(f"a KRaft metadata record has frame version {frame_version}; expected {FRAME_VERSION}")
     api_key, position = uvarint(value, position)
     version, position = uvarint(value, position)
     return api_key, version, position

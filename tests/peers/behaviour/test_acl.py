@@ -208,7 +208,8 @@ def test_acls_go_to_a_file_and_back(logctl: Logctl, fresh: Fresh, tmp_path: Path
         ),
         (
             ("grant", "--principal", "User:a", "--operation", "read", "--topic", "ord*"),
-            "not as a pattern\nhint: to match every topic with this prefix, use the name ord with --pattern prefixed",
+            "not as a pattern\nhint: to match every topic whose name starts with ord, "
+            "use the name ord with --pattern prefixed",
         ),
         (("preset", "producer", "--principal", "User:a", "--topic", "ord*"), "ord* as the literal name of one topic"),
         (

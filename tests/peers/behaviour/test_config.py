@@ -189,8 +189,10 @@ def test_what_cannot_be_is_refused_by_name(logctl: Logctl, topic: str) -> None:
     for setting in ("log.retention.ms=soon", "log.dirs=/elsewhere"):
         for dry in ([], ["--dry-run"]):
             assert "INVALID_REQUEST" in logctl("config", "set", "--broker", "1", setting, *dry, code=1).err
-    assert "did you mean retention.ms" in logctl("config", "get", "--topic", topic, "retention.sm", code=1).err
-    assert f"did you mean {topic}" in logctl("config", "set", "--topic", f"{topic}x", "segment.ms=70000", code=1).err
+    misspelt_setting = logctl("config", "get", "--topic", topic, "retention.sm", code=1)
+    assert "did you mean the setting retention.ms" in misspelt_setting.err
+    misspelt_topic = logctl("config", "set", "--topic", f"{topic}x", "segment.ms=70000", code=1)
+    assert f"did you mean the topic {topic}" in misspelt_topic.err
     assert "no topic matches" in logctl("config", "list", "--topic", "no-such-*", code=1).err
     part = logctl("config", "list", "--topic", topic, "--topic", f"{topic}x", "-o", "json", code=4)
     assert [one["name"] for one in part.json["errors"]] == [f"topic {topic}x"]

@@ -249,7 +249,7 @@ def test_what_was_deleted_unread_is_a_warning(logctl: Logctl, group: Group, refe
     reference.admin.delete_records({kafka.TopicPartition(group.topic, 0): 8})
     found = lag(logctl, group.name)
     assert column(found, "verdict") == ["warning", "stopped"]
-    assert found["partitions"][0]["reason"] == "the group missed 3 deleted records from offset 5 on"
+    assert found["partitions"][0]["reason"] == "3 records from offset 5 on were deleted before being read"
 
 
 def test_the_marks_of_transactions_are_no_lag(
@@ -274,7 +274,8 @@ def test_the_marks_of_transactions_are_no_lag(
     assert (column(found, "end"), column(found, "lag")) == ([COUNT + 2, COUNT], [0, 0])
     assert (column(found, "uncommitted_lag"), found["total_uncommitted_lag"]) == ([1, 0], 1)
     assert column(found, "waits_for") == [f"transaction {transaction}", None]
-    assert found["reason"] == f"the group has read all records; 1 record waits for transaction {transaction} to end"
+    waiting = f"1 newer record cannot be read before the end of transaction {transaction}"
+    assert found["reason"] == f"the group has read all records; {waiting}"
     assert "total lag 0, lag 1 including open transactions" in logctl("group", "lag", group.name).out
     producer.abort_transaction(20)
     group.committed.put(group.topic, {0: COUNT + 1})
@@ -459,7 +460,7 @@ def test_positions_are_copied_forgotten_and_the_group_deleted(
     logctl("group", "delete", "--matching", f"{canary}*", "-y")
     assert logctl("group", "list", canary, "-o", "name").out == ""
     assert f"group {canary} does not exist" in logctl("group", "delete", canary, "-y", code=1).err
-    assert f"did you mean {group.name}" in logctl("group", "delete", f"{group.name}x", "-y", code=1).err
+    assert f"did you mean the group {group.name}" in logctl("group", "delete", f"{group.name}x", "-y", code=1).err
     assert "nothing to do" in logctl("group", "delete", canary, "--if-exists", "-y").err
 
 
@@ -479,8 +480,8 @@ def test_a_group_that_does_not_exist_is_made_by_a_reset(logctl: Logctl, group: G
     ("words", "sentence"),
     [
         (("--to-earliest",), "no topic was named"),
-        (("--topic", "t"), "offsets needs exactly one target: none was given"),
-        (("--topic", "t", "--to-earliest", "--to-latest"), "offsets needs exactly one target: 2 were given"),
+        (("--topic", "t"), "exactly one position to reset to: none was given"),
+        (("--topic", "t", "--to-earliest", "--to-latest"), "exactly one position to reset to: 2 were given"),
         (("--topic", "t:x", "--to-earliest"), "--topic t:x: write TOPIC, or TOPIC:0,1"),
         (("--topic", "t", "--by-duration", "soon"), "'soon' is not a duration"),
         (("--topic", "t", "--to-datetime", "soon"), "'soon' is not a "),
@@ -496,7 +497,7 @@ def test_what_makes_no_sense_is_told_before_anybody_is_asked(
 def test_a_topic_that_does_not_exist_is_named(logctl: Logctl, group: Group) -> None:
     refused = logctl("group", "reset", group.name, "--topic", f"{group.topic}x", "--to-latest", code=1)
     assert f"topic {group.topic}x does not exist" in refused.err
-    assert f"did you mean {group.topic}" in refused.err
+    assert f"did you mean the topic {group.topic}" in refused.err
 
 
 @ONE_NODE

@@ -53,7 +53,7 @@ def test_replicas_are_told_as_apaches_tool_tells_them(logctl: Logctl, topic: str
 def test_what_is_not_there_is_told(logctl: Logctl, topic: str) -> None:
     known = logctl("logdir", "list", "--broker", "77", code=1)
     assert "broker 77 is not running or does not exist\nhint: running brokers: 1" in known.err
-    assert f"did you mean {topic}" in logctl("logdir", "describe", "--topic", f"{topic}x", code=1).err
+    assert f"did you mean the topic {topic}" in logctl("logdir", "describe", "--topic", f"{topic}x", code=1).err
     partly = logctl("logdir", "describe", "--topic", topic, "--topic", f"{topic}x", "-o", "json", code=4)
     assert partly.json["replicas"] != []
     assert "no topic matches no-such-*" in logctl("logdir", "describe", "--topic", "no-such-*", code=1).err

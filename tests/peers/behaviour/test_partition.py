@@ -42,7 +42,7 @@ def test_filters_show_what_any_of_them_finds(logctl: Logctl, topic: str) -> None
     leader = logctl("partition", "list", f"{topic}:0", "-o", "json").json["partitions"][0]["leader"]
     assert f"{topic}:0" in found("--leader", str(leader))
     assert found("--leader", "77") == []
-    assert f"did you mean {topic}" in logctl("partition", "list", f"{topic}x", code=1).err
+    assert f"did you mean the topic {topic}" in logctl("partition", "list", f"{topic}x", code=1).err
 
 
 def test_where_the_preferred_replica_leads_there_is_nothing_to_elect(

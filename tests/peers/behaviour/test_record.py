@@ -180,7 +180,7 @@ def test_ways_of_reading_the_input_that_exclude_each_other(logctl: Logctl) -> No
         (["--tombstones", "-k", "x"], "--tombstones takes each line as a key and cannot be combined with --key"),
         (
             ["--property", "parse.key=true", "-k", "x"],
-            "--property selects the format of the lines and cannot be combined with --key",
+            "--property selects the format of the input and cannot be combined with --key",
         ),
         (["--timestamp", "7th of May"], "'7th of May' is not a time"),
         (["--timestamp", "end"], "'end' is not a time"),
@@ -215,7 +215,7 @@ def test_offsets_are_those_that_apache_finds(
         assert theirs == f"{topic}:0:{mine['offset']}"
     assert "'soon' is not a time" in logctl("record", "offsets", topic, "--time", "soon", code=2).err
     unknown = logctl("record", "offsets", f"{topic}x", code=1)
-    assert f"did you mean {topic}" in unknown.err
+    assert f"did you mean the topic {topic}" in unknown.err
     assert "no selected topic has partition 7" in logctl("record", "offsets", topic, "-p", "7", code=2).err
 
 
@@ -254,7 +254,7 @@ def test_what_is_lost_or_doubled_is_counted_and_is_a_failure(logctl: Logctl, fre
     (tmp_path / "sent").write_text("a\nb\nc\nd\n")
     logctl("record", "produce", name, stdin="c\na\nd\nd\n")
     done = logctl("record", "verify", name, "--sent", str(tmp_path / "sent"), code=1)
-    stored = "2 of 4 --sent values are stored in the topic as sent"
+    stored = "2 of 4 values in the --sent file are stored in the topic as sent"
     assert f"{stored}; 1 lost (line 2); 1 duplicated (line 4); 1 out of order\n" in done.err
     assert done.out.splitlines()[0].split()[:2] == ["TOPIC", "PARTITION"]
 

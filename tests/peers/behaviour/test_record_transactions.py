@@ -73,7 +73,7 @@ def test_the_input_is_committed_in_all_partitions(target: Target) -> None:
 @ONE_NODE
 @pytest.mark.parametrize(
     ("last", "code", "message"),
-    [("no separator", 2, "line 20001"), ("key:" + "x" * 1_100_000, 1, "line 20001: partition 0 of")],
+    [("no separator", 2, "line 20001"), ("key:" + "x" * 1_100_000, 1, "input line 20001: partition 0 of")],
     ids=["invalid line", "refused record"],
 )
 def test_a_bad_last_line_aborts_the_records_before_it(target: Target, last: str, code: int, message: str) -> None:

@@ -43,7 +43,8 @@ def test_topics_become_what_is_declared_and_nothing_else_is_touched(
     path = file_of(team, tmp_path, declared)
     planned = logctl("state", "plan", path, "--exit-code", code=3)
     assert f"create topic {team}.in with 2 partitions" in planned.out
-    assert f"topic {undeclared}, which matches `scope.topics` of `owner: {team}`, is not declared" in planned.err
+    in_scope = f"topic {undeclared}, which is in the scope of owner {team} (`scope.topics`)"
+    assert f"{in_scope}, is not declared" in planned.err
     assert stranger not in planned.out + planned.err
     assert f"{team}.in" not in reference.admin.list_topics()
     logctl("state", "apply", path)
@@ -95,7 +96,7 @@ def test_an_export_is_as_declared_and_the_same_each_time(
 def test_a_misspelt_name_is_not_exported_as_nothing(logctl: Logctl, team: str) -> None:
     logctl("topic", "create", f"{team}.orders")
     refused = logctl("state", "export", "--topic", f"{team}.ordrs", code=1)
-    assert f"topic {team}.ordrs does not exist\nhint: did you mean {team}.orders" in refused.err
+    assert f"topic {team}.ordrs does not exist\nhint: did you mean the topic {team}.orders" in refused.err
     both = logctl("state", "export", "--topic", f"{team}.ordrs", "--topic", f"{team}.orders", code=4)
     assert f"name: {team}.orders" in both.out
 

@@ -67,7 +67,7 @@ def test_stopped_applications_are_listed_and_other_groups_are_not(logctl, cluste
         ("-old", "NoGroup", None, 1),
         (".stateless", "Stopped", 4, 0),
     ]
-    assert f"did you mean {app}" in logctl("stream", "describe", f"{app}x", code=1).err
+    assert f"did you mean the Kafka Streams application {app}" in logctl("stream", "describe", f"{app}x", code=1).err
 
 
 def test_a_reset_keeps_input_output_and_the_topics_of_a_longer_id(logctl, cluster, app):

@@ -167,7 +167,7 @@ def test_names_that_do_not_exist_are_told_or_accepted(logctl: Logctl, fresh: Fre
     name = fresh("missing")
     logctl("topic", "create", name)
     nearly = logctl("topic", "describe", f"{name}x", code=1)
-    assert f"did you mean {name}" in nearly.err
+    assert f"did you mean the topic {name}" in nearly.err
     partly = logctl("topic", "describe", name, f"{name}x", "-o", "json", code=4)
     assert [one["name"] for one in partly.json["topics"]] == [name]
     assert [one["name"] for one in partly.json["errors"]] == [f"{name}x"]
@@ -207,7 +207,7 @@ def test_partitions_are_added(logctl: Logctl, fresh: Fresh, reference: Reference
     name = fresh("grown")
     logctl("topic", "create", name)
     done = logctl("topic", "add-partitions", name, "4", "-y")
-    assert "records with a key may go to another partition" in done.err
+    assert "new records may go to a different partition than earlier records with the same key" in done.err
     assert partitions(reference, name) == 4
 
 
@@ -227,7 +227,7 @@ def test_a_definition_is_cloned(
     logctl("topic", "clone", source, other, "--from-bootstrap", cluster.bootstrap, "--partitions", "1")
     assert partitions(reference, other) == 1
     assert "already exists" in logctl("topic", "clone", source, target, code=1).err
-    assert f"did you mean {source}" in logctl("topic", "clone", f"{source}x", fresh("clone"), code=1).err
+    assert f"did you mean the topic {source}" in logctl("topic", "clone", f"{source}x", fresh("clone"), code=1).err
 
 
 # -- size ------------------------------------------------------------------------------------------------------------
@@ -323,7 +323,7 @@ def test_a_compacted_topic_keeps_its_records(logctl: Logctl, fresh: Fresh) -> No
     logctl("topic", "create", name, "--config", "cleanup.policy=compact")
     logctl("record", "produce", name, "-K", ":", stdin="a:1\nb:2\n")
     done = logctl("topic", "trim", name, "--before-offset", "1", "-y", code=1)
-    assert f"cannot trim partition {name}:0: POLICY_VIOLATION" in done.err
+    assert f"cannot delete records from partition {name}:0: POLICY_VIOLATION" in done.err
     assert "add delete to its cleanup.policy" in done.err
 
 

@@ -75,7 +75,7 @@ def test_leaders_tell_who_writes_to_them(
     theirs = reference.script("kafka-transactions", "describe-producers", "--topic", topic, "--partition", "1")
     assert str(second["producer_id"]) in theirs.splitlines()[1].split()
     missing = logctl("txn", "producers", f"{topic}x", code=1)
-    assert f"did you mean {topic}" in missing.err
+    assert f"did you mean the topic {topic}" in missing.err
 
 
 def test_what_cannot_be_meant_is_refused_before_anyone_is_asked(logctl: Logctl) -> None:

@@ -475,7 +475,7 @@ def _diverging(replica: Replica, last_fetched_epoch: int, fetch_offset: int) -> 
     """Where our history ends for the epoch the client read last, if that is before what it has (KIP-595)."""
     epoch, end = replica.log.end_offset_for_epoch(last_fetched_epoch)
     if epoch == _UNDEFINED or end == _UNDEFINED:
-        message = f"The partition's log lacks leader epoch {last_fetched_epoch}, the request's last fetched epoch"
+        message = f"The request's last fetched leader epoch ({last_fetched_epoch}) is not in the partition's log"
         raise WireError(errors.OFFSET_OUT_OF_RANGE, message)
     if epoch < last_fetched_epoch or end < fetch_offset:
         return EpochEndOffset(epoch, end)

@@ -218,7 +218,7 @@ class LogLoader:
             self._log_event("disk", f"{fault.message}. {fault.hint}")
             return
         directory.forget(place)
-        self._log_event("recovery", f"{place.folder} {why}: the folder was renamed to {target}")
+        self._log_event("recovery", f"{place.folder} {why}: its folder in {directory.path} was renamed to {target}")
 
     def keep_damaged(self, place: LogPosition, directory: LogDir) -> None:
         """The log has moved away, and its folder is about to go: keep what was set aside. Raises DiskFault."""

@@ -170,7 +170,7 @@ class ReplicaManager:
         for before, after in delta.changed:
             opened = self._apply_partitions(after, before.partitions)
             if opened:
-                self._log_event("topic", f"Topic {after.name} got {_count(opened, 'more partition')} on this node")
+                self._log_event("topic", f"This node now hosts {_count(opened, 'more replica')} of topic {after.name}")
         if delta.configs:
             self._apply_configs(delta)
         self._save_corrections()

@@ -95,7 +95,8 @@ class FollowerRestart:
                 f"The follower of {self._replica.log.name} must start replicating where a remote segment ends, but no "
                 "remote segment ends within the leader's local log"
             )
-            self._failed(LogctlError(message, "The follower starts replicating after the leader's next segment upload"))
+            hint = f"Wait until the leader of {self._replica.log.name} uploads a segment; its follower then replicates"
+            self._failed(LogctlError(message, hint))
             return
         replica = self._replica
         asked = OffsetForLeaderPartition(replica.partition, replica.leader_epoch, self._candidates[-1].last_epoch)

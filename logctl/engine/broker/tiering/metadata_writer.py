@@ -89,7 +89,7 @@ class MetadataWriter:
     def _report(self, now_ms: int) -> None:
         for home, sending in self._sending.items():
             if now_ms - sending.since_ms >= _SILENT_MS:
-                reason = sending.obstacle or "the new records sent to it are still not committed"
+                reason = sending.obstacle or "the records that this node last sent to it are still not committed"
                 message = f"{METADATA_TOPIC}-{home.number} cannot be written: {reason}"
                 self._fault.failed(LogctlError(message, _HINT), now_ms)
                 return
