@@ -439,7 +439,7 @@ def test_a_dead_instance_is_not_taken_for_the_whole_sql_service():
 def test_the_skipped_record_is_the_next_real_record_and_must_be_known():
     [cause] = causes(backlogs=[backlog("stalled", offset=5079)])
     assert (cause["remedies"][0]["record"]["offset"], cause["remedies"][1]["arguments"]["to_offset"]) == (5079, 5080)
-    assert labels(causes(backlogs=[backlog("stalled", offset=None)])[0]) == ["show the group's next unread record"]
+    assert labels(causes(backlogs=[backlog("stalled", offset=None)])[0]) == ["show the next unread record"]
 
 
 def test_a_group_name_stays_one_argument():

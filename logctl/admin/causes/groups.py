@@ -179,7 +179,7 @@ def _record_remedies(backlog: Backlog, entry: PartitionLag) -> list[Remedy]:
     words = ["record", "consume", "--partition", str(number), "--from", str(offset), "-n", "1"]
     words = [*words, "--", topic] if topic.startswith("-") else [*words[:2], topic, *words[2:]]
     show = read_remedy(
-        "show the group's next unread record", words, {"topic": topic, "partition": number, "offset": offset}
+        "show the next unread record", words, {"topic": topic, "partition": number, "offset": offset}
     )
     if entry.oldest_offset is None:
         return [show]

@@ -250,7 +250,8 @@ def action_named(name: str) -> Action:
     known: Mapping[str, Action] = import_module(module).ACTIONS if module else {}
     if verb not in known:
         raise UsageError(
-            f"the plan has the unknown action {name!r}", "the plan was made by another version of logctl, or by hand"
+            f"the plan has the unknown action {name!r}",
+            "plan the change again with this version of logctl; another version or an edit made the plan file",
         )
     return known[verb]
 

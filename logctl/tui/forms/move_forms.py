@@ -61,7 +61,7 @@ class MoveForm(HandMadeForm):
     def fields(self, values: FieldValues) -> Sequence[FormField]:
         partitions = "The topics or partitions to move, such as orders or orders:0,1."
         brokers = (
-            "The brokers that hold the replicas after the move. The first broker chosen becomes the preferred leader."
+            "The brokers that hold the replicas after the move. The broker you pick first is the preferred leader."
         )
         options = _broker_options(self.facts.get("broker", ()), self._given_brokers)
         return [

@@ -59,7 +59,7 @@ def _edit(app: DashboardApp, browsing: TopicBrowsing, subject: str, source: Draf
             check_schema(source, record, browsing.decoder)
             if notes:
                 app.call_from_thread(show_command, command_of(record))
-            notes += [f"the value is {COMPACTED}"] if source.is_compacted(edited) else []
+            notes += [f"the record value is {COMPACTED}"] if source.is_compacted(edited) else []
             return WriteRun(session, record, target, subject, _when_written(app, browsing, target), notes)
 
         def show_command(command: str) -> None:
