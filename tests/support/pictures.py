@@ -67,11 +67,14 @@ def main() -> None:
             demo.stage("group")
             time.sleep(_GRAPH_FILLS_S)
             demo.stage("broker")
-            _save(dash, "overview", "is down")
+            dash.wait_for("is down")
+            dash.wait_for("is stalled")
+            _save(dash, "overview", "Needs attention  2")  # the mirror has a finding until it reconnects
             dash.press("j", "enter")
             _save(dash, "record", "headers  ")
             dash.press("3")
             dash.wait_for("falling behind")
+            dash.wait_for("Stalled: ")
             dash.press("R")
             _save(dash, "reset", "lag ")
 
