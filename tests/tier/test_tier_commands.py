@@ -88,7 +88,7 @@ def test_other_brokers_give_the_same_offsets_and_no_remote_size(logctl, request)
     assert "records (size not reported) only in remote storage" in logctl.text("topic delete orders --dry-run")
     assert "bytes" not in logctl.text("topic trim orders --before-offset 50 --dry-run")
     assert "cannot estimate" in logctl.text("config set --topic orders retention.bytes=1000 --dry-run")
-    assert "up to 200 records are deleted" in logctl.text("config set --topic orders retention.ms=1 --dry-run")
+    assert "deletes up to 200 records" in logctl.text("config set --topic orders retention.ms=1 --dry-run")
 
 
 def test_without_the_right_to_read_settings_the_figures_are_shown_as_incomplete(logctl, monkeypatch) -> None:
@@ -257,7 +257,7 @@ def test_previews_of_topics_that_are_not_tiered_send_no_tier_request(tmp_path, m
 
 def test_a_clone_of_a_stopped_topic_uploads(logctl) -> None:
     logctl("topic create halted --config remote.storage.enable=true --config remote.log.copy.disable=true")
-    assert "remote.log.copy.disable of halted" in logctl.text("topic clone halted running")
+    assert "remote.log.copy.disable of topic halted" in logctl.text("topic clone halted running")
     assert logctl.own_settings("running") == {"remote.storage.enable": "true"}
 
 
