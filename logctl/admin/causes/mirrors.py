@@ -40,14 +40,14 @@ _NEAR_RETENTION: Final = "retention may soon delete uncopied records of topic "
 _BEHIND: Final = "the oldest uncopied record is "
 _EVENTS: Final[Mapping[str, tuple[Kind, str]]] = {
     _NOT_RUNNING: ("mirror-stopped", "is not running"),
-    _AWAY: ("mirror-stopped", "cannot reach a cluster"),
+    _AWAY: ("mirror-stopped", "waits for a cluster"),
     _STOPPED: ("mirror-stopped", "has stopped partitions"),
     _NEAR_RETENTION: ("mirror-behind", "is near the source's retention"),
     _BEHIND: ("mirror-behind", "is behind"),
     "": ("service-problem", "has a problem"),
 }
 """The start of a finding's sentence -> the kind of its cause, and the end of the cause's title."""
-_TITLES: Final = {_NEAR_RETENTION: "may lose uncopied records"}
+_TITLES: Final = {_AWAY: "cannot reach a cluster", _NEAR_RETENTION: "may lose uncopied records"}
 """Where the title ends differently from the cause's name, which scripts read."""
 
 

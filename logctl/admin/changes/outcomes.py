@@ -10,6 +10,7 @@ from typing import Any, Final
 from logctl.admin.changes.executor import Progressed, Verified
 from logctl.admin.listings.cells import counted
 from logctl.admin.listings.units import duration_text, rate_text, size_text, time_text
+from logctl.admin.wording import ENGINE_NAMES
 
 _FEW: Final = 6
 
@@ -72,14 +73,10 @@ def _renewed(name: str, seen: Mapping[str, Any]) -> str:
     return f"the node on {name.partition('@')[0]} has a new certificate{effect}"
 
 
-def _engine(seen: Mapping[str, Any]) -> str:
-    return "Apache Kafka" if seen["engine"] == "apache" else "logctl's own broker"
-
-
 def _program(name: str, seen: Mapping[str, Any]) -> str:
     home = f" in {seen['kafka_home']}" if seen.get("kafka_home") else ""
     return (
-        f"the node on {name} now runs {_engine(seen)}{home}; "
+        f"the node on {name} now runs {ENGINE_NAMES[seen['engine']]}{home}; "
         f"the logctl executable that starts the node has the digest {seen['executable']}"
     )
 
@@ -99,7 +96,7 @@ _SENTENCES: Final[Mapping[str, Callable[[str, Mapping[str, Any]], str]]] = {
     "process": lambda name, seen: f"node {name.partition('@')[0]} is running",
     "restart": lambda name, seen: f"node {name.partition('@')[0]} was restarted",
     "service": lambda name, seen: f"the node on {name.partition('@')[0]} was restarted",
-    "engine": lambda name, seen: f"node {name.partition('@')[0]} now runs {_engine(seen)}",
+    "engine": lambda name, seen: f"node {name.partition('@')[0]} now runs {ENGINE_NAMES[seen['engine']]}",
     "program": _program,
     "throttles": _throttles_removed,
     "compaction": lambda name, seen: f"triggered the compaction of topic {name}",

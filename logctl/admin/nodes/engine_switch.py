@@ -20,6 +20,7 @@ from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Sna
 from logctl.admin.nodes.restart import LocalNodeService, RestartNodes, rolled
 from logctl.admin.nodes.rolling import NODE_TIMEOUT_S, RollingOptions
 from logctl.admin.nodes.tiered_switch import ClusterTiering, cluster_tiering
+from logctl.admin.wording import ENGINE_NAMES
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.errors import Declined, LogctlError, OperationFailed, UsageError
@@ -29,7 +30,6 @@ from logctl.local import local_nodes, metrics_listener, start_options
 from logctl.local.node_engines import ENGINES, kafka_version_of, load_engines, save_engines
 from logctl.tier.engines import apache_obstacle, kafka_version_for, needs_fetched_plugin
 
-ENGINE_NAMES: Final = {"logctl": "logctl's own broker", "apache": "Apache Kafka"}
 LOSSES: Final = {
     "apache": (
         "Apache Kafka acknowledges writes before they are on disk: a power failure of all replicas can lose "

@@ -28,7 +28,6 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, Wants
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.listings.units import size_text
-from logctl.admin.nodes.engine_switch import ENGINE_NAMES
 from logctl.admin.remote.executable import LogctlExecutable, digest_of
 from logctl.admin.remote.file_edits import Edits, difference, edit_settings, edit_unit, effective, unit_entries
 from logctl.admin.remote.formatting import Formatting
@@ -57,6 +56,7 @@ from logctl.admin.remote.node_settings import (
 from logctl.admin.remote.site_security import SiteSecurity
 from logctl.admin.remote.survey import MachineSurvey
 from logctl.admin.remote.votes import vote_step
+from logctl.admin.wording import ENGINE_NAMES
 from logctl.errors import OperationFailed, StalePlan, UsageError
 
 KIND: Final = "machine"

@@ -17,7 +17,7 @@ from logctl.admin.changes.executor import Event, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, State, Wants
 from logctl.admin.contexts.inventory import RemoteHost
-from logctl.admin.nodes.engine_switch import ENGINE_NAMES, LOSSES, METRICS_WARNINGS, or_put_back
+from logctl.admin.nodes.engine_switch import LOSSES, METRICS_WARNINGS, or_put_back
 from logctl.admin.nodes.restart import rolled
 from logctl.admin.nodes.tiered_switch import cluster_tiering
 from logctl.admin.remote.executable import LogctlExecutable, digest_of
@@ -34,6 +34,7 @@ from logctl.admin.remote.machines import (
 from logctl.admin.remote.node_files import EngineFlags, file_bytes, places_of
 from logctl.admin.remote.nodes import RemoteNodes
 from logctl.admin.remote.services import InventoryNodes, RemoteService, host_named, service_run
+from logctl.admin.wording import ENGINE_NAMES
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.errors import OperationFailed, StalePlan, UsageError

@@ -17,6 +17,7 @@ from pathlib import Path
 from types import FrameType
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from logctl.admin.wording import ENGINE_NAMES
 from logctl.cli.local.metrics_option import without_kept_metrics
 from logctl.cli.local.starting import (
     FOREGROUND_PATIENCE_S,
@@ -40,7 +41,6 @@ if TYPE_CHECKING:
     from logctl.engine.config.config_file import ConfigFileEntry
     from logctl.local.local_nodes import LocalNode
 
-NAMES: Final = {"logctl": "logctl's own broker", "apache": "Apache Kafka"}
 
 
 class ApacheFlags(NamedTuple):
@@ -72,7 +72,7 @@ def engine_for(folder: Path, named: str | None, flags: ApacheFlags) -> str:
     if others:
         raise Declined(
             f"cannot change the broker implementation (--engine) of the nodes in {folder} "
-            f"while node {others[0].node_id} runs with {NAMES[others[0].engine]}",
+            f"while node {others[0].node_id} runs with {ENGINE_NAMES[others[0].engine]}",
             f"stop the nodes first with `logctl down{local_nodes.data_flag(folder)}`",
         )
     engine = named or engines.engine
@@ -117,7 +117,7 @@ def _switch_several(folder: Path, before: NodeEngines, named: str | None, flags:
     save_engines(folder, after)
     if after.engine != before.engine:
         back = f"logctl up --engine {before.engine}{local_nodes.data_flag(folder)}"
-        note(f"switching the data in {folder} to {NAMES[after.engine]}; switch back with `{back}`")
+        note(f"switching the data in {folder} to {ENGINE_NAMES[after.engine]}; switch back with `{back}`")
         if after.engine == "apache":
             note("Apache Kafka acknowledges a write before the write is on disk, regardless of log.flush.policy")
 

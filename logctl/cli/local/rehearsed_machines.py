@@ -29,7 +29,7 @@ class RehearsedMachines:
         """Raises UsageError where there is no inventory."""
         if not self._hosts:
             raise UsageError(
-                "the playbook has steps on other machines, but logctl knows no machines: either no context "
+                "the playbook has steps on other machines, but no machines are listed: either no context "
                 "(saved connection) is in use, or the context has no inventory of machines",
                 "use -C to name a context whose inventory lists the playbook's machines",
             )
