@@ -70,6 +70,27 @@ def test_a_member_with_an_unreadable_assignment_may_read_any_partition() -> None
     assert window.judge(alone).verdict.word == "stopped"
 
 
+@pytest.mark.parametrize("state", ["PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling"])
+def test_a_rebalancing_group_is_not_stopped_but_stalls_if_the_rebalance_lasts(state) -> None:
+    stable = look(row(0, 5, 9, None), members=(READER._replace(assignment={}),))
+    rebalancing = stable._replace(group=stable.group._replace(state=state))
+    window = Window(patience_s=30.0)
+    window.add(0.0, [rebalancing])
+    assert window.judge(rebalancing).verdict.word is None
+    window.add(30.0, [rebalancing])
+    assert window.judge(rebalancing).verdict.word == "stalled"
+    window.add(31.0, [stable])
+    assert window.judge(stable).verdict.word == "stopped"
+
+
+def test_a_rebalancing_group_whose_last_member_left_is_stopped() -> None:
+    empty = look(row(0, 5, 9, None), members=())
+    now = empty._replace(group=empty.group._replace(state="PreparingRebalance"))
+    window = Window()
+    window.add(0.0, [now])
+    assert window.judge(now).verdict.word == "stopped"
+
+
 def test_no_commit_is_not_a_position_of_zero() -> None:
     window = Window()
     window.add(0.0, [look(row(0, None, 9))])

@@ -33,6 +33,7 @@ STATES: Final = (
 
 IDLE_STATES: Final = ("empty", "dead")
 """States, in lower case, of groups without members."""
+_REBALANCING_STATES: Final = ("PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling")
 
 _CONSUMERS: Final = "consumer"
 _NEWEST_ASSIGNMENT: Final = 3
@@ -82,6 +83,10 @@ class Group(NamedTuple):
     def idle(self) -> bool:
         """Whether the group has no members."""
         return self.state.lower() in IDLE_STATES
+
+    @property
+    def is_rebalancing(self) -> bool:
+        return self.state in _REBALANCING_STATES
 
 
 class GroupKind(NamedTuple):

@@ -78,8 +78,8 @@ class Window:
         """The verdicts on a group of the look that was added last."""
         past = self._groups[group.group.name]
         known = _known(past, past[-1].places) if len(past) > 1 else []
-        # A member whose assignment cannot be read may be the one that reads any of them.
-        guessed = any(member.assignment is None for member in group.group.members)
+        # A member may own any partition if its assignment cannot be decoded, or is being replaced in a rebalance.
+        guessed = any(member.assignment is None or group.group.is_rebalancing for member in group.group.members)
         verdicts = tuple(
             self._judge_one(known, number, entry, _circumstances(entry, guessed))
             for number, entry in enumerate(group.partitions)

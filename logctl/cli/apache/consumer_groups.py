@@ -60,7 +60,6 @@ STATES: Final = (
     "Reconciling", "Empty", "CompletingRebalance", "Stable", "Assigning", "PreparingRebalance", "Dead"
 )  # fmt: skip
 _TYPES: Final = ("Classic", "Consumer")
-_MOVING: Final = ("PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling")
 
 
 def run(given: GivenOptions) -> int:
@@ -236,7 +235,7 @@ def _unknown(error: LogctlError, names: Iterable[str]) -> LogctlError:
 def _print_idle_or_moving(group: Group) -> None:
     if group.idle:
         print(f"\nConsumer group '{group.name}' has no active members.", file=sys.stderr)
-    elif group.state in _MOVING:
+    elif group.is_rebalancing:
         print(f"\nWarning: Consumer group '{group.name}' is rebalancing.", file=sys.stderr)
 
 
