@@ -74,6 +74,7 @@ def test_the_advised_verify_names_a_store_that_it_would_refuse_otherwise(url, op
 def test_a_failing_task_of_a_broker(task):
     [cause] = tier_causes([BROKERS[0]._replace(problems=problem(task, None))])
     assert (cause["subject"], cause["severity"], commands(cause)) == ("broker 1", "warning", ["tier status"])
+    assert cause["name"] == f"tier-failing {task}"
 
 
 def test_a_store_that_is_away_is_one_cause_for_all_topics():
@@ -85,7 +86,7 @@ def test_a_store_that_is_away_is_one_cause_for_all_topics():
 def test_an_upload_without_an_end_is_stalled():
     [cause] = tier_causes(waiting_since_ms=NOW_MS - 600_000, backlog_bytes=GIB, backlog_segments=1)
     assert (cause["kind"], cause["severity"]) == ("tier-behind", "warning")
-    assert cause["title"] == "Remote storage uploads are stalled"
+    assert (cause["name"], cause["title"]) == ("tier-behind stalled", "Remote storage uploads are stalled")
 
 
 @pytest.mark.parametrize(("tiered_end", "severity"), [(80, "info"), (50, "warning")])

@@ -63,3 +63,5 @@ def test_an_unreachable_source_and_the_problems_of_instances_are_reported_once()
     assert (away["detail"], away["effects"]) == ("an instance of the mirror cannot reach the source cluster", [])
     assert (problem["detail"], problem["hint"]) == ("acls: the source has no authorizer", "leave out --acls")
     assert not problem["effects"]
+    assert away["name"] == "mirror-stopped mirror old waits for a cluster"
+    assert problem["name"] == "service-problem mirror old has a problem"

@@ -34,8 +34,10 @@ _RIGHT: Final = "DescribeConfigs on all topics"
 
 
 class _TierEvent(NamedTuple):
-    """`start`: of the finding's sentence. `hint`: used where the broker gives none."""
+    """`name`: the end of the cause's name, which scripts read. `start`: of the finding's sentence. `hint`: used where
+    the broker gives none."""
 
+    name: str
     start: str
     kind: Kind
     title: str
@@ -48,33 +50,36 @@ _FASTER: Final = (
     "remote.log.manager.copier.thread.pool.size; segments stay on disk until they are uploaded"
 )
 _TASKS: Final = {
-    "upload": _TierEvent("uploads fail", "tier-failing", "Segment uploads to remote storage fail", _CHECK_STORE),
-    "read": _TierEvent("remote reads fail", "tier-failing", "Reads from remote storage fail", _CHECK_STORE),
-    "local retention": _TierEvent(
-        "local retention fails", "tier-failing", "Local retention of tiered topics fails", _CHECK_STORE
-    ),
-    "follower": _TierEvent(
-        "new replicas cannot start", "tier-failing", "New replicas of tiered topics cannot catch up", _CHECK_STORE
-    ),
-    "deletion": _TierEvent("deletions fail", "tier-failing", "Deletions in remote storage fail", _CHECK_STORE),
-    "metadata": _TierEvent(
-        "reading or writing the metadata of remote segments fails", "tier-failing", "Remote log metadata has errors",
-        f"check that {METADATA_TOPIC} has leaders, and that the brokers may read and write it",
-    ),
-    "other": _TierEvent("a task of tiered storage fails", "tier-failing", "Tiered storage fails", _CHECK_STORE),
+    task: _TierEvent(task, start, "tier-failing", title, hint)
+    for task, start, title, hint in (
+        ("upload", "uploads fail", "Segment uploads to remote storage fail", _CHECK_STORE),
+        ("read", "remote reads fail", "Reads from remote storage fail", _CHECK_STORE),
+        ("local retention", "local retention fails", "Local retention of tiered topics fails", _CHECK_STORE),
+        ("follower", "new replicas cannot start", "New replicas of tiered topics cannot catch up", _CHECK_STORE),
+        ("deletion", "deletions fail", "Deletions in remote storage fail", _CHECK_STORE),
+        (
+            "metadata", "reading or writing the metadata of remote segments fails", "Remote log metadata has errors",
+            f"check that {METADATA_TOPIC} has leaders, and that the brokers may read and write it",
+        ),
+        ("other", "a task of tiered storage fails", "Tiered storage fails", _CHECK_STORE),
+    )
 }  # fmt: skip
-_STALLED: Final = _TierEvent("uploads are stalled", "tier-behind", "Remote storage uploads are stalled", _FASTER)
-_BEHIND: Final = _TierEvent("uploads are behind", "tier-behind", "Remote storage uploads are behind", _FASTER)
+_STALLED: Final = _TierEvent(
+    "stalled", "uploads are stalled", "tier-behind", "Remote storage uploads are stalled", _FASTER
+)
+_BEHIND: Final = _TierEvent(
+    "backlog", "uploads are behind", "tier-behind", "Remote storage uploads are behind", _FASTER
+)
 _NO_STORE: Final = _TierEvent(
-    "the broker has no remote storage", "tier-misconfigured", "A broker has no remote storage",
+    "no store", "the broker has no remote storage", "tier-misconfigured", "A broker has no remote storage",
     f"restart the broker with `logctl up --tier URL`, or with {URL_SETTING}; until then it cannot serve remote records",
 )  # fmt: skip
 _OTHER_URL: Final = _TierEvent(
-    f"{URL_SETTING} differs", "tier-misconfigured", "Brokers use different remote storage",
+    "other url", f"{URL_SETTING} differs", "tier-misconfigured", "Brokers use different remote storage",
     "restart the brokers so that all use one remote storage URL: a broker cannot read segments stored at another URL",
 )  # fmt: skip
 _FEW_REPLICAS: Final = _TierEvent(
-    "too few replicas", "tier-misconfigured", "Remote log metadata has too few replicas",
+    "few replicas", "too few replicas", "tier-misconfigured", "Remote log metadata has too few replicas",
     f"add replicas to topic {METADATA_TOPIC}: without that topic, no broker finds the remote segments",
 )  # fmt: skip
 _EVENTS: Final = (*_TASKS.values(), _STALLED, _BEHIND, _NO_STORE, _OTHER_URL, _FEW_REPLICAS)
@@ -234,7 +239,7 @@ def tier_causes(unexplained: Unexplained) -> Iterator[Cause]:
             hint=first.hint,
             effects=[*map(finding_text, others[:_EFFECTS_SHOWN]), *[counted(hidden, "more finding")] * (hidden > 0)],
             remedies=_remedies(event, [first, *others]),
-        ) | {"name": f"{event.kind} {event.start}"}
+        ) | {"name": f"{event.kind} {event.name}"}
 
 
 def _remedies(event: _TierEvent, found: Sequence[HealthFinding]) -> list[Remedy]:
