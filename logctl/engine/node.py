@@ -45,7 +45,6 @@ from logctl.engine.network.port_owner import port_owner
 from logctl.engine.network.server import Server, wall_ms
 from logctl.engine.quorum.voters import VoterEndpoint
 from logctl.engine.storage.cleaner_thread import CleanerThread
-from logctl.engine.storage.first_users import first_users
 from logctl.engine.storage.log_dir_setup import LogDirSetup
 from logctl.engine.storage.node_disk import NodeDisk
 from logctl.errors import LogctlError, OperationFailed, UsageError
@@ -107,6 +106,8 @@ def format_node(
 ) -> list[str]:
     """Prepare the log directories that the settings name; sentences about what was done. `controllers`: see
     `LogDirSetup.prepare`. `users`: passwords that a new cluster begins with. Raises LogctlError."""
+    from logctl.engine.storage.first_users import first_users  # hashlib loads OpenSSL, which a node need not wait for
+
     settings = Settings.of(entries)
     folders = LogDirSetup(settings, RealDisk(), lambda kind, message: None)
     try:

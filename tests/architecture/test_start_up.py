@@ -106,3 +106,9 @@ def loaded_after(arguments: list[str], home: Path) -> tuple[int, set[str]]:
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, env=env, check=True)
     code, *modules = done.stdout.split()
     return int(code), set(modules)
+
+
+def test_a_node_without_security_loads_no_module_that_only_passwords_or_errors_need() -> None:
+    program = "import sys, logctl.engine.node; print(*sys.modules)"
+    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
+    assert set(done.stdout.split()) & {"_ssl", "hashlib", "difflib", "typer"} == set()

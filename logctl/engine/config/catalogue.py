@@ -7,12 +7,10 @@ sentence why it cannot; the caller adds where the text stood.
 
 from __future__ import annotations
 
-import difflib
 import math
-from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from logctl.engine.controller.config_types import ConfigType, as_text, typed
 
@@ -20,8 +18,7 @@ Value = bool | int | float | str | None
 """A list is text, its items separated by commas."""
 
 
-@dataclass(frozen=True, slots=True)
-class SettingDefinition:
+class SettingDefinition(NamedTuple):
     """One row of the table."""
 
     name: str
@@ -83,7 +80,9 @@ def _default(text: str) -> str | None:
 
 def similar(name: str, known: dict[str, SettingDefinition]) -> str:
     """The known name nearest to `name`, or an empty text."""
-    return next(iter(difflib.get_close_matches(name, known, n=1, cutoff=0.75)), "")
+    from difflib import get_close_matches
+
+    return next(iter(get_close_matches(name, known, n=1, cutoff=0.75)), "")
 
 
 def parse(setting: SettingDefinition, text: str | None) -> Value:

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
-from typing import Final, Protocol
+from typing import Final, NamedTuple, Protocol
 
 from logctl.engine.broker.groups.assignors import assignor_name
 
@@ -34,8 +33,7 @@ def _no_overrides(_group_id: str) -> Mapping[str, str]:
     return {}
 
 
-@dataclass(frozen=True, slots=True)
-class GroupSettings:
+class GroupSettings(NamedTuple):
     """Defaults are Apache's. `overrides` answers the dynamic configs of one group (resource type GROUP)."""
 
     min_session_timeout_ms: int = 6_000

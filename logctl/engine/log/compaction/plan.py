@@ -32,8 +32,7 @@ class SegmentRange(NamedTuple):
         return self.segment.base
 
 
-@dataclass(frozen=True, slots=True)
-class CleaningPlan:
+class CleaningPlan(NamedTuple):
     """What a round needs to know. `segments`: from the beginning of the log to the bound. `indexes`: the transaction
     indexes of the whole log. `new_segment` makes one that begins at an offset."""
 
