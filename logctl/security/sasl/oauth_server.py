@@ -52,11 +52,13 @@ class JwtValidator(NamedTuple):
             required["iss"] = {"essential": True, "value": self.issuer}
         if self.audiences:
             required["aud"] = {"essential": True, "values": self.audiences}
+        if missing := [name for name in required if claims.get(name) is None]:
+            raise LoginFailed(f"the OAuth token has no claim {' and no claim '.join(missing)}")
         registry = jwt.JWTClaimsRegistry(now_ms // 1000, self.clock_skew_s, **required)
         try:
             registry.validate({name: claims[name] for name in (*required, "nbf") if name in claims})
         except ClaimError as error:
-            problem = _WRONG_CLAIM.get(error.claim, "has no issuer and no audience")
+            problem = _WRONG_CLAIM.get(error.claim, "has an invalid claim")
             raise LoginFailed(f"the OAuth token {problem}") from None
 
     def _key_of(self, token: Any) -> jwk.Key:
