@@ -67,7 +67,9 @@ def _whole(name: str, text: str, value: float | None, what: str, hint: str) -> s
     if value is None:
         raise UsageError(f"{name}: {text!r} is not {what}", hint)
     if value != int(value):
-        raise UsageError(f"{name}: {text!r} is {value:g} in the setting's unit, but must be a whole number", hint)
+        last = name.rpartition(".")[2]
+        unit = last if last in _SETTING_MS else "bytes"
+        raise UsageError(f"{name}: {text!r} is {value:.15g} {unit}, but must be a whole number of {unit}", hint)
     return str(int(value))
 
 

@@ -56,7 +56,7 @@ def register(app: typer.Typer) -> None:
 
 
 class ShownContext(ListedContext):
-    command_config: Annotated[str | None, "file of client properties; those saved in the context override the file"]
+    command_config: Annotated[str | None, "file of client properties; the context's own properties override the file"]
     properties: Annotated[dict[str, str], "client properties; for a secret, only its source, such as env:VAR"]
     nodes: Annotated[list[str], "names of the cluster's machines that this context lists for SSH access"]
 

@@ -78,7 +78,7 @@ def check_table(cluster: Cluster, topic: str, topic_id: bytes | None, deadline: 
     if (partitions := _count_partitions(cluster, topic, topic_id, deadline)) != 1:
         raise UnsuitableTopic(
             f"topic {topic} has {partitions} partitions, but must have one, to keep all its records in order",
-            "keep the service's state in a topic with one partition; for a schema registry, move the schemas to a new "
+            f"replace {topic} with a topic that has one partition; for a schema registry, move the schemas to the new "
             "topic with `logctl schema export` and `logctl schema import`",
         )
     names = ("cleanup.policy", "delete.retention.ms")

@@ -157,7 +157,7 @@ class MetricsEndpoint:
             return _sentence(503, error.message)
         except Exception:
             _log.exception("the metrics endpoint failed to answer %s", path)
-            return _sentence(500, "the metrics endpoint failed to answer; the cause is in its process's log")
+            return _sentence(500, "the metrics endpoint failed; see the log of the logctl process that serves it")
         if gzip:
             return _response(200, _gzipped(body), CONTENT_TYPE, "Content-Encoding: gzip\r\n")
         return _response(200, body, CONTENT_TYPE)

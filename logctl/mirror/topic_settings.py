@@ -60,7 +60,7 @@ def plan_settings(source: TopicSettings, target: TopicSettings, *, is_new: bool)
                 plan.left_out[name] = f"{name} is never copied, because it depends on each cluster's own brokers"
         elif present is None or name in target.read_only:
             if name in source.overrides and not is_equal and name != _TIMESTAMP_DIFFERENCE:
-                state = "unknown" if present is None else "read-only"
+                state = "not a known topic setting" if present is None else "read-only"
                 plan.left_out[name] = f"{name} cannot be copied, because it is {state} on the target cluster"
         elif name == MAX_BATCH_BYTES and not is_new and _number(present) > _number(value):
             plan.left_out[name] = f"the target topic keeps its higher {name} of {present} bytes"

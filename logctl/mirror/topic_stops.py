@@ -37,7 +37,7 @@ def loop(topic: str, mirror: str) -> PartitionStop:
         StopCause.TARGET_UNSUITABLE,
         f"mirror {mirror} copies topic {topic} in the other direction, so copying it back would be a loop",
         f"before copying topic {topic} back, end mirror {mirror}: run `logctl mirror failover {mirror}` on the cluster "
-        f"that {mirror} copies to; or, not to copy the topic back, use `logctl mirror run --exclude`",
+        f"that {mirror} copies to; or {_EXCLUDE}",
     )
 
 

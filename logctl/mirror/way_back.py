@@ -72,7 +72,8 @@ def find_reversed(
         raise UsageError(
             "cannot choose the mirror to reverse: the topics to copy back were copied by several mirrors: "
             f"{', '.join(names)}",
-            "reverse one mirror at a time: name it with --mirror NAME, and use the same --topic patterns each time",
+            "run a separate new mirror for each listed mirror: give each its own --mirror NAME, and --topic patterns "
+            "that select only the topics which that listed mirror copied",
         )
     return names[0] if names else None
 

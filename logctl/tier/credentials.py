@@ -142,5 +142,5 @@ def _secret(name: str, text: str) -> str:
 
 
 def _not_found(cloud: str, settings: str) -> StoreFault:
-    hint = f"Set {settings}; for the identity of a cloud instance set {names.INSTANCE_METADATA}=true"
+    hint = f"Set {settings}; or, to use this cloud instance's own credentials, set {names.INSTANCE_METADATA}=true"
     return StoreFault(f"No {cloud} credentials were found for tiered storage", hint)

@@ -22,7 +22,7 @@ PLUGIN_CLASS: Final = "remote.log.storage.manager.class.name"
 PLUGIN_PATH: Final = "remote.log.storage.manager.class.path"
 _METADATA_CLASS: Final = "remote.log.metadata.manager.class.name"
 _RELEASE: Final = KAFKA_WITH_PLUGIN.rpartition(".")[0]
-_OWN_PLUGIN: Final = f"set {PLUGIN_CLASS} and {PLUGIN_PATH} to a build of Aiven's plugin"
+_OWN_PLUGIN: Final = f"set {PLUGIN_CLASS} and {PLUGIN_PATH} to a build of Aiven's tiered storage plugin"
 _NAMED_TOPICS: Final = 5
 
 
@@ -117,7 +117,10 @@ def logctl_obstacle(settings: Mapping[str, str]) -> TierObstacle | None:
 
 def _of_plugin(settings: Mapping[str, str]) -> TierObstacle | None:
     """None if the operator's plugin has logctl's object layout, in the store of remote.log.storage.url if it is set."""
-    remedy = "logctl and Apache Kafka share a remote store only via Aiven's plugin, without compression or encryption"
+    remedy = (
+        "to share a remote store between logctl and Apache Kafka, use Aiven's tiered storage plugin with its "
+        "compression and encryption switched off"
+    )
     try:
         found = plugin_store(settings)
     except UsageError as error:

@@ -392,7 +392,9 @@ def _read_record(data: memoryview, position: int, end: int) -> RawRecord:
     if count:
         headers, position = read_headers(data, position, end, count)
     if position != end:
-        raise InvalidRecord(f"A record is malformed: its length and its fields differ by {end - position} bytes")
+        raise InvalidRecord(
+            f"A record is malformed: its declared length and the size of its fields differ by {end - position} bytes"
+        )
     return delta, since, key, value, headers
 
 

@@ -209,7 +209,7 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         changed(moves={("orders", 1): ReassignmentProgress((2,), (1,), 70, 40.0)}),
         "warning",
         "partition orders-1",
-        "has made no progress for 40 s, and is 70 records behind the leader",
+        "has made no progress for 40 s, and the new replicas lack 70 records in total",
     ),
     (
         "stuck-moves",
@@ -224,6 +224,13 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         "warning",
         "topic __consumer_offsets",
         "1 of 2 partitions with fewer replicas than the 3 configured: 1",
+    ),
+    (
+        "internal-topics",
+        changed(topics={OFFSETS: SCARCE}, factors={OFFSETS: 5}),
+        "warning",
+        "topic __consumer_offsets",
+        "1 of 2 partitions with fewer replicas than the cluster's 3 brokers: 1",
     ),
     (
         "quorum-voters",

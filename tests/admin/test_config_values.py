@@ -66,7 +66,12 @@ def test_a_time_or_a_size_may_have_a_unit(name: str, text: str, plain: str) -> N
         (
             "log.retention.hours",
             "90m",
-            "log.retention.hours: '90m' is 1.5 in the setting's unit, but must be a whole number",
+            "log.retention.hours: '90m' is 1.5 hours, but must be a whole number of hours",
+        ),
+        (
+            "retention.bytes",
+            "1.3MiB",
+            "retention.bytes: '1.3MiB' is 1363148.8 bytes, but must be a whole number of bytes",
         ),
     ],
 )

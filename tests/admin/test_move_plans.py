@@ -200,7 +200,7 @@ def test_the_plan_shows_what_is_copied_and_what_brokers_hold():
     seen = with_state(DISKS, sizes={("a", 0): 2 << 20, ("a", 1): 1 << 20})
     assert execute(seen, **DRAIN, throttle="1MiB", per_broker=1).summary == (
         "drain broker 2: 2 partitions in 2 waves, 1 leader change, about 3.0 s at 1.0 MiB/s",
-        "the reassignment copies 3.0 MiB; no plan can copy less than 3.0 MiB",
+        "the reassignment copies 3.0 MiB; no equally balanced plan copies less than 3.0 MiB",
         "before the reassignment: the least evenly spread topic is a, "
         "for which brokers differ by up to 2 replicas and 1 leader",
         "after the reassignment: every topic is spread evenly over the brokers",

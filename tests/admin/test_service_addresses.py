@@ -100,7 +100,7 @@ def test_a_client_certificate_goes_only_to_the_contexts_urls(tmp_path):
 
 def test_a_temporary_cluster_ignores_the_services_of_the_environment(monkeypatch):
     monkeypatch.setenv("LOGCTL_CONNECT_URL", f"http://127.0.0.1:{free_port()}")
-    with pytest.raises(NoService, match="the cluster is temporary and has no Connect cluster"):
+    with pytest.raises(NoService, match="this temporary demo or rehearsal cluster has no Connect cluster"):
         get(CONNECT, is_temporary=True)
 
 

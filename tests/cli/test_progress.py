@@ -69,7 +69,7 @@ def test_a_running_reassignment_is_reported_with_its_progress_and_after_an_inter
     events.interrupted()
     how_far = "6 of 12 partitions done, 3.0 MiB of 8.0 MiB, about 1 min 30 s left"
     said = capsys.readouterr().err
-    assert f"the cluster continues the interrupted command's step 'paint a red': {how_far}\n" in said
+    assert f"step 'paint a red' keeps running in the cluster after the interruption: {how_far}\n" in said
     assert "hint: continue the unfinished change with `logctl audit resume p1`" in said
     with events:
         deadline = time.monotonic() + 20
@@ -78,7 +78,7 @@ def test_a_running_reassignment_is_reported_with_its_progress_and_after_an_inter
             said += capsys.readouterr().err
     events.add(ItemDone(plan.changes[0].resource))
     events.interrupted()
-    assert "the cluster continues" not in capsys.readouterr().err
+    assert "keeps running in the cluster" not in capsys.readouterr().err
 
 
 def test_a_partial_failure_is_reported_as_text_and_as_data(

@@ -377,7 +377,7 @@ def test_a_destination_disk_is_full(commands, tmp_path, small_disk):
         logctl("reassign", "cancel", "-y")
         settles(logctl.throttles, before)
         refused = logctl("reassign", "execute", "--drain", 1, "-y", code=5).err
-        assert "disk kept free: they add 9.6 MiB of replicas for broker 3" in refused
+        assert "not enough disk space for 9.6 MiB of replicas for broker 3" in refused
         (small_disk / "ballast").unlink()
         logctl("reassign", "execute", "--drain", 1, "-y")
         settles(lambda: sorted(logctl.partitions()[0].replicas), [2, 3])

@@ -44,7 +44,7 @@ LISTED = Listing(
 
 
 class AppliedAcl(ListedAcl):
-    role: Annotated[str, "'decides' for the ACL that decides access; 'shadowed' for any other match, allow or deny"]
+    role: Annotated[str, "'decides' for the ACL that decides access; 'shadowed' for every other matching ACL"]
 
 
 class ExplainedAccess(TypedDict):

@@ -66,7 +66,7 @@ def _selected(
     entity_default: Annotated[bool, Argument("Select the cluster-wide broker defaults.", hidden=True)] = False,
     describe: Annotated[
         bool,
-        Argument("For kafka-configs users; omitting it changes nothing.", aliases=("--alter",), hidden=True),
+        Argument("Accepted for compatibility with kafka-configs; has no effect.", aliases=("--alter",), hidden=True),
     ] = False,
     **entities: Any,
 ) -> Named:

@@ -300,7 +300,9 @@ def peek_(
     *,
     named: GroupNames = (),
     topic: Topics = (),
-    after: Annotated[int, Argument("Number of records to show from each committed offset on.", aliases=("-n",))] = 1,
+    after: Annotated[
+        int, Argument("Number of records to show, starting at each committed offset.", aliases=("-n",))
+    ] = 1,
     before: Annotated[int, Argument("Number of records to show before each committed offset.")] = 1,
 ) -> View:
     """Show the records that a group will read next, in each partition where it lags.

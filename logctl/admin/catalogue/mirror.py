@@ -89,7 +89,7 @@ def groups(
     source: _Source = None,
     groups: _Groups = (),
     source_lost: Annotated[
-        bool, Argument("Do not connect to the source cluster; use the mirror's last saved copy of its group offsets.")
+        bool, Argument("Do not connect to the source cluster; use the source group offsets that the mirror last saved.")
     ] = False,
 ) -> View:
     """Show each consumer group's offsets on the source, their translation, and its offsets on the target."""
@@ -159,7 +159,8 @@ def failover(
     quiet_period: Annotated[
         str | None,
         Argument(
-            "Watch the source cluster for this long, and refuse the failover if it receives a record. Default: 2s.",
+            "Watch the mirrored topics on the source cluster for this long, and refuse the failover if a record is "
+            "written to them. Default: 2s.",
             "DURATION",
         ),
     ] = None,

@@ -152,7 +152,7 @@ def _start_hint(evidence: Evidence, node_id: int) -> str:
     if node_id in evidence.emptied:
         return (
             f"the node's log directory {evidence.emptied[node_id].log_dir} is missing or empty: mount its volume; "
-            "if the data is lost for good, start the node without it, and the node copies its replicas again"
+            "if the data is lost for good, start the node with an empty log directory, and it copies its replicas again"
         )
     if node_id in evidence.machines:
         return f"read the node's log with `logctl node logs {node_id}`, then start the node's service on its machine"

@@ -40,7 +40,7 @@ def throttle_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Ca
     found = unexplained.take_check("forgotten-throttles")
     if found:
         throttles = evidence.view.throttles
-        rate = "only replica lists, no rate" if throttles.slowest is None else rate_text(throttles.slowest)
+        rate = "replicas marked as throttled, no rate" if throttles.slowest is None else rate_text(throttles.slowest)
         brokers = "all brokers" if throttles.every_broker else brokers_text(throttles.brokers)
         where = counted(len(throttles.topics), "topic") if throttles.topics else brokers
         yield cause(

@@ -86,7 +86,7 @@ def _stalled(evidence: Evidence, backlog: Backlog) -> Cause | None:
         hint = "the group may be slow rather than stalled: `logctl group lag --for 30s` shows whether it is stalled"
     if backlog.members:
         hint += (
-            "; a group with members cannot be reset, so skipping that record needs `logctl group reset "
+            "; a group with members cannot be reset, so skipping its next record needs `logctl group reset "
             "--remove-members`; the removed members then rejoin"
         )
     return cause(

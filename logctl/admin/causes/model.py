@@ -70,7 +70,7 @@ class Remedy(TypedDict):
 
 
 class Cause(TypedDict):
-    name: Annotated[str, "identifier of the root cause; a cause keeps it from one health report to the next"]
+    name: Annotated[str, "identifier of the root cause; stays the same from one health report to the next"]
     kind: Kind
     severity: Level
     subject: Annotated[str, "the unhealthy resource, such as 'broker 2', 'group fraud' or 'cluster'"]

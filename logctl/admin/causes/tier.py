@@ -72,7 +72,8 @@ _BEHIND: Final = _TierEvent(
 )
 _NO_STORE: Final = _TierEvent(
     "no store", "the broker has no remote storage", "tier-misconfigured", "A broker has no remote storage",
-    f"restart the broker with `logctl up --tier URL`, or with {URL_SETTING}; until then it cannot serve remote records",
+    f"restart the broker with `logctl up --tier URL`, or with the setting {URL_SETTING}; "
+    "until then it cannot serve remote records",
 )  # fmt: skip
 _OTHER_URL: Final = _TierEvent(
     "other url", f"{URL_SETTING} differs", "tier-misconfigured", "Brokers use different remote storage",

@@ -251,7 +251,7 @@ def action_named(name: str) -> Action:
     if verb not in known:
         raise UsageError(
             f"the plan has the unknown action {name!r}",
-            "plan the change again with this version of logctl; another version or an edit made the plan file",
+            "the plan was edited, or made by another logctl version: plan the change again with this version",
         )
     return known[verb]
 

@@ -30,8 +30,8 @@ def without_lower_retention(undo: Plan, snapshot: Snapshot) -> Plan:
             wanted[name] = edits[name] or inherited.get(name) or wanted[name]
             if _limit(wanted[name]) < _limit(before["configs"][name]):
                 warnings.append(
-                    f"not undone: {name} of topic {resource.name} keeps its value, because the previous, lower limit "
-                    "deletes records; to lower the limit, "
+                    f"not undone: {name} of topic {resource.name} keeps its value, because restoring the previous, "
+                    "lower limit would delete records; to lower the limit anyway, "
                     f"run `logctl config set --topic {resource.name} {name}={wanted[name]}`"
                 )
                 wanted[name] = before["configs"][name]

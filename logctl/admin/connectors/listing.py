@@ -31,7 +31,8 @@ class ConnectorFacts(TypedDict):
     type: Annotated[str, "the connector's type: source, sink or unknown"]
     plugin: str
     state: Annotated[
-        str, "the connector's state, apart from its tasks: running, paused, stopped, failed, unassigned or restarting"
+        str,
+        "state of the connector itself, not of its tasks: running, paused, stopped, failed, unassigned or restarting",
     ]
     failed: Annotated[bool, "whether the connector or a task has failed"]
     task_count: int

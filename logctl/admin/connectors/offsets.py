@@ -133,7 +133,7 @@ class ChangeOffsets(NamedTuple):
             message = f"cannot {title}: the connector is not stopped (its state is '{connector.instance.state}')"
             raise OperationFailed(message, hint)
         if self.offsets is not None and _has_secret(after, unmistakable(connector.secrets)):
-            hint = "remove all of the connector's offsets with `logctl connector reset-offsets`"
+            hint = "to remove all of the connector's offsets instead, run `logctl connector reset-offsets`"
             message = (
                 f"cannot {title}: the given partition or offset JSON contains a secret, such as a password, or "
                 f"{HIDDEN!r}, which logctl prints in place of a secret"

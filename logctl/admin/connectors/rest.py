@@ -23,8 +23,8 @@ _LAST_ATTEMPT_S: Final = 0.5
 _TRANSIENT: Final = ("timed out", "forward rest request", "rebalanc", "still starting")
 """In the message of a 500: the worker was busy, or its leader away."""
 SILENT_WORKER_HINT: Final = (
-    "a worker does not respond while its Kafka cluster is down: check the brokers with `logctl cluster health`, "
-    "then the worker's log and the URL"
+    "check the brokers with `logctl cluster health`, because a Connect worker cannot respond "
+    "while its Kafka cluster is down; then check the worker's log and URL"
 )
 
 

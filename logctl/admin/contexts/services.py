@@ -47,7 +47,7 @@ def service_of(cluster: Cluster, kind: ServiceKind, deadline: Deadline) -> JsonS
     `find_service`."""
     service = find_service(cluster, kind, deadline)
     if service is None and _origin(cluster)[0].is_temporary:
-        raise NoService(f"the cluster is temporary and has no {kind.title}")
+        raise NoService(f"this temporary demo or rehearsal cluster has no {kind.title}")
     if service is None:
         raise NoService(
             f"no {kind.title} is known",

@@ -47,7 +47,7 @@ EXPORTED: Final[dict[str, tuple[tuple[str, ...], str]]] = {
     "logctl_log_dir_usable_bytes": (_LOG_DIR, "Free space on the volume of the log directory."),
     "logctl_health_verdict": (
         ("verdict",),
-        "1 if the label (healthy, degraded or critical) is the cluster's current health, else 0.",
+        "1 if the verdict label (healthy, degraded or critical) is the cluster's current health, else 0.",
     ),
     "logctl_health_findings": (
         ("check", "severity"),

@@ -66,7 +66,7 @@ def _consequence(cluster: Cluster, name: str, deadline: Deadline) -> str:
     return (
         f"mirror {name} has not {'failed over' if stage is FailoverStage.ACTIVE else 'completed its failover'}: "
         "once it is deleted, group offsets can no longer be translated to the target, and a new mirror cannot continue "
-        "the copied topics"
+        "copying from where this mirror stopped"
     )
 
 

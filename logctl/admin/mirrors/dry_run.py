@@ -34,7 +34,11 @@ _SHOWN: Final = 20
 class DryRunTopic(TypedDict):
     topic: Annotated[str, "the topic's name on the source cluster"]
     target_topic: str
-    action: Annotated[str, "what the mirror would do with the topic: create, change, keep, stop or skip"]
+    action: Annotated[
+        str,
+        "what the mirror would do with the target topic: create, change (its settings or partition count), keep (as "
+        "it is), stop (a problem prevents copying) or skip (the source topic is not mirrored)",
+    ]
     partitions: int | None
     replication_factor: Annotated[int | None, "the topic's replication factor on the target cluster"]
     records: Annotated[

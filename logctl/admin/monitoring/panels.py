@@ -122,7 +122,7 @@ ROWS: Final[Mapping[str, Sequence[GrafanaPanel]]] = {
         _graph(
             "Event loop utilization", "percentunit",
             {_INSTANCE: "1 - kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent{@node}"},
-            "One thread handles all requests of a node: at 100% the node is saturated.",
+            "Share of time that each node's only request-handling thread is busy; at 100% the node is saturated.",
         ),
         _graph(
             "CPU", "percentunit", {_INSTANCE: _rate("process_cpu_seconds_total", "instance")},

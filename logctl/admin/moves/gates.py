@@ -77,7 +77,7 @@ def min_isr_gate(moves: Wave, min_isr: Mapping[str, int]) -> Iterator[ClosedGate
     fewer = (move for move in moves if len(move.after) < len(move.before))
     if unknown := [move for move in fewer if min_isr.get(move.place[0]) == UNREADABLE]:
         reason = "this user cannot read the topics' min.insync.replicas"
-        yield ClosedGate("min-isr", f"partitions would have fewer replicas, and {reason}: {_names(unknown)}")
+        yield ClosedGate("min-isr", f"partitions would have fewer replicas than now, and {reason}: {_names(unknown)}")
 
 
 def write_warnings(moves: Wave, min_isr: Mapping[str, int]) -> Iterator[str]:
@@ -100,7 +100,7 @@ def disk_gate(without_room: Wave) -> Iterator[ClosedGate]:
         needed.update(dict.fromkeys(move.adding, move.size_bytes))
     if needed:
         sizes = listed(f"{size_text(size)} of replicas for broker {broker}" for broker, size in sorted(needed.items()))
-        sentence = f"some partition moves do not fit with {RESERVE_PERCENT}% of each disk kept free: they add {sizes}"
+        sentence = f"not enough disk space for {sizes}: {RESERVE_PERCENT}% of each disk must stay free"
         yield ClosedGate("disk", sentence)
 
 

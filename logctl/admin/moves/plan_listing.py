@@ -84,7 +84,8 @@ def _totals(plan: Mapping[str, Any]) -> list[str]:
     risks = [f"risk: {risk}" for risk in plan["risks"]]
     if not plan["partitions"]:
         return [f"no replica has to move in order to {plan['name']}", *risks]
-    least = "" if plan["least_bytes"] is None else f"; no plan can copy less than {size_text(plan['least_bytes'])}"
+    least_bytes = plan["least_bytes"]
+    least = "" if least_bytes is None else f"; no equally balanced plan copies less than {size_text(least_bytes)}"
     work = f"{counted(plan['waves'], 'wave')}, {counted(plan['leader_changes'], 'leader change')}"
     if plan["duration_ms"]:
         work += f", about {duration_text(plan['duration_ms'])} at {rate_text(plan['throttle_bytes_per_second'])}"

@@ -170,7 +170,8 @@ def _internal_topics(view: ClusterView, limits: HealthThresholds) -> Iterator[_F
         found = [one.number for one in view.topics[name].partitions if _stays(view, name, one) < wanted]
         if found:
             count = counted(len(view.topics[name].partitions), "partition")
-            sentence = f"{len(found)} of {count} with fewer replicas than the {wanted} configured: {_listed(found)}"
+            goal = f"the {factor} configured" if wanted == factor else f"the cluster's {counted(brokers, 'broker')}"
+            sentence = f"{len(found)} of {count} with fewer replicas than {goal}: {_listed(found)}"
             command = f"run `logctl topic alter {name} --replication-factor {wanted}` to add the missing replicas"
             hint = command if len(view.brokers) >= wanted else f"start the missing brokers; then {command}"
             yield _Finding(Severity.WARNING, f"topic {name}", sentence, hint, len(found))
@@ -389,10 +390,9 @@ def _stuck_moves(view: ClusterView, limits: HealthThresholds) -> Iterator[_Findi
             hint = f"start the reassignment's offline brokers, or run `logctl reassign cancel {topic}:{number}`"
             yield _Finding(Severity.WARNING, subject, sentence, hint)
         elif move.still_s is not None and move.still_s >= limits.still_s:
-            lack = "" if move.behind_records is None else f", and is {move.behind_records} records behind the leader"
-            sentence = (
-                f"the reassignment to {_brokers(move.adding)} has made no progress for {move.still_s:.0f} s{lack}"
-            )
+            sentence = f"the reassignment to {_brokers(move.adding)} has made no progress for {move.still_s:.0f} s"
+            if move.behind_records is not None:
+                sentence += f", and the new replicas lack {counted(move.behind_records, 'record')} in total"
             yield _Finding(Severity.WARNING, subject, sentence, _what_holds_back(view.throttles, topic))
         elif move.still_s is None:
             unwatched.append(f"{topic}-{number}")

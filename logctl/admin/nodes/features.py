@@ -41,8 +41,8 @@ _SINCE: Final = {
 """Feature -> at which level a new cluster runs it, from which release of Apache Kafka on."""
 
 _NO_PLUGIN: Final = (
-    "the new metadata.version needs Apache Kafka 4.4, which cannot load the tiered storage plugin that logctl fetches: "
-    "with tiered topics, a later switch to Apache Kafka needs your own build of the plugin"
+    "if you later switch the nodes to Apache Kafka, the new metadata.version requires release 4.4, which "
+    "cannot load the tiered storage plugin that logctl downloads: tiered topics would need your own build of the plugin"
 )
 
 RAISE, LOWER, LOWER_EVEN_SO = 1, 2, 3

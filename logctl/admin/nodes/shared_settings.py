@@ -57,7 +57,7 @@ class DifferingSetting(NamedTuple):
     def hint(self) -> str:
         if self.is_dynamic:
             return (
-                f"run `logctl config set --broker-defaults {self.name}=VALUE`, and remove values of single brokers "
+                f"run `logctl config set --broker-defaults {self.name}=VALUE`, and remove each per-broker override "
                 f"with `logctl config unset --broker ID {self.name}`"
             )
         return f"give {self.name} the same value in the settings of every node, and restart the changed nodes"

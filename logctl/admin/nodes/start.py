@@ -67,7 +67,10 @@ def _majority_warnings(starting: Sequence[LocalNode], every: Iterable[LocalNode]
     if not down or len(down) * 2 < len(voters):
         return ()
     ids = " ".join(map(str, sorted(down)))
-    return (f"no node is ready until a majority of the voters (controllers) runs; voters that stay down: {ids}",)
+    return (
+        "no node becomes ready until a majority of the voters (controllers) runs; "
+        f"voters that are down and that this command does not start: {ids}",
+    )
 
 
 class StartNodes(NamedTuple):

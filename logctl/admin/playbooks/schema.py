@@ -99,7 +99,7 @@ _OF_KINDS: Final[dict[str, Any]] = {
     "approve": {**_TEXT, "description": "Question that the operator must confirm before the playbook continues."},
     "tell": {**_TEXT, "description": "Message that the playbook step shows to the operator."},
     "for_each": {"enum": list(ORDERS)},
-    "as": {**_TEXT, "description": "Name of the loop variable of `for_each`, instead of the default name."},
+    "as": {**_TEXT, "description": "Name of the loop variable. Default: the value of `for_each`, such as broker."},
     "order": {"enum": list(dict.fromkeys(order for orders in ORDERS.values() for order in orders))},
     "where": {**_EXPRESSION, "description": "CEL condition that selects the items of a playbook's `for_each` loop."},
     "steps": _STEPS,

@@ -357,7 +357,10 @@ class _Site:
             elif self._membership.quorum is not None:
                 yield f"the running cluster has the quorum voters {voters}"
         if any(map(self._needs_certificate, self._chosen)):
-            yield f"TLS, logins and ACLs are on; the CA and the login of {ADMIN} are kept in {self.security.folder}"
+            yield (
+                "the cluster uses TLS, SCRAM logins and ACLs; "
+                f"its CA and the password of user {ADMIN} are kept in {self.security.folder} on this machine"
+            )
 
     def warnings(self, nodes: Sequence[PlannedNode]) -> tuple[str, ...]:
         expiry = self.security.expiry_warnings() if any(node.needs_certificate for node in nodes) else ()

@@ -90,7 +90,8 @@ class DeclaredSource:
 
     def column_list(self) -> str:
         columns = columns_hint(f"{self._relation.kind.lower()} {self._relation.name}", self._columns)
-        return f"{columns}; for the topic's own fields, _offset and _value, write FROM topic({quote_name(self._topic)})"
+        topic = quote_name(self._topic)
+        return f"{columns}; to query undeclared record fields, _offset or _value, write FROM topic({topic})"
 
     def _chunks(self) -> Iterator[MaskedChunk]:
         reads = self._reads

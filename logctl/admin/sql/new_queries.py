@@ -94,7 +94,7 @@ def table_topics(inputs: Sequence[SqlRelation], *, is_skipping: bool) -> set[str
             raise UsageError(
                 f"the query cannot skip earlier records of stream {relation.name}: the query also reads the stream's "
                 f"topic {relation.topic} as a table, which needs all records",
-                "start the query at the earliest offset",
+                "use SET 'auto.offset.reset' = 'earliest' for a new query, or --from earliest to restart a query",
             )
     return whole
 

@@ -152,7 +152,8 @@ class TopicSource:
         return False
 
     def notices(self) -> list[str]:
-        notices = self._fields.remarks() + unreadable_notice(self._topic, self._unreadable, "the fields are NULL")
+        outcome = "value fields are shown as NULL"
+        notices = self._fields.remarks() + unreadable_notice(self._topic, self._unreadable, outcome)
         notices += self._registry_advice()
         if self._keyless.count:
             keyless = "1 record" if self._keyless.count == 1 else f"{self._keyless.count:,} records"

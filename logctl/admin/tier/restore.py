@@ -108,7 +108,7 @@ class RestoreRequest(NamedTuple):
         source = RestoredBatches(store, selection, (lambda sentence: None) if self.skip_damaged else None)
         first = next((batch for part in selection.ranges for batch in source.of(part)), None)
         if first is None:
-            raise other_records(place, "the store has no records for this partition, so the restore needs it empty")
+            raise other_records(place, "the store has no records for this partition, so the partition must be empty")
         TargetRecords(session.cluster, place, (0, min(end, first.header.count)), session.deadline).expect(first)
 
 

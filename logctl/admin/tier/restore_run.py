@@ -109,7 +109,7 @@ class _RestoreRun:
         ends = self._end_offsets(self._target())
         for number in ends.keys() - self._planned.keys():
             if ends[number]:
-                detail = "the store has no records for this partition, so the restore needs it empty"
+                detail = "the store has no records for this partition, so the partition must be empty"
                 raise other_records((self._topic, number), detail)
         resumptions = {}
         for selection in selections:

@@ -374,7 +374,7 @@ def _outcome(place: TopicPartition, code: int) -> LogctlError | None:
         return None
     hint = ""
     if code == errors.POLICY_VIOLATION:
-        hint = "a topic with cleanup.policy=compact cannot be trimmed: add delete to its cleanup.policy first"
+        hint = "a topic with cleanup.policy=compact cannot be trimmed: add 'delete' to its cleanup.policy first"
     return refusal(f"cannot delete records from partition {place_text(place)}", code, hint=hint)
 
 

@@ -38,7 +38,7 @@ OPTIONS = """
 --throttle <Long>                          With --execute: replication limit of each broker, in bytes/s.
 --timeout <Long>                           Milliseconds to wait for log directory moves to start; 10000 by default.
 --topics-to-move-json-file <String>        With --generate: JSON file of the topics to move.
---verify                                   Show the status of a file's reassignments; remove throttles when done.
+--verify                                   Show progress of --reassignment-json-file; remove throttles when done.
 --version                                  Show the version.
 """
 _ACTIONS: Final = ("generate", "execute", "verify", "cancel", "list")

@@ -59,7 +59,8 @@ def install_command(
 ) -> None:
     """Install Connect plugins by short name, by Maven coordinates or from an archive.
 
-    A plugin of the same name is replaced. Workers load plugins at their start, and run them with the user's rights.
+    A plugin of the same name is replaced. Workers load plugins at their start, and run them with the permissions of
+    the worker's operating system user.
 
     \b
     Examples:

@@ -128,7 +128,7 @@ class DemoCluster:
         if not self._ready.is_set():
             self._failure = f"the demo did not start: its process ended early (its last output: {self.sentence})"
         elif not self._complete.is_set():
-            self._failure = "the demo cluster's process ended before it had set up the schema registry and other parts"
+            self._failure = "the demo's process ended while setting up sample services, such as the schema registry"
         self._ready.set()
         self._complete.set()
 

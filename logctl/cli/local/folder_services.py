@@ -65,7 +65,10 @@ def up_with_services(
         start_nodes(True, FOREGROUND_PATIENCE_S)
         _start_services(folder, wanted, FOREGROUND_PATIENCE_S, free_ports)
         if _processes(folder) - earlier:
-            note("press Ctrl-C to stop; `logctl node logs` and `logctl service logs` show the logs")
+            note(
+                "press Ctrl-C to stop the nodes and services that this command started; "
+                "`logctl node logs` and `logctl service logs` show their logs"
+            )
         while _processes(folder) - earlier:
             time.sleep(_POLL_S)
 

@@ -55,7 +55,8 @@ def stored_metrics_address(folder: Path) -> tuple[str, int] | None:
     try:
         return parse_address(stored) if stored else None
     except ValueError as error:
-        raise UsageError(str(error), f"remove the data folder's setting with `logctl up --unset {SETTING}`") from None
+        hint = f"remove the invalid metrics address stored in the data folder with `logctl up --unset {SETTING}`"
+        raise UsageError(str(error), hint) from None
 
 
 def _runs_apache(folder: Path, engine: str | None) -> bool:

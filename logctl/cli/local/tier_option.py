@@ -101,9 +101,10 @@ def refuse_other_store(folder: Path, before: StartOptions, after: StartOptions) 
     if old is None or old == new or not _has_used_store(folder, before):
         return
     if new is None:
-        change, way = "if they start without it", "if no topic has records in tiered storage any more"
+        change = "if the nodes start without tiered storage"
+        way = "if no topic has records in tiered storage any more"
     else:
-        change = f"if they switch to {new}"
+        change = f"if the nodes switch to {new}"
         way = "if the new tiered storage location holds the segments uploaded so far, or a copy of them"
     raise Declined(
         f"the nodes in data folder {folder} have used tiered storage in {old}; "

@@ -31,8 +31,8 @@ _Data = Annotated[
     typer.Option(
         "--data",
         metavar="DIR",
-        help="Scrape the local nodes of this data folder, and the local services of their cluster. Default, if no "
-        "endpoint is given: ~/.local/share/logctl.",
+        help="Scrape the local nodes of this data folder, and the local services of their cluster. Default: "
+        "~/.local/share/logctl, unless --node, --exporter or --service is given.",
     ),
 ]
 _Interval = Annotated[

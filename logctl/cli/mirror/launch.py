@@ -183,6 +183,6 @@ def _summarize_groups(result: PassResult) -> None:
             outcome = "the offsets of these consumer groups were not all copied to the target cluster"
             output.warn(neutral(f"{outcome}, because {reason}: {listed(groups, 10)}"))
     if groups := [group for group, verdicts in result.groups.items() if GroupVerdict.INEXACT in verdicts]:
-        reason = "their offsets are too old for the mirror to translate, or precede the target topic's first record"
+        reason = "their offsets are too old to be translated exactly, or precede the target topic's first record"
         outcome = "on the target cluster, these consumer groups may read records again or miss records"
         output.warn(neutral(f"{outcome}, because {reason}: {listed(groups, 10)}"))

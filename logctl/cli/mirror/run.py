@@ -136,8 +136,8 @@ _TopicInterval = Annotated[
     _option(
         "--topic-interval",
         "DURATION",
-        "Time between checks for changed topics, ACLs and schemas. Partitions whose copying has stopped are "
-        "checked again at the same interval. Default: 10s.",
+        "Time between checks for changed topics, ACLs and schemas. Partitions whose copying was stopped by a problem "
+        "are checked again at the same interval. Default: 10s.",
     ),
 ]
 _GroupInterval = Annotated[
@@ -175,7 +175,8 @@ def run_command(
 
     New topics, new partitions and changed settings are copied too. The mirror keeps its state on the target, and never
     writes to the source. Instances with the same mirror name share the partitions; the options of the instance that
-    started last decide what all instances copy. With --once, the exit code is 1 if copying a partition has stopped.
+    started last decide what all instances copy. With --once, the exit code is 1 if a problem has stopped the
+    copying of a partition.
 
     \b
     Examples:

@@ -118,7 +118,7 @@ def _check_patterns(options: Mapping[str, Any]) -> None:
         if not _TOPIC_PATTERN.fullmatch(pattern):
             raise UsageError(
                 f"no valid topic name can match the pattern {pattern!r}",
-                "give a topic name or a shell pattern such as 'orders-*', and repeat the option for each pattern",
+                "give a topic name or a shell pattern such as 'orders-*', one per --topic or --exclude option",
             )
     if "" in groups:
         raise UsageError(

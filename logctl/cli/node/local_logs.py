@@ -30,7 +30,7 @@ def local_nodes_for(context_name: str | None, data: Path | None, names: Sequence
         if not (nodes := local_nodes.nodes_in(folder)):
             raise UsageError(
                 f"the folder {folder} holds no local node created by `logctl up`",
-                "name the folder of local nodes with --data DIR, or a context that lists machines with -C",
+                "use --data DIR to name the local nodes' folder, or -C to name a context that lists remote machines",
             )
     by_name = {f"node-{node.node_id}": node for node in nodes}
     wanted = [f"node-{name.removeprefix('node-')}" for name in names] if nodes else []

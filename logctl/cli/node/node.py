@@ -107,9 +107,9 @@ def start(
 
     NODE is looked up in the folder given with --data, or in the data folder of the cluster named with -b or -C, even if
     that cluster is down. Without these options, NODE is looked up in the default data folder, and then in the folder
-    of the current cluster. A single NODE of --data or of the default data folder runs in the foreground unless --detach
-    is given; all other nodes start in the background. A single NODE with --data starts even if the audit journal
-    cannot be written.
+    of the current cluster. If you give only one NODE, from --data or the default data folder, it runs in the foreground
+    unless you add --detach, -b or -C. In other cases, nodes start in the background. A single NODE with --data starts
+    even if the audit journal cannot be written.
 
     With --config, the node's directory must have been formatted. Replaces kafka-server-start.
 

@@ -31,7 +31,8 @@ Subject = Annotated[
     str | None, _option("--subject", "SUBJECT", "Encode values with a schema of this registry subject.")
 ]
 Version = Annotated[
-    int | None, _option("--schema-version", "N", "Encode values with this schema version of the subject.")
+    int | None,
+    _option("--schema-version", "N", "Encode values with this schema version of --subject (default: TOPIC-value)."),
 ]
 SchemaId = Annotated[int | None, _option("--schema-id", "ID", "Encode values with the schema that has this id.")]
 Message = Annotated[
@@ -45,7 +46,8 @@ KeySubject = Annotated[
     str | None, _option("--key-subject", "SUBJECT", "Encode keys with a schema of this registry subject.")
 ]
 KeyVersion = Annotated[
-    int | None, _option("--key-schema-version", "N", "Encode keys with this schema version of the subject.")
+    int | None,
+    _option("--key-schema-version", "N", "Encode keys with this schema version of --key-subject (default: TOPIC-key)."),
 ]
 KeySchemaId = Annotated[int | None, _option("--key-schema-id", "ID", "Encode keys with the schema that has this id.")]
 KeyMessage = Annotated[

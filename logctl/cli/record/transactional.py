@@ -141,7 +141,7 @@ def _unknown(transaction: TransactionalProducer, topic: str, tally: Tally, error
     for number, (offset, _) in sorted(tally.offsets.items())[:1]:
         read = f"record consume -p {number} --from {offset} --to {offset + 1} --isolation read_committed"
         hint += (
-            f"; if a producer has used the transactional id since then, run `{_command(read, topic)}` instead: "
+            f"; if another producer has used the transactional id meanwhile, run `{_command(read, topic)}` instead: "
             "when it succeeds, it prints a record only if your records were committed"
         )
     return CommitUnknown(message, hint)

@@ -107,8 +107,8 @@ class Account:
         output.note(f"interrupted: {len(done)} of {counted(len(self.plan.changes), 'change')} done and verified")
         if self._under_way is not None:
             how_far = progress_text(self._under_way)
-            output.note(f"the cluster continues the interrupted command's step '{self._sentence}': {how_far}")
-        _list("the cluster accepted, but the interrupted command did not verify, the changes to", sent)
+            output.note(f"step '{self._sentence}' keeps running in the cluster after the interruption: {how_far}")
+        _list("changes accepted by the cluster, but not verified before the command was interrupted", sent)
         _list("not changed by the interrupted command, or outcome unknown (request not answered yet)", rest)
         if self.plan_id is not None:
             output.note(f"hint: {self.how_to_go_on()}")

@@ -38,7 +38,7 @@ def new_layout(folder: Path, count: int, port: int, cluster_id: str) -> ClusterL
     """The layout of a new folder. Raises UsageError when the folder is used otherwise."""
     if local_nodes.nodes_in(folder):
         raise UsageError(
-            f"{folder} holds the data of nodes, but no nodes.json, the file that describes a cluster of several nodes",
+            f"{folder} already holds node data, but lacks nodes.json, the file that describes a multi-node cluster",
             "restore nodes.json from a backup, or start the new cluster in another --data folder",
         )
     from logctl.engine.node import new_uuid

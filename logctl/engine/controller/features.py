@@ -99,7 +99,7 @@ def _check_downgrade(update: FeatureUpdateKey) -> None:
     if update.upgrade_type == UpgradeType.UPGRADE and not update.allow_downgrade:
         raise _refused(update, "the current level is higher, and the request does not allow a downgrade")
     if update.feature == METADATA_VERSION:
-        raise _refused(update, "downgrades are refused: a lower level could not hold everything in the metadata log")
+        raise _refused(update, "downgrades are refused, because a lower metadata.version could lose metadata")
 
 
 def _refused(update: FeatureUpdateKey, why: str) -> WireError:

@@ -53,7 +53,7 @@ def _of_metadata_topic(before: Mapping[str, str], after: Mapping[str, str], *, i
     changed = {name for name in {*before, *after} if before.get(name) != after.get(name)}
     for name in sorted(changed.union(_SET_AT_CREATION) if is_new else changed):
         if name in _FIXED and (name not in after or parse(name, after[name]) != parse(name, _FIXED[name])):
-            return f"{METADATA_TOPIC} must have {name}={_FIXED[name]} set: tiered storage needs every record in it"
+            return f"{METADATA_TOPIC} must have {name}={_FIXED[name]} set: it must not lose tiered storage metadata"
         if name in _LEAST and name in after and parse(name, after[name]) < _LEAST[name]:
             return (
                 f"{name} of {METADATA_TOPIC} must be at least {_LEAST[name]}: uploads to remote storage stop if this "

@@ -460,7 +460,8 @@ class Log(RetainedLog):
         self._forget(segment)
         if self._was_taken_back(segment):
             self._has_set_aside = True
-            segment.set_aside("The leader lacks this segment, restored here earlier from a *.damaged file", self.notes)
+            reason = "The leader lacks this segment, which this node had restored from a *.damaged file"
+            segment.set_aside(reason, self.notes)
             return
         segment.release()
         for path in segment.files():

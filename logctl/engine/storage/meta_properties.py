@@ -58,8 +58,8 @@ def read_identity(disk: Disk, path: str) -> Identity | None:
         raise UsageError(
             f"the log directory's ids cannot be read from {file}: {problem}",
             "Nothing was changed. Restore meta.properties from a backup, or write it again: version=1, cluster.id=..., "
-            f"node.id=..., directory.id=... ({META_PROPERTIES} of the node's other directories has the first "
-            "three values)",
+            f"node.id=..., directory.id=... (copy cluster.id and node.id from {META_PROPERTIES} in another log "
+            "directory of this node)",
         ) from None
 
 

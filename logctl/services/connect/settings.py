@@ -86,7 +86,7 @@ def check_bootstrap(settings: Mapping[str, str], bootstrap: str) -> None:
         raise UsageError(
             f"the Connect worker setting bootstrap.servers={named} differs from the cluster of this command, "
             f"{bootstrap}",
-            "remove bootstrap.servers from the Connect worker's settings, or give its addresses with -b",
+            "remove bootstrap.servers from the Connect worker's settings, or give the same broker addresses with -b",
         )
 
 

@@ -83,7 +83,8 @@ class MirrorMetrics(ServiceMetrics):
         owned = self._owned(assignment, progress)
         commits_ms = [seen.position.updated_ms for seen in owned.values() if seen.position is not None]
         last_s = max(commits_ms) / 1000 if max(commits_ms, default=-1) >= 0 else None
-        yield self._single("last_commit_timestamp_seconds", "gauge", "Unix time of the mirror's last commit.", last_s)
+        meaning = "Unix time at which the mirror last committed its copy progress."
+        yield self._single("last_commit_timestamp_seconds", "gauge", meaning, last_s)
         yield from _partition_families(self._mirror, owned)
 
     def fetch_families(self, deadline: Deadline) -> Iterator[Family]:

@@ -44,7 +44,7 @@ def is_refusal(error: LogctlError) -> bool:
 
 def explained(error: LogctlError, mirror: str) -> LogctlError:
     """The error, with advice for a refusal of the mirror's own group, topics or transactional ids."""
-    grant = "on the target, grant the mirror's user"
+    grant = "on the target cluster, grant the mirror's user"
     group, topics = names.mirror_group(mirror), f"{names.TOPIC_PREFIX}{mirror}."
     if error.kafka_name == "INVALID_SESSION_TIMEOUT":
         error.hint = "choose a --session-timeout that the target cluster's brokers allow"

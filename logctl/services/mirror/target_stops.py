@@ -36,7 +36,7 @@ def _at_end(part: CopiedPartition, end: int) -> CopyPosition:
 
 
 def foreign_records(part: CopiedPartition, offset: int, end: int) -> PartitionStop:
-    or_else = "" if part.position.target_offset else ", or delete its records instead of resuming"
+    or_else = "" if part.position.target_offset else ", or delete the target partition's records instead of resuming"
     return PartitionStop(
         StopCause.FOREIGN_RECORDS,
         f"{part.target_name} has records that the mirror did not write, the first at offset {offset}",

@@ -90,7 +90,8 @@ def _cluster_problem(error: LogctlError, query: QueryDefinition) -> QueryProblem
             f"message.timestamp.after.max.ms or message.timestamp.before.max.ms allows: {message}",
             f"if the query result that topic {sink} refused has a wrong ROWTIME, {skip_advice(query.id)}. "
             "If the ROWTIME is right, raise the topic's timestamp limit: "
-            f"`logctl topic alter {sink} --config message.timestamp.after.max.ms=MS`; the query then continues, "
+            f"`logctl topic alter {sink} --config message.timestamp.after.max.ms=MS` (for a ROWTIME in the past: "
+            "message.timestamp.before.max.ms); the query then continues, "
             "but a ROWTIME in the future closes the query's current windows",
         )
     if error.kafka_name == "INVALID_RECORD":

@@ -175,7 +175,8 @@ class _StatementParser(SelectParser):
         self.expect("INSERT", "INTO")
         name = self._relation_name()
         if (self.word(), self.word(1)) == ("WITH", "("):
-            self.fail("WITH (QUERY_ID) in INSERT INTO is not supported.", "SHOW QUERIES gives the id of the query.")
+            hint = "Remove the WITH clause: logctl assigns the query id, and SHOW QUERIES lists it."
+            self.fail("WITH (QUERY_ID) in INSERT INTO is not supported.", hint)
         if self.word() in ("SELECT", "WITH"):
             return InsertSelect(name, self._persistent_select())
         columns = self.enclosed(lambda: self.expect_name("a column name")) if self.word() == "(" else ()

@@ -147,7 +147,7 @@ class SelectParser(ExpressionParser):
             self.fail_expecting("GRACE PERIOD")
         self.expect(")")
         if not 0 < advance_ms <= size_ms:
-            raise refusal(position, "A window's SIZE must be above zero, and ADVANCE BY between zero and the SIZE.")
+            raise refusal(position, "A window's SIZE must be above zero, and ADVANCE BY above zero and at most SIZE.")
         if size_ms > advance_ms * MAX_WINDOWS_PER_RECORD:
             message = f"Each record would belong to more than {MAX_WINDOWS_PER_RECORD} windows."
             raise refusal(position, message, "Raise the window's ADVANCE BY, or lower its SIZE.")

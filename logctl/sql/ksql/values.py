@@ -24,7 +24,7 @@ class _NoColumns:
     def resolve(self, node: exp.Expression) -> SqlExpression | None:
         if isinstance(node, exp.Column) or is_aggregate(node):
             message = f"VALUES takes constants, but {node.name} is read as a column or an aggregate."
-            raise refusal(node, message, "Write a string in single quotes.")
+            raise refusal(node, message, f"If {node.name} is meant as a string, put it in single quotes.")
         return None
 
 

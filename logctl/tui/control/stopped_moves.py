@@ -25,7 +25,7 @@ def moves_left(session: Session, partitions: Iterable[TopicPartition], waiting: 
     still = f"{amount(len(names), 'partition')} still move{'s' * (len(names) == 1)}"
     moving = still if names else "none of its partitions is moving"
     throttle = f", throttled to {rate_text(seen.throttle_bytes_per_s)}" if seen.throttle_bytes_per_s else ""
-    later = f"; {amount(waiting, 'partition')} will move only if you resume" if waiting else ""
+    later = f"; {amount(waiting, 'partition')} will move only if you resume this job" if waiting else ""
     return names, f"stopped tracking the reassignment; {moving}{throttle}{later}"
 
 

@@ -160,7 +160,7 @@ ACTIONS: Final = (
     Action("replay.slower", "Slower", _replay(lambda app: app.player.change_speed(-1)), "-"),
     Action("replay.tenth-back", "Dashboard replay: back 10%", _share(lambda share: share - 0.1), "(", hint=False),
     Action("replay.tenth-on", "Dashboard replay: skip 10%", _share(lambda share: share + 0.1), ")", hint=False),
-    Action("replay.start", "Dashboard replay: to start", _share(lambda share: 0.0), "0", hint=False),
-    Action("replay.end", "Dashboard replay: to end", _share(lambda share: 1.0), "$", hint=False),
+    Action("replay.start", "Go to start of recording", _share(lambda share: 0.0), "0", hint=False),
+    Action("replay.end", "Go to end of recording", _share(lambda share: 1.0), "$", hint=False),
 )
 """What can be done with a recording."""

@@ -112,7 +112,7 @@ def write_copy(app: DashboardApp, browsing: TopicBrowsing, source: BrowsedRecord
         app.call_later(start, _copy_target(text))  # once this dialog is closed
         return ""
 
-    lines = ["Enter TOPIC:PARTITION, or TOPIC to partition by the record's key."]
+    lines = ["Enter TOPIC:PARTITION, or only TOPIC to let the record's key choose the partition."]
     app.push_screen(AskScreen(f"Write {subject} to", lines, take, _copy_target, browsing.topic))
 
 

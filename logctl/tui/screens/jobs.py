@@ -109,7 +109,7 @@ class JobsView(ResourceView):
         return duration_text(took_ms // 1000 * 1000 or took_ms)
 
     def notice(self) -> str:
-        return "no change started in this dashboard; press tab for reassignments and earlier changes"
+        return "this dashboard has run no jobs yet; press tab for reassignments and earlier changes"
 
 
 VIEW = JobsView

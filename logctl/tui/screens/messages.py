@@ -202,7 +202,7 @@ def _produce(dashboard: Dashboard, items: Sequence[Item]) -> None:
     from logctl.tui.records.write_actions import write_copy
 
     if len(items) > 1:
-        raise UsageError("cannot copy several marked records to a topic", "press E to export the marked records")
+        raise UsageError("only one record at a time can be copied to a topic", "press E to export the marked records")
     write_copy(cast("DashboardApp", dashboard), _browsing(dashboard), items[0]["record"])
 
 

@@ -153,7 +153,7 @@ def test_replicas_move_from_the_broker_that_holds_too_many(logctl: Logctl, fresh
     logctl("topic", "create", topic, "--replica-assignment", ",".join(["1"] * 60))
     of_this_topic = "partition", "balance", "--by", "replicas", "--exclude", "[!P]*"
     planned = logctl(*of_this_topic, "--dry-run", "-o", "json").json
-    assert "no plan can copy less than" in planned["summary"][1]
+    assert "no equally balanced plan copies less than" in planned["summary"][1]
     logctl(*of_this_topic, "-y")
     rows = logctl("partition", "list", topic, "-o", "json").json["partitions"]
     waves = [step["arguments"]["partitions"] for step in planned["steps"] if step["action"] == "replicas.move"]

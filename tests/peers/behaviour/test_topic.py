@@ -324,7 +324,7 @@ def test_a_compacted_topic_keeps_its_records(logctl: Logctl, fresh: Fresh) -> No
     logctl("record", "produce", name, "-K", ":", stdin="a:1\nb:2\n")
     done = logctl("topic", "trim", name, "--before-offset", "1", "-y", code=1)
     assert f"cannot delete records from partition {name}:0: POLICY_VIOLATION" in done.err
-    assert "add delete to its cleanup.policy" in done.err
+    assert "add 'delete' to its cleanup.policy" in done.err
 
 
 # -- delete ----------------------------------------------------------------------------------------------------------

@@ -230,8 +230,8 @@ class QuorumChannel:
         if code == errors.INCONSISTENT_CLUSTER_ID and not self._metadata.raft.is_voter and at is not None:
             self._on_fatal(
                 f"{at.host}:{at.port} belongs to another cluster than this node, whose directories were formatted "
-                f"for cluster {self._cluster_id}. Nothing was changed: configure the voter addresses of this node's "
-                "cluster, or, to join the other cluster, format an empty directory with the other cluster's id"
+                f"for cluster {self._cluster_id}. Nothing was changed. Correct the controller addresses in this "
+                "node's settings; or, to join the other cluster, format an empty log directory with that cluster's id"
             )
 
     def _note_silence(self) -> None:

@@ -278,7 +278,8 @@ class MetadataReader(Watcher):
         if not home.has_reported_garbage:
             home.has_reported_garbage = True
             place = f"offset {offset} of {METADATA_TOPIC}-{home.number}"
-            self._broker.log_event("tier", f"Skipping the record at {place}, and later unusable records: {problem}")
+            later = "Further unusable records of that partition are skipped without a log message"
+            self._broker.log_event("tier", f"Skipping the unusable record at {place}: {problem}. {later}")
 
 
 def _shape(topic: TopicImage) -> tuple[bytes, int]:
