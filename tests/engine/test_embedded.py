@@ -186,6 +186,12 @@ def test_an_unknown_setting_is_reported_with_its_place(mode: str) -> None:
         Node(mode=mode, settings={"num.partition": 3}).start()
 
 
+def test_a_malformed_listener_host_is_reported(mode: str) -> None:
+    with pytest.raises(UsageError, match=r"cannot listen on a\.\.invalid:0") as caught:
+        Node(mode=mode, settings={"listeners": "PLAINTEXT://a..invalid:0"}).start()
+    assert "that its host is an address of this machine" in caught.value.hint
+
+
 def test_a_port_in_use_is_reported_with_the_log(mode: str) -> None:
     with socket.create_server(("127.0.0.1", 0)) as taken:
         port = taken.getsockname()[1]

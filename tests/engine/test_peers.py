@@ -186,3 +186,11 @@ def test_a_removed_peer_is_not_contacted(room: Room) -> None:
     room.peers.probe(2)
     room.ask(VoteRequest())
     assert room.answers(1) == [None]
+
+
+@pytest.mark.parametrize("host", ["a..invalid", "ä..invalid", "x" * 64 + ".invalid"])
+def test_a_malformed_host_name_fails_the_request_like_an_unknown_host(room: Room, host: str) -> None:
+    room.endpoints[3] = PeerEndpoint(host, 9093)
+    room.loop.set_exception_handler(lambda loop, context: room._heard(context["exception"]))
+    room.ask(VoteRequest(), node_id=3)
+    assert room.answers(1) == [None]

@@ -117,6 +117,13 @@ def test_several_nodes_give_their_names_before_the_lines(server: SshServer, home
     assert sorted(done.out.splitlines()) == ["a   | 1", "a   | 2", "bcd | 1", "bcd | 2"]
 
 
+def test_a_malformed_host_name_is_unreachable(server: SshServer, home: Path) -> None:
+    trusted(server, home, "a", more="      typo: {host: a..invalid, port: 22}\n")
+    done = run_command("node", "exec", "typo", "--", "true")
+    assert done.code == 7
+    assert "no SSH connection to a..invalid:22: the host name cannot be resolved" in done.err
+
+
 def test_failures_are_listed_and_have_their_exit_codes(server: SshServer, home: Path) -> None:
     trusted(server, home, "a", more="      gone: {host: 127.0.0.1, port: 1}\n")
     assert run_command("node", "exec", "a", "--", "sh", "-c", "exit 7").code == 1

@@ -52,7 +52,7 @@ class SshConnection:
             if not transport.initial_kex_done:  # paramiko returns without a word then
                 raise TimeoutError
             key = transport.get_remote_server_key()
-        except (paramiko.SSHException, EOFError, OSError) as error:
+        except (paramiko.SSHException, EOFError, OSError, UnicodeError) as error:
             self.close()
             raise self._unreachable(error) from None
         return HostKey(key.get_name(), key.asbytes())
@@ -110,7 +110,7 @@ class SshConnection:
             reason = f"no answer within {self._timeout_s:g} s"
         elif "banner" in str(error):
             reason = "the server did not answer with the SSH protocol"
-        elif isinstance(error, socket.gaierror):
+        elif isinstance(error, socket.gaierror | UnicodeError):  # Python refuses to look up a name such as a..b
             reason = "the host name cannot be resolved"
         elif isinstance(error, OSError) and error.strerror:
             reason = error.strerror.lower()

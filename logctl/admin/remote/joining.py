@@ -23,7 +23,7 @@ _CONNECT: Final = "import socket, sys; socket.create_connection((sys.argv[1], in
 
 def is_listening(host: str, port: int) -> bool:
     """Whether the address accepts connections from this machine, whatever its security protocol."""
-    with suppress(OSError), socket.create_connection((host, port), _CONNECT_TIMEOUT_S):
+    with suppress(OSError, UnicodeError), socket.create_connection((host, port), _CONNECT_TIMEOUT_S):
         return True
     return False
 

@@ -7,13 +7,15 @@ byte on. `Limits` are the bounds; `ConnectionQuotas` decides which connections a
 from __future__ import annotations
 
 import math
-import socket
 from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import cache
 from ipaddress import ip_address
-from typing import TYPE_CHECKING, Final
+from types import MappingProxyType
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from logctl.engine.network.host_names import resolve
 
 if TYPE_CHECKING:
     from logctl.engine.config.settings import Settings
@@ -21,10 +23,10 @@ if TYPE_CHECKING:
 MIB = 1 << 20
 CLIENTS: Final = ""
 """Stands for all listeners that are not counted apart."""
+_NO_OVERRIDES: Final[Mapping[str, int]] = MappingProxyType({})
 
 
-@dataclass(frozen=True, slots=True)
-class Limits:
+class Limits(NamedTuple):
     """Apache's settings where it has one; the rest are fixed. The defaults per address spare loopback."""
 
     request_max_bytes: int = 100 * MIB
@@ -39,11 +41,11 @@ class Limits:
     """`max.connection.creation.rate`, per second and address"""
     limits_loopback: bool = False
     """`max.connections.per.ip` was set, and so holds for loopback too."""
-    connections_of_ip_max: Mapping[str, int] = field(default_factory=dict)
+    connections_of_ip_max: Mapping[str, int] = _NO_OVERRIDES
     """`max.connections.per.ip.overrides`"""
-    connections_of_listener_max: Mapping[str, int] = field(default_factory=dict)
+    connections_of_listener_max: Mapping[str, int] = _NO_OVERRIDES
     """`listener.name.LISTENER.max.connections`"""
-    creation_rates: Mapping[str, int] = field(default_factory=dict)
+    creation_rates: Mapping[str, int] = _NO_OVERRIDES
     """`max.connection.creation.rate` where it was set, by listener; under `CLIENTS` for the whole broker."""
     counted_apart: frozenset[str] = frozenset()
     """Listeners between nodes. Each has the limits to itself, so that clients cannot crowd out replication."""
@@ -88,8 +90,8 @@ def _by_listener(settings: Settings, name: str) -> dict[str, int]:
 def _addresses_of(host: str) -> list[str]:
     """Spelt as `accept` reports them; none for a name that does not resolve."""
     try:
-        return [str(info[4][0]) for info in socket.getaddrinfo(host.strip("[] "), None, type=socket.SOCK_STREAM)]
-    except (OSError, UnicodeError):
+        return [str(info[4][0]) for info in resolve(host.strip("[] "), None)]
+    except OSError:
         return []
 
 

@@ -6,14 +6,15 @@ import socket
 from collections.abc import Iterator
 from typing import Final
 
+from logctl.engine.network.host_names import resolve
+
 _BACKLOG: Final = 1024
 
 
 def listening_sockets(host: str, port: int) -> Iterator[socket.socket]:
     """A non-blocking socket for each address of `host`, all on the same port. An empty host means every interface, and
     port 0 any free port. Raises OSError."""
-    flags = socket.AI_PASSIVE | socket.AI_ADDRCONFIG
-    infos = socket.getaddrinfo(host or None, port, type=socket.SOCK_STREAM, flags=flags)
+    infos = resolve(host, port, socket.AI_PASSIVE | socket.AI_ADDRCONFIG)
     for family, kind, protocol, _, address in dict.fromkeys(infos):
         sock = socket.socket(family, kind, protocol)
         try:

@@ -32,6 +32,7 @@ from threading import Thread
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl import __version__
+from logctl.engine.network.host_names import resolve
 from logctl.engine.network.keepalive import PROBE_KEEPALIVE
 from logctl.errors import LogctlError
 from logctl.security.channel import Access, Channel
@@ -241,9 +242,7 @@ class _Line:
         self._conversation = self._peers.conversation(self._node_id)
         self._connected = self._secured = False
         try:
-            family, kind, protocol, _, address = socket.getaddrinfo(
-                self.endpoint.host, self.endpoint.port, type=socket.SOCK_STREAM
-            )[0]
+            family, kind, protocol, _, address = resolve(self.endpoint.host, self.endpoint.port)[0]
             self._socket = bare = socket.socket(family, kind, protocol)
             bare.setblocking(False)
             bare.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)

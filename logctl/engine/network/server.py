@@ -150,10 +150,11 @@ class Server:
         except OSError as problem:
             self._stop_listening()
             address = f"{listener.host}:{listener.port}"
-            raise UsageError(
-                f"cannot listen on {address}: {problem.strerror or problem}",
-                f"stop the program that uses port {listener.port}, or give listener {listener.name} another port",
-            ) from None
+            hint = f"check that this user may open the port of listener {listener.name}, and "
+            hint += "that its host is an address of this machine"
+            if problem.errno == errno.EADDRINUSE:
+                hint = f"stop the program that uses port {listener.port}, or give listener {listener.name} another port"
+            raise UsageError(f"cannot listen on {address}: {problem.strerror or problem}", hint) from None
         self._flusher = Flusher(loop.call_soon_threadsafe, self._flush_done, self.metrics.flush_times)
         self._metadata_flusher = Flusher(loop.call_soon_threadsafe, self._note_flushed)
         self._sweeper = loop.call_later(_SWEEP_S, self._sweep_again)

@@ -1,0 +1,21 @@
+"""Host name resolution for listeners and for connections to other nodes."""
+
+from __future__ import annotations
+
+import socket
+from collections.abc import Sequence
+from typing import Any, Final
+
+_LABEL_MAX_BYTES: Final = 63
+
+
+def resolve(host: str, port: int | None, flags: int = 0) -> Sequence[tuple[int, int, int, str, Any]]:
+    """The TCP addresses of `host`, as `socket.getaddrinfo` returns them. Raises OSError, also for a malformed name.
+
+    A plain name is passed as bytes, so that the start of a node does not load the IDNA codec."""
+    is_plain = host.isascii() and all(0 < len(label) <= _LABEL_MAX_BYTES for label in host.split("."))
+    try:
+        name = host.encode("ascii" if is_plain else "idna")
+    except UnicodeError:
+        raise socket.gaierror(socket.EAI_NONAME, "The host name is malformed") from None
+    return socket.getaddrinfo(name or None, port, type=socket.SOCK_STREAM, flags=flags)
