@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from types import SimpleNamespace
+
 import pytest
 
 from logctl.admin.groups.kinds import CLASSIC, NOWHERE, Group, Member
@@ -9,6 +11,7 @@ from logctl.admin.groups.lag import GroupLag, PartitionLag
 from logctl.admin.groups.lag_listing import catch_up_text
 from logctl.admin.groups.lag_window import Window
 from logctl.client.partition_offsets import OffsetsByPartition
+from logctl.wire.stored.consumer_protocol_subscription import ConsumerProtocolSubscription as Subscription
 
 READER = Member("m-1", None, "desk", "/h", {"t": (0, 1)})
 
@@ -81,6 +84,19 @@ def test_a_rebalancing_group_is_not_stopped_but_stalls_if_the_rebalance_lasts(st
     assert window.judge(rebalancing).verdict.word == "stalled"
     window.add(31.0, [stable])
     assert window.judge(stable).verdict.word == "stopped"
+
+
+@pytest.mark.parametrize(
+    ("metadata", "word"),
+    [(b"\0\0" + Subscription(topics=["t"]).encode(0), None), (b"\0\x09" + Subscription(topics=["t"]).encode(3), None),
+     (b"\0\0" + Subscription(topics=["other"]).encode(0), "stopped"), (b"\0\0\xff", "stopped"), (b"", "stopped")],
+)  # fmt: skip
+def test_between_cooperative_rounds_a_partition_of_a_subscribed_topic_is_not_stopped(metadata, word) -> None:
+    member = READER._replace(assignment={}, entry=SimpleNamespace(member_metadata=metadata))
+    now = look(row(0, 5, 9, None), members=(member,))
+    window = Window()
+    window.add(0.0, [now])
+    assert window.judge(now).verdict.word == word
 
 
 def test_a_rebalancing_group_whose_last_member_left_is_stopped() -> None:

@@ -9,6 +9,7 @@ exist, so a name without a type is requested in the order of `KINDS` until it is
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
 from logctl.client.coordinators import GroupResult
@@ -177,6 +178,18 @@ def _classic_group(group: Any) -> Group:
 def _classic_member(member: Any, protocol_type: str) -> Member:
     held = _read_assignment(bytes(member.member_assignment)) if protocol_type == _CONSUMERS else None
     return Member(member.member_id, member.group_instance_id, member.client_id, member.client_host, held, entry=member)
+
+
+def classic_subscriptions(group: Group) -> set[str]:
+    """The topics that the members of a classic group subscribe to; a subscription that cannot be decoded adds none."""
+    from logctl.wire.stored.consumer_protocol_subscription import ConsumerProtocolSubscription
+
+    topics: set[str] = set()
+    for member in group.members if group.kind == CLASSIC else ():
+        if member.entry is not None:
+            with suppress(MalformedMessage):  # every version begins with the topics
+                topics.update(ConsumerProtocolSubscription.decode(member.entry.member_metadata, 0, 2)[0].topics)
+    return topics
 
 
 def _read_assignment(data: bytes) -> Assignment | None:

@@ -296,8 +296,8 @@ def judge_group(partitions: Iterable[tuple[str, LagVerdict]], lags: Iterable[int
     `partitions`: a name and a verdict for each, beside their `lags`.
     """
     judged, lags = list(partitions), list(lags)
-    if not judged:
-        return _NO_COMMIT
+    if not judged:  # the coordinator leaves out the other topics without an error
+        return LagVerdict(None, "the group has no committed offset in a topic that this user may describe")
     worst = max((verdict.word for _, verdict in judged), key=lambda word: SEVERITY[word])
     name, worst_verdict = next((name, verdict) for name, verdict in judged if verdict.word == worst)
     alike = sum(verdict.word == worst for _, verdict in judged)

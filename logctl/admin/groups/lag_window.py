@@ -10,6 +10,7 @@ from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
+from logctl.admin.groups.kinds import classic_subscriptions
 from logctl.admin.groups.lag import GroupLag, PartitionLag
 from logctl.admin.groups.lag_verdict import PATIENCE_S, LagFacts, LagSample, LagVerdict, judge, judge_group, judge_once
 from logctl.client.positions import TopicPartition
@@ -78,10 +79,9 @@ class Window:
         """The verdicts on a group of the look that was added last."""
         past = self._groups[group.group.name]
         known = _known(past, past[-1].places) if len(past) > 1 else []
-        # A member may own any partition if its assignment cannot be decoded, or is being replaced in a rebalance.
-        guessed = any(member.assignment is None or group.group.is_rebalancing for member in group.group.members)
+        may_be_read = _topics_that_may_be_read(group)
         verdicts = tuple(
-            self._judge_one(known, number, entry, _circumstances(entry, guessed))
+            self._judge_one(known, number, entry, _circumstances(entry, entry.topic in may_be_read))
             for number, entry in enumerate(group.partitions)
         )
         names = (f"{entry.topic}-{entry.partition}" for entry in group.partitions)
@@ -102,6 +102,17 @@ class Window:
         if is_known and (circumstances.read or looks[0].committed == entry.committed):
             return judge([*looks, LagSample(known[-1][0].at_s, entry.committed, entry.end)], circumstances)
         return judge(_looks(known, number), circumstances, self._patience_s)
+
+
+def _topics_that_may_be_read(group: GroupLag) -> set[str]:
+    """Topics in which a partition without a known owner is not abandoned.
+
+    A member may own any partition if its assignment cannot be decoded, or is being replaced in a rebalance. Between the
+    two rounds of a cooperative rebalance, a classic group is Stable while the moving partitions have no owner."""
+    unowned = {entry.topic for entry in group.partitions if entry.member is None} if group.group.members else set()
+    if not unowned or group.group.is_rebalancing or any(member.assignment is None for member in group.group.members):
+        return unowned
+    return unowned & classic_subscriptions(group.group)
 
 
 def _at_final_offsets(past: Iterable[_Kept], group: GroupLag) -> Iterator[_Kept]:
