@@ -21,6 +21,7 @@ import pytest
 from support.command_runner import run_command
 from support.engines import ENGINES, Node, started
 
+from logctl.durations import span_ms
 from logctl.local import local_nodes
 
 AT_ONCE = {"group.initial.rebalance.delay.ms": "0"}
@@ -97,10 +98,12 @@ def run(
     stdin: bytes = b"",
     env: Mapping[str, str] | None = None,
 ) -> CommandResult:
-    """One command to its end; stdout and stderr as text."""
+    """One command to its end; stdout and stderr as text. The command is killed a minute after its own --timeout."""
+    own_ms = sum(span_ms(value) or 0 for flag, value in itertools.pairwise(arguments) if flag == "--timeout")
     done = subprocess.run(
-        command(*arguments), input=stdin, capture_output=True, env=environment(bootstrap, env), timeout=60, check=False
-    )
+        command(*arguments), input=stdin, capture_output=True, env=environment(bootstrap, env),
+        timeout=60 + own_ms / 1000, check=False,
+    )  # fmt: skip
     return CommandResult(done.returncode, done.stdout.decode(), done.stderr.decode())
 
 
