@@ -50,7 +50,8 @@ def unknown_topics(names: Sequence[str], existing: Sequence[str]) -> OperationFa
     near = near_names(names[0], existing)
     if near:
         return OperationFailed(what, f"did you mean the topic {' or '.join(near)}?")
-    return OperationFailed(what, f"run `logctl topic create {names[0]}` to create the topic" if legal(names[0]) else "")
+    create = f"; to create a new topic, run `logctl topic create {names[0]}`" if legal(names[0]) else ""
+    return OperationFailed(what, f"list the topics with `logctl topic list`{create}")
 
 
 def near_names(name: str, existing: Iterable[str]) -> list[str]:

@@ -8,6 +8,7 @@ so silent clients block no scrape. Scrapes that arrive during a collection recei
 from __future__ import annotations
 
 import contextlib
+import errno
 import logging
 import math
 import selectors
@@ -194,6 +195,8 @@ def _listen(host: str, port: int, hint: str) -> socket.socket:
         listener = socket.create_server((host, port), family=socket.AF_INET6 if ":" in host else socket.AF_INET)
     except (OSError, OverflowError, TypeError) as error:  # TypeError: a host name that cannot be encoded
         reason = (getattr(error, "strerror", None) or str(error)).partition(" (while")[0]
+        if isinstance(error, TypeError) or getattr(error, "errno", None) in (errno.EADDRNOTAVAIL, socket.EAI_NONAME):
+            hint = "give the metrics endpoint a host name or IP address of this machine"
         raise UsageError(f"cannot serve metrics on {host}:{port}: {reason}", hint) from error
     listener.setblocking(False)
     return listener

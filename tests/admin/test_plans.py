@@ -196,4 +196,4 @@ def test_near_names_are_few_and_nearest_first() -> None:
         "orders-1",
     ]
     error: LogctlError = unknown_topics(["orders"], [])
-    assert error.hint == "run `logctl topic create orders` to create the topic"
+    assert error.hint.endswith("`logctl topic list`; to create a new topic, run `logctl topic create orders`")

@@ -16,6 +16,7 @@ from pathlib import Path
 import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, ResourceType
+from support.ports import free_port
 from support.waiting import wait_until
 
 from logctl.embedded import MODES, Node
@@ -190,6 +191,17 @@ def test_a_malformed_listener_host_is_reported(mode: str) -> None:
     with pytest.raises(UsageError, match=r"cannot listen on a\.\.invalid:0") as caught:
         Node(mode=mode, settings={"listeners": "PLAINTEXT://a..invalid:0"}).start()
     assert "that its host is an address of this machine" in caught.value.hint
+
+
+def test_two_listeners_with_one_port_are_reported(mode: str) -> None:
+    port = free_port()
+    settings = {
+        "listeners": f"PLAINTEXT://127.0.0.1:{port},OTHER://127.0.0.1:{port}",
+        "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,OTHER:PLAINTEXT",
+    }
+    with pytest.raises(UsageError) as caught:
+        Node(mode=mode, settings=settings).start()
+    assert "two listeners of this node have the same port" in caught.value.hint
 
 
 def test_a_port_in_use_is_reported_with_the_log(mode: str) -> None:

@@ -194,3 +194,4 @@ def test_a_malformed_host_name_fails_the_request_like_an_unknown_host(room: Room
     room.loop.set_exception_handler(lambda loop, context: room._heard(context["exception"]))
     room.ask(VoteRequest(), node_id=3)
     assert room.answers(1) == [None]
+    assert room.said == [f"The connection to node 3 failed: its host name {host!r} does not resolve"]

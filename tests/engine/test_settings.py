@@ -78,6 +78,9 @@ def test_a_value_has_the_type_of_its_setting() -> None:
         ("process.roles", "broker", "this node is not a controller, and no address of the controller quorum is set"),
         ("controller.quorum.voters", "2@b:9093,3@c:9093", "this node (-1) is not among the voters"),
         ("controller.quorum.voters", "1:a:9093", "the quorum voter '1:a:9093' is not ID@HOST:PORT"),
+        ("controller.quorum.voters", "1@a:99999", "the port of '1@a:99999' is above 65535"),
+        ("controller.quorum.bootstrap.servers", "a:65536", "the port of 'a:65536' is above 65535"),
+        ("listeners", "PLAINTEXT://a:99999", "the port of 'PLAINTEXT://a:99999' is above 65535"),
     ],
 )
 def test_a_bad_value_is_refused_with_its_place_and_its_reason(name: str, text: str, says: str) -> None:
@@ -88,6 +91,11 @@ def test_an_unknown_setting_is_refused_with_the_nearest_known_one() -> None:
     error = complaint("num.partition", "6")
     assert error.message == "node.yaml:7: there is no setting 'num.partition'"
     assert error.hint == "did you mean the setting num.partitions?"
+
+
+def test_the_suggestion_for_a_setting_of_a_listener_keeps_the_prefix() -> None:
+    error = complaint("listener.name.plaintext.ssl.clent.auth", "required")
+    assert error.hint == "did you mean the setting listener.name.plaintext.ssl.client.auth?"
 
 
 def test_a_file_for_other_versions_works_and_unused_settings_are_reported() -> None:

@@ -154,3 +154,9 @@ def test_concurrent_scrapes_share_a_collection(monkeypatch):
 def test_a_taken_port_is_a_usage_error():
     with serving() as endpoint, pytest.raises(UsageError, match=f"{endpoint.address}: Address already in use$"):
         MetricsEndpoint("127.0.0.1", endpoint.port, collect=one, health=str, ready=str)
+
+
+def test_a_malformed_host_is_not_blamed_on_the_port():
+    with pytest.raises(UsageError) as caught:
+        MetricsEndpoint("ä..invalid", 0, collect=one, health=str, ready=str)
+    assert caught.value.hint == "give the metrics endpoint a host name or IP address of this machine"

@@ -62,7 +62,8 @@ def word_from(what: str, text: str) -> str:
     for word in _CODES[what]:
         if word.replace("-", "") == plain:
             return word
-    raise UsageError(f"{text!r} is not a valid ACL {what}", f"valid values: {', '.join(_CODES[what])}")
+    words = (f"{word} (only to select ACLs)" if word in ("any", "match") else word for word in _CODES[what])
+    raise UsageError(f"{text!r} is not a valid ACL {what}", f"valid values: {', '.join(words)}")
 
 
 class Rule(NamedTuple):

@@ -11,7 +11,15 @@ from logctl.admin.catalogue.read_registry import read
 from logctl.admin.changes.arguments import Argument, ChangeArgument, fields_of
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
-from logctl.admin.configs.listing import DIFFERENCES, SETTINGS, DifferenceItem, SettingItem, setting_item, side_item
+from logctl.admin.configs.listing import (
+    DIFFERENCES,
+    LIST_HINT,
+    SETTINGS,
+    DifferenceItem,
+    SettingItem,
+    setting_item,
+    side_item,
+)
 from logctl.admin.listings.listing import View
 from logctl.errors import LogctlError, OperationFailed, UsageError
 
@@ -117,7 +125,7 @@ def get(
         Argument(
             "Names of the settings to show.",
             "SETTING",
-            missing_hint="run `logctl config list --all` to list the settings",
+            missing_hint=LIST_HINT,
         ),
     ],
     **selection: Any,
@@ -164,7 +172,7 @@ def _unknown(entity: Entity, name: str, known: Mapping[str, Config]) -> LogctlEr
     from logctl.client.names import near_names
 
     near = near_names(name, known)
-    hint = "run `logctl config list --all` to list the settings"
+    hint = LIST_HINT
     if near:
         hint = f"did you mean the setting {' or '.join(near)}?"
     return OperationFailed(f"{entity} {entity.has} no setting {name}", hint)

@@ -16,6 +16,7 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.config_values import entries_of, same_value
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, Wants
+from logctl.admin.configs.listing import LIST_HINT
 from logctl.admin.configs.losses import keeping, losses
 from logctl.admin.configs.setting_names import OF_BROKERS, settings_known
 from logctl.amounts import is_byte_rate, is_small_rate, small_rate_warning
@@ -224,7 +225,7 @@ class _Part:
         """Raises OperationFailed for a setting that is to be taken away, or entries of it, and that does not exist."""
         for name, edit in self.edits.items():
             if (edit is None or isinstance(edit, Subtract)) and not self._is_listed(name):
-                hint = self._near(name) or "run `logctl config list --all` to list the settings"
+                hint = self._near(name) or LIST_HINT
                 raise OperationFailed(f"{self.entity} {self.entity.has} no setting {name}", hint)
 
     def _without_prefix(self, name: str) -> str:

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Annotated, Any, TypedDict
+from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
 
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, plain
 from logctl.admin.listings.listing import Listing, OfCluster
 
 if TYPE_CHECKING:
     from logctl.client.configs import Config, Entity
+
+LIST_HINT: Final = "to list the settings, run `logctl config list --all` with --topic NAME, --broker ID or the like"
 
 
 class LayerItem(TypedDict):

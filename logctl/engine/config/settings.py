@@ -138,7 +138,8 @@ class Settings:
     def _take_for_listener(self, name: str, entry: ConfigFileEntry) -> None:
         prefixed = PrefixedName.of(name)
         if prefixed.setting is None:
-            self._unknown(entry, f"there is no setting {entry.name!r}", _hint(prefixed.base))
+            hint = _hint(prefixed.base, prefix=name.removesuffix(prefixed.base))
+            self._unknown(entry, f"there is no setting {entry.name!r}", hint)
             return
         _parsed(prefixed.setting, entry)
         self._of_listeners[name] = entry
@@ -530,10 +531,10 @@ def _parsed(setting: SettingDefinition, entry: ConfigFileEntry) -> Value:
         return catalogue.parse(setting, entry.text)
     except BadValue as error:
         reason = f"the config provider returned an invalid value for {setting.name}" if entry.is_provided else error
-        raise UsageError(f"{entry.place}: {reason}", setting.meaning) from None
+        raise UsageError(f"{entry.place}: {reason}", f"{setting.name} means: {setting.meaning}") from None
 
 
-def _hint(name: str) -> str:
+def _hint(name: str, prefix: str = "") -> str:
     """Names of settings that are similar to an unknown one."""
     from logctl.engine.controller.topic_configs import CATALOGUE
 
@@ -541,7 +542,7 @@ def _hint(name: str) -> str:
     if topic is not None and topic.synonyms:
         return f"{name} is a topic setting; the broker setting for all topics is {topic.synonyms[0].name}"
     near = catalogue.similar(name, catalogue.broker_settings())
-    return f"did you mean the setting {near}?" if near else "use the broker setting names of Apache Kafka 4.4"
+    return f"did you mean the setting {prefix}{near}?" if near else "use the broker setting names of Apache Kafka 4.4"
 
 
 def _pair(text: str, place: str) -> tuple[str, str]:
@@ -558,7 +559,7 @@ def _voter(text: str, place: str) -> QuorumVoterAddress:
     if not at or not colon or not node_id.isdecimal() or not port.isdecimal():
         hint = "write each quorum voter like 1@127.0.0.1:9093"
         raise UsageError(f"{place}: the quorum voter {text!r} is not ID@HOST:PORT", hint)
-    return QuorumVoterAddress(int(node_id), host.strip("[]"), int(port))
+    return QuorumVoterAddress(int(node_id), host.strip("[]"), _port(port, text, place))
 
 
 def _seed(text: str, place: str) -> ListenerAddress:
@@ -566,13 +567,13 @@ def _seed(text: str, place: str) -> ListenerAddress:
     if not colon or not port.isdecimal():
         hint = "write each controller address like 127.0.0.1:9093"
         raise UsageError(f"{place}: the controller address {text!r} is not HOST:PORT", hint)
-    return ListenerAddress("", "PLAINTEXT", host.strip("[]"), int(port))
+    return ListenerAddress("", "PLAINTEXT", host.strip("[]"), _port(port, text, place))
 
 
 def _listener(text: str, protocols: dict[str, str], place: str) -> ListenerAddress:
     name, scheme, rest = text.partition("://")
     host, colon, port = rest.rpartition(":")
-    if not scheme or not colon or not port.isdigit() or not 0 <= int(port) <= 65535:
+    if not scheme or not colon or not port.isdecimal():
         raise UsageError(
             f"{place}: the listener {text!r} is not NAME://host:port",
             "write each listener like PLAINTEXT://127.0.0.1:9092",
@@ -582,4 +583,10 @@ def _listener(text: str, protocols: dict[str, str], place: str) -> ListenerAddre
             f"{place}: listener {name} has no security protocol in {_PROTOCOLS}",
             f"add listener {name} to listener.security.protocol.map",
         )
-    return ListenerAddress(name.upper(), protocols[name.upper()], host.strip("[]"), int(port))
+    return ListenerAddress(name.upper(), protocols[name.upper()], host.strip("[]"), _port(port, text, place))
+
+
+def _port(digits: str, address: str, place: str) -> int:
+    if len(digits.lstrip("0")) > 5 or int(digits) > 65535:
+        raise UsageError(f"{place}: the port of {address!r} is above 65535", "correct the port number")
+    return int(digits)

@@ -251,6 +251,9 @@ class _Line:
             bare.connect(address)
         except BlockingIOError:
             pass
+        except socket.gaierror:
+            self._peers.loop.call_soon(self._break, f"its host name {self.endpoint.host!r} does not resolve")
+            return
         except OSError as problem:
             self._peers.loop.call_soon(self._not_reached, problem.errno)
             return

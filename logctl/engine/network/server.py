@@ -152,7 +152,9 @@ class Server:
             address = f"{listener.host}:{listener.port}"
             hint = f"check that this user may open the port of listener {listener.name}, and "
             hint += "that its host is an address of this machine"
-            if problem.errno == errno.EADDRINUSE:
+            if problem.errno == errno.EADDRINUSE and any(port == listener.port for _, _, port in opened):
+                hint = f"give listener {listener.name} another port: two listeners of this node have the same port"
+            elif problem.errno == errno.EADDRINUSE:
                 hint = f"stop the program that uses port {listener.port}, or give listener {listener.name} another port"
             raise UsageError(f"cannot listen on {address}: {problem.strerror or problem}", hint) from None
         self._flusher = Flusher(loop.call_soon_threadsafe, self._flush_done, self.metrics.flush_times)
