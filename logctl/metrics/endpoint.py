@@ -192,10 +192,13 @@ class MetricsEndpoint:
 
 def _listen(host: str, port: int, hint: str) -> socket.socket:
     try:
+        if not host.isascii():
+            host.encode("idna")  # create_server leaves its socket open when the host name cannot be encoded
         listener = socket.create_server((host, port), family=socket.AF_INET6 if ":" in host else socket.AF_INET)
-    except (OSError, OverflowError, TypeError) as error:  # TypeError: a host name that cannot be encoded
+    except (OSError, OverflowError, TypeError, UnicodeError) as error:  # TypeError: a NUL in the host name
         reason = (getattr(error, "strerror", None) or str(error)).partition(" (while")[0]
-        if isinstance(error, TypeError) or getattr(error, "errno", None) in (errno.EADDRNOTAVAIL, socket.EAI_NONAME):
+        is_unknown_host = getattr(error, "errno", None) in (errno.EADDRNOTAVAIL, socket.EAI_NONAME)
+        if is_unknown_host or isinstance(error, TypeError | UnicodeError):
             hint = "give the metrics endpoint a host name or IP address of this machine"
         raise UsageError(f"cannot serve metrics on {host}:{port}: {reason}", hint) from error
     listener.setblocking(False)
