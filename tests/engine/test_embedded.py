@@ -193,8 +193,13 @@ def test_a_malformed_listener_host_is_reported(mode: str) -> None:
     assert "that its host is an address of this machine" in caught.value.hint
 
 
-def test_two_listeners_with_one_port_are_reported(mode: str) -> None:
-    port = free_port()
+@pytest.fixture(scope="module")
+def port() -> int:
+    """Reserved before `tmpdir` replaces the temporary directory, which holds the reservations."""
+    return free_port()
+
+
+def test_two_listeners_with_one_port_are_reported(mode: str, port: int) -> None:
     settings = {
         "listeners": f"PLAINTEXT://127.0.0.1:{port},OTHER://127.0.0.1:{port}",
         "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,OTHER:PLAINTEXT",
