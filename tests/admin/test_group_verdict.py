@@ -187,4 +187,5 @@ def test_a_group_is_as_well_as_its_worst_partition() -> None:
     assert partly_known[:2] == (None, "t-1: the group has no committed offset")
     assert judge_group([("t-0", fine)], [0])[:2] == ("ok", "the group has read all records")
     assert judge_group([("t-0", fine)], [3])[:2] == ("ok", "the group keeps up with new records")
-    assert judge_group([], [])[1] == "the group has no committed offset in a topic that this user may describe"
+    reason = "the group has no committed offset in a topic that this user may describe"
+    assert judge_group([], [])[:2] == (None, reason)
