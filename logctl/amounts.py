@@ -46,11 +46,11 @@ def plain_setting(name: str, text: str) -> str:
         found, unit = span_ms(text.lower()), _SETTING_MS[last]
         plain_unit = "milliseconds" if last == "ms" else last
         hint = f"write a duration such as 7d, 12h, 30m, 10s or 500ms, or a plain number of {plain_unit}"
-        return _whole(name, text, None if found is None else found / unit, "a duration", hint)
+        return _whole(name, text, None if found is None else found / unit, last, "a duration", hint)
     if is_size(name) or is_byte_rate(name):
         found = size_bytes(text.removesuffix("/s") if is_byte_rate(name) else text)
         hint = "write a size such as 10GiB, 512MiB or 64k, or a plain number of bytes"
-        return _whole(name, text, found, "a size", hint)
+        return _whole(name, text, found, "bytes", "a size", hint)
     return text
 
 
@@ -63,12 +63,10 @@ def in_unit_of(name: str, other: str, text: str) -> str:
     return str(int(text) * given // wanted)
 
 
-def _whole(name: str, text: str, value: float | None, what: str, hint: str) -> str:
+def _whole(name: str, text: str, value: float | None, unit: str, what: str, hint: str) -> str:
     if value is None:
         raise UsageError(f"{name}: {text!r} is not {what}", hint)
     if value != int(value):
-        last = name.rpartition(".")[2]
-        unit = last if last in _SETTING_MS else "bytes"
         raise UsageError(f"{name}: {text!r} is {value:.15g} {unit}, but must be a whole number of {unit}", hint)
     return str(int(value))
 

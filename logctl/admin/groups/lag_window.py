@@ -79,9 +79,9 @@ class Window:
         """The verdicts on a group of the look that was added last."""
         past = self._groups[group.group.name]
         known = _known(past, past[-1].places) if len(past) > 1 else []
-        may_be_read = _topics_that_may_be_read(group)
+        topics = _topics_that_may_be_read(group)
         verdicts = tuple(
-            self._judge_one(known, number, entry, _circumstances(entry, entry.topic in may_be_read))
+            self._judge_one(known, number, entry, _circumstances(entry, entry.topic in topics))
             for number, entry in enumerate(group.partitions)
         )
         names = (f"{entry.topic}-{entry.partition}" for entry in group.partitions)
@@ -165,5 +165,5 @@ def _looks(known: Iterable[tuple[_Kept, Sequence[int]]], number: int) -> list[La
     return looks
 
 
-def _circumstances(entry: PartitionLag, guessed: bool) -> LagFacts:
-    return LagFacts(entry.member is not None or guessed, entry.start, entry.log_end, entry.lag)
+def _circumstances(entry: PartitionLag, may_be_read: bool) -> LagFacts:
+    return LagFacts(entry.member is not None or may_be_read, entry.start, entry.log_end, entry.lag)

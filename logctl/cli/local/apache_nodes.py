@@ -42,7 +42,6 @@ if TYPE_CHECKING:
     from logctl.local.local_nodes import LocalNode
 
 
-
 class ApacheFlags(NamedTuple):
     """Options of Apache Kafka's nodes only; None where not given."""
 

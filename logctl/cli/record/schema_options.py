@@ -32,7 +32,7 @@ Subject = Annotated[
 ]
 Version = Annotated[
     int | None,
-    _option("--schema-version", "N", "Encode values with this schema version of --subject (default: TOPIC-value)."),
+    _option("--schema-version", "N", "Encode values with this schema version of TOPIC-value, or of --subject."),
 ]
 SchemaId = Annotated[int | None, _option("--schema-id", "ID", "Encode values with the schema that has this id.")]
 Message = Annotated[
@@ -47,7 +47,7 @@ KeySubject = Annotated[
 ]
 KeyVersion = Annotated[
     int | None,
-    _option("--key-schema-version", "N", "Encode keys with this schema version of --key-subject (default: TOPIC-key)."),
+    _option("--key-schema-version", "N", "Encode keys with this schema version of TOPIC-key, or of --key-subject."),
 ]
 KeySchemaId = Annotated[int | None, _option("--key-schema-id", "ID", "Encode keys with the schema that has this id.")]
 KeyMessage = Annotated[
