@@ -49,7 +49,7 @@ def test_only_what_differs_becomes_a_step() -> None:
         {"configs": {"b": "9", "c": "3"}},
         {"configs": {"b": "2", "c": None}},
     )
-    assert [step.sentence for step in plan.steps] == ["set b=2 and reset c to the default on broker 1"]
+    assert [step.sentence for step in plan.steps] == ["set b=2 and reset c to the inherited value on broker 1"]
     assert plan.notes == ("a is already 1 on broker 1", "d is not set on broker 1")
     assert plan.risk is Risk.SAFE
 

@@ -82,6 +82,9 @@ def test_a_broker_s_setting_comes_before_that_of_all_brokers(logctl: Logctl) -> 
         ("8000", "broker"),
         ("7000", "all brokers"),
     ]
+    unset = logctl("config", "unset", "--broker", "1", "log.retention.ms", "-y")
+    assert unset.err.endswith("changed broker 1: log.retention.ms back to its inherited value\n")
+    assert logctl("config", "get", "--broker", "1", "log.retention.ms").out == "7000\n"
 
 
 def test_apaches_spelling_is_accepted(logctl: Logctl, topic: str) -> None:

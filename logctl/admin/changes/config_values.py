@@ -47,3 +47,9 @@ def _meaning(name: str, kind: str, text: str) -> object:
 def entries_of(text: str) -> list[str]:
     """The entries of a list."""
     return [entry.strip() for entry in text.split(",") if entry.strip()]
+
+
+def unset_value_term(entity_kind: str) -> str:
+    """What messages call the value that applies once a setting is unset. A broker falls back to the cluster-wide value
+    and then to its configuration file, before the default."""
+    return "inherited value" if entity_kind in ("broker", "all") else "default"

@@ -7,6 +7,7 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any, Final
 
+from logctl.admin.changes.config_values import unset_value_term
 from logctl.admin.changes.executor import Progressed, Verified
 from logctl.admin.listings.cells import counted
 from logctl.admin.listings.units import duration_text, rate_text, size_text, time_text
@@ -122,7 +123,8 @@ def _described(event: Verified) -> str:
     said = [f"{key.replace('_', ' ')} {seen[key]}" for key in ("partitions", "replication_factor") if key in seen]
     configs = seen.get("configs", {})
     named = configs if change.before is None else (change.after or {}).get("configs", {})
-    said += [f"{key}={configs[key]}" if key in configs else f"{key} back to its default" for key in named]
+    fallback = unset_value_term(change.resource.kind)
+    said += [f"{key}={configs[key]}" if key in configs else f"{key} back to its {fallback}" for key in named]
     said += _offsets_and_limits(change.after or {})
     return f"{verb} {change.resource}" + (f": {', '.join(said)}" if said else "")
 

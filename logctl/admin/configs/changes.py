@@ -13,7 +13,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from functools import cached_property
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.changes.config_values import entries_of, same_value
+from logctl.admin.changes.config_values import entries_of, same_value, unset_value_term
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, Wants
 from logctl.admin.configs.listing import LIST_HINT
@@ -182,7 +182,7 @@ class _Part:
         given = [f"{name}={self._concealed(name, edit)}" for name, edit in self._plain() if edit is not None]
         dropped = [name for name, edit in self._plain() if edit is None]
         parts = [f"set {', '.join(given)}"] if given else []
-        parts += [f"reset {', '.join(dropped)} to the default"] if dropped else []
+        parts += [f"reset {', '.join(dropped)} to the {unset_value_term(self.entity.kind)}"] if dropped else []
         for name, edit in self.needed.items():
             if isinstance(edit, Append):
                 parts.append(f"append {', '.join(edit.entries)} to {name}")
@@ -331,15 +331,15 @@ def _undo(parts: list[_Part]) -> Undo | None:
         return None
     each = [{**part.entity._asdict(), "changes": before} for part, before in zip(parts, restored, strict=True)]
     sentences = [
-        f"{', '.join(_back(name, value) for name, value in (before or {}).items())} on {part.entity}"
+        f"{', '.join(_back(part.entity, name, value) for name, value in (before or {}).items())} on {part.entity}"
         for part, before in zip(parts, restored, strict=True)
     ]
     risk = max(part.risk_of_undoing for part in parts)
     return Undo("config.change", f"restore {'; '.join(sentences)}", _gathered(each), risk)
 
 
-def _back(name: str, value: str | None) -> str:
-    return f"{name} (to the default)" if value is None else f"{name}={value}"
+def _back(entity: Entity, name: str, value: str | None) -> str:
+    return f"{name} (to the {unset_value_term(entity.kind)})" if value is None else f"{name}={value}"
 
 
 # -- the action --------------------------------------------------------------------------------------------------------
