@@ -162,6 +162,26 @@ def test_a_listener_reachable_from_outside_is_reported() -> None:
     assert "to require a login, set listeners=SASL_SSL://0.0.0.0:9092" in said
 
 
+@pytest.mark.parametrize(
+    ("name", "text", "says"),
+    [
+        ("advertised.listeners", "PLAINTEXT://a..b:9092", "advertised.listeners has the malformed host name 'a..b'"),
+        ("max.connections.per.ip.overrides", "[::1]:5, .a:7", "overrides has the malformed host name '.a'"),
+        ("group.min.session.timeout.ms", "1800001", "(1800001) is above group.max.session.timeout.ms (1800000)"),
+        ("group.max.session.timeout.ms", "5999", "(6000) is above group.max.session.timeout.ms (5999)"),
+    ],
+)
+def test_an_accepted_value_that_cannot_work_is_reported(name: str, text: str, says: str) -> None:
+    [said] = Settings.of([ConfigFileEntry(name, text, "node.yaml:7")]).remarks
+    assert said.startswith("node.yaml:7: ")
+    assert says in said
+
+
+@pytest.mark.parametrize("host", ["", "logs.example.", "bücher.example", "[::1]"])
+def test_a_well_formed_advertised_host_is_not_reported(host: str) -> None:
+    assert settings(advertised_listeners=f"PLAINTEXT://{host}:9092", group_max_session_timeout_ms="6000").remarks == []
+
+
 @pytest.mark.parametrize("host", ["0.0.0.0", "[::]"])
 def test_a_wildcard_address_cannot_be_advertised(host: str) -> None:
     error = complaint("listeners", f"PLAINTEXT://{host}:9092")

@@ -10,6 +10,7 @@ from typing import Final, NamedTuple
 
 from logctl.engine.config.catalogue import Value
 from logctl.engine.controller.topic_configs import broker_objections
+from logctl.engine.network.host_names import is_malformed
 from logctl.local import metrics_listener
 
 
@@ -51,6 +52,11 @@ _PAIRS: Final = (
     OrderedSettings("group.streams.min.task.offset.interval.ms", "group.streams.task.offset.interval.ms"),
     OrderedSettings("group.share.max.size", "group.share.max.share.sessions"),
 )
+_HOST_LISTS: Final = {
+    "advertised.listeners": "clients cannot connect to that address",
+    "max.connections.per.ip.overrides": "the connection limit for that host has no effect",
+}
+"""Settings that list hosts, and the consequence of a host name that cannot resolve."""
 
 Read = Callable[[str], Value]
 
@@ -71,6 +77,19 @@ def objections(read: Read, given: Mapping[str, str]) -> Iterator[Objection]:
         broken = rule(read) if setters else None
         if broken:
             yield Objection(setters[-1], broken)
+
+
+def warnings(read: Read, given: Mapping[str, str]) -> Iterator[Objection]:
+    """Values that cannot work, but with which a node starts."""
+    for name, consequence in _HOST_LISTS.items():
+        for entry in given.get(name, "").split(","):
+            host = entry.rpartition("://")[2].rpartition(":")[0].strip("[] ")
+            if is_malformed(host):
+                yield Objection(name, f"{name} has the malformed host name {host!r}, so {consequence}")
+    lower, upper = "group.min.session.timeout.ms", "group.max.session.timeout.ms"
+    if _number(read, lower) > _number(read, upper):
+        conflict = f"{lower} ({read(lower)}) is above {upper} ({read(upper)})"
+        yield Objection(lower if lower in given else upper, f"{conflict}, so no consumer can join a classic group")
 
 
 def of_topics(given: Mapping[str, str]) -> Iterator[Objection]:

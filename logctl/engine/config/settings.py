@@ -391,6 +391,8 @@ class Settings:
             )
         for broken in setting_rules.objections(self.value, self.given_texts()):
             raise UsageError(f"{self.place(broken.name)}: {broken.message}")
+        for warning in setting_rules.warnings(self.value, self.given_texts()):
+            self.remarks.append(f"{self.place(warning.name)}: {warning.message}")
         self.authorizer()
         self.remarks += remarks_on_authorizer(self.text("authorizer.class.name"), self.of_authorizer)
         self.remarks += metrics_listener.exposure_remarks(self.text(metrics_listener.SETTING))

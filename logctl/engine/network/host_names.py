@@ -10,12 +10,22 @@ _LABEL_MAX_BYTES: Final = 63
 
 
 def resolve(host: str, port: int | None, flags: int = 0) -> Sequence[tuple[int, int, int, str, Any]]:
-    """The TCP addresses of `host`, as `socket.getaddrinfo` returns them. Raises OSError, also for a malformed name.
+    """The TCP addresses of `host`, as `socket.getaddrinfo` returns them. Raises OSError, also for a malformed name."""
+    name = _encoded(host)
+    if name is None:
+        raise socket.gaierror(socket.EAI_NONAME, "The host name is malformed")
+    return socket.getaddrinfo(name or None, port, type=socket.SOCK_STREAM, flags=flags)
 
-    A plain name is passed as bytes, so that the start of a node does not load the IDNA codec."""
+
+def is_malformed(host: str) -> bool:
+    """Whether the name can never resolve, such as `a..b`. No resolver is asked."""
+    return _encoded(host) is None
+
+
+def _encoded(host: str) -> bytes | None:
+    """None for a malformed name. A plain name bypasses the IDNA codec, so that the start of a node does not load it."""
     is_plain = host.isascii() and all(0 < len(label) <= _LABEL_MAX_BYTES for label in host.split("."))
     try:
-        name = host.encode("ascii" if is_plain else "idna")
+        return host.encode("ascii" if is_plain or not host else "idna")
     except UnicodeError:
-        raise socket.gaierror(socket.EAI_NONAME, "The host name is malformed") from None
-    return socket.getaddrinfo(name or None, port, type=socket.SOCK_STREAM, flags=flags)
+        return None
