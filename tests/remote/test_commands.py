@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import pty
 import signal
@@ -14,6 +15,7 @@ from support.command_runner import CommandResult, run_command
 from support.ssh_server import SshServer
 
 from logctl.admin.contexts.contexts import path
+from logctl.admin.remote import renewal
 
 
 @pytest.fixture(autouse=True)
@@ -122,6 +124,12 @@ def test_a_malformed_host_name_is_unreachable(server: SshServer, home: Path) -> 
     done = run_command("node", "exec", "typo", "--", "true")
     assert done.code == 7
     assert "no SSH connection to a..invalid:22: the host name cannot be resolved" in done.err
+
+
+def test_a_listener_with_a_malformed_host_name_presents_no_certificate(tmp_path: Path) -> None:
+    listeners = json.dumps([["SSL", "a..invalid", 9093]])
+    probed = subprocess.check_output([sys.executable, "-c", renewal._PROBE, tmp_path / "node.pem", listeners])
+    assert json.loads(probed)["presented"] == {"SSL": None}
 
 
 def test_failures_are_listed_and_have_their_exit_codes(server: SshServer, home: Path) -> None:

@@ -216,6 +216,14 @@ def test_an_installation_that_failed_is_resumed(server: SshServer, machine: Mach
     assert resumed.code == 0, resumed.err
 
 
+def test_a_malformed_listener_host_is_reported_as_a_failed_start(machine: Machine, tmp_path: Path) -> None:
+    config = tmp_path / "node.properties"
+    config.write_text(config.read_text().replace("PLAINTEXT://127.0.0.1", "PLAINTEXT://a..invalid"))
+    failed = run_command("node", "install", "kafka-1", *machine.flags, "--timeout", "60")
+    assert failed.code == 4, "the files were copied, and the start failed"
+    assert "the process of systemd unit logctl.service ended during startup" in failed.err
+
+
 def test_a_file_for_another_python_is_refused_before_anything_is_copied(machine: Machine, tmp_path: Path) -> None:
     other = executable(tmp_path / "other", "crc.cpython-39-riscv64-linux-gnu.so")
     done = run_command("node", "install", "kafka-1", *machine.flags, "--executable", str(other))

@@ -28,7 +28,7 @@ import json, socket, subprocess, sys
 def accepts(host, port):
     try:
         socket.create_connection((host, port), 2).close()
-    except OSError:
+    except (OSError, UnicodeError):  # UnicodeError: a malformed host name
         return False
     return True
 listening = [name for name, host, port in json.loads(sys.argv[2]) if accepts(host, port)]

@@ -63,7 +63,7 @@ for name, host, port in json.loads(sys.argv[2]):
     try:
         with socket.create_connection((host, port), 5) as plain, context.wrap_socket(plain) as connection:
             found["presented"][name] = fingerprint(connection.getpeercert(True))
-    except OSError:
+    except (OSError, UnicodeError):  # UnicodeError: a malformed host name
         found["presented"][name] = None
 print(json.dumps(found))
 """
