@@ -4,7 +4,9 @@ description: |
 steps:
   - tell: |-
       Cluster ${cluster.id}: ${size(brokers)} brokers, ${size(topics)} topics, ${size(partitions)} partitions
-  - tell: "${size(health) == 0 ? ['No finding'] : health.map(h, h.severity + ': ' + h.subject + ': ' + h.sentence)}"
+  - tell: >-
+      ${size(health) == 0 ? ['No finding'] :
+      health.map(h, h.severity + ': ' + h.subject + ': ' + h.sentence + ' (health check ' + h.check + ')')}
   - for_each: broker
     steps:
       - tell: >-
