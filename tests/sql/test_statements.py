@@ -127,6 +127,7 @@ def test_refused_statements_leave_nothing_behind(operator) -> None:
         (ORDERS.replace("orders (", "o (").replace("'orders'", "'order'"), 1, "did you mean the topic orders?"),
         (ORDERS.replace("orders (", "o (").replace("'JSON'", "'JSON', PARTITIONS=3"), 1, "has 2 partitions"),
         ("CREATE STREAM s AS SELECT * FROM order_s", 1, "did you mean the stream ORDERS?"),
+        ("CREATE STREAM s AS SELECT * FROM payments", 1, "to use a topic, first declare a stream over it"),
         ("INSERT INTO large SELECT * FROM large", 2, "topic LARGE, which it reads"),
         ("INSERT INTO orders SELECT * FROM large", 1, "own results: topic LARGE -> orders -> LARGE"),
         (into("KAFKA_TOPIC='orders'"), 1, "own results"),

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 from itertools import chain
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from logctl.admin.wording import listed
 from logctl.client.names import near_names
@@ -29,6 +29,10 @@ from logctl.sql.definitions import (
 )
 
 DefinitionRecord = tuple[bytes, bytes | None]
+_NO_RELATION_HINT: Final = (
+    "run SHOW STREAMS or SHOW TABLES to list the names; to use a topic, first declare a stream over it with "
+    "CREATE STREAM name (columns) WITH (KAFKA_TOPIC='topic', VALUE_FORMAT='JSON')"
+)
 
 
 class DefinitionEdit(NamedTuple):
@@ -193,7 +197,7 @@ def find_relation(definitions: SqlDefinitions, name: str) -> SqlRelation:
     near = near or near_names(name, definitions.relations)
     spellings = {other: other if other.isupper() and other.isidentifier() else f"`{other}`" for other in near}
     meant = (f"the {definitions.relations[other].kind.lower()} {spelling}" for other, spelling in spellings.items())
-    hint = f"did you mean {' or '.join(meant)}?" if near else "run SHOW STREAMS or SHOW TABLES to list the names"
+    hint = f"did you mean {' or '.join(meant)}?" if near else _NO_RELATION_HINT
     raise OperationFailed(f"there is no stream or table {name}", hint)
 
 
