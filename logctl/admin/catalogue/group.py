@@ -235,7 +235,8 @@ def lag(
     or --watch. Replaces kafka-consumer-groups --describe.
 
     With --fail-on the exit code is 1 if a group has the given verdict or a worse verdict, 0 if no group does, 4 if
-    part of the cluster did not respond, and 7 if no broker responded.
+    part of the cluster did not respond, and 7 if no broker responded. Brokers omit the groups and topics that the user
+    may not describe, so lag in those never causes exit code 1: give a monitoring user `describe` on both.
     """
     from logctl.admin.groups.lag_monitor import LagMonitor
     from logctl.durations import parse_duration_s
