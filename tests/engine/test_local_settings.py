@@ -34,6 +34,17 @@ def test_a_chosen_port_is_not_chosen_again_before_its_node_listens() -> None:
     port_owner.refuse_taken(ports[0])
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="relies on how Linux picks ports")
+def test_a_wanted_port_in_the_ephemeral_range_is_reserved_too() -> None:
+    with socket.socket() as drawn:
+        drawn.bind(("127.0.0.1", 0))
+        wanted = drawn.getsockname()[1]
+    port = port_owner.free_port(wanted)
+    with socket.socket() as outgoing, pytest.raises(OSError, match="Address already in use"):
+        outgoing.bind(("127.0.0.1", port))
+    port_owner.refuse_taken(port)
+
+
 def test_the_first_voters_of_a_new_folder_are_named_once(tmp_path: Path) -> None:
     layout = new_layout(tmp_path, 3, 0, "cluster")
     assert not list(tmp_path.iterdir()), "whether the ports are free is not known yet"

@@ -49,7 +49,7 @@ def new_layout(folder: Path, count: int, port: int, cluster_id: str) -> ClusterL
     choose = distinct_ports(ports)
     for node_id, outer in enumerate(ports, 1):
         directory_id = uuid_text(fresh_id(new_uuid))
-        inner = _inner_port(outer, choose) if port else choose(0)  # a port above `outer` would not be reserved
+        inner = _inner_port(outer, choose) if port else choose(0)
         members.append(LayoutMember(node_id, outer, inner, joined=True, directory_id=directory_id))
     return ClusterLayout(cluster_id, tuple(members))
 

@@ -14,13 +14,14 @@ from logctl.errors import OperationFailed, UsageError
 
 _LISTEN: Final = "0A"
 _RESERVE_TIMEOUT_S: Final = 1.0
+_IANA_FIRST_EPHEMERAL_PORT: Final = 49152
 
 
 def free_port(wanted: int) -> int:
     """The port on loopback if nothing listens there (0: any), else another one that is free.
 
-    A port that the kernel picks is reserved for about a minute, so that another program does not get the same port
-    before the node listens.
+    A port in the ephemeral range is reserved for about a minute, so that the kernel does not give it to another
+    listener or to an outgoing connection before the node listens.
     """
     for port in (wanted, 0):
         with socket.socket() as probe:
@@ -29,12 +30,19 @@ def free_port(wanted: int) -> int:
                 probe.bind(("127.0.0.1", port))
             except OSError:
                 continue
-            if port == 0:
+            if port == 0 or port >= _first_ephemeral_port():
                 _reserve(probe)
             return int(probe.getsockname()[1])
     raise OperationFailed(
         "there is no free port on 127.0.0.1", "stop programs that hold many local ports; `ss -tanp` lists them"
     )
+
+
+def _first_ephemeral_port() -> int:
+    try:
+        return int(Path("/proc/sys/net/ipv4/ip_local_port_range").read_text().split()[0])
+    except OSError:
+        return _IANA_FIRST_EPHEMERAL_PORT
 
 
 def _reserve(bound: socket.socket) -> None:
