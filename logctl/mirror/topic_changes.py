@@ -55,9 +55,7 @@ def _create(target: Cluster, plan: TopicsPlan, deadline: Deadline) -> None:
     for topic in new:
         result = results[topic.target]
         if isinstance(result, LogctlError):
-            is_raced = result.kafka_name == "TOPIC_ALREADY_EXISTS"  # the next plan checks the topic's records
-            stop = topic_stops.refused(result, "Create", topic.target)
-            plan.stop(topic.source, topic_stops.not_visible(topic.target) if is_raced else stop)
+            plan.stop_for_refused_creation(topic, result)
 
 
 def _grow(target: Cluster, plan: TopicsPlan, topics: list[PlannedTopic], deadline: Deadline) -> set[str]:
@@ -66,6 +64,7 @@ def _grow(target: Cluster, plan: TopicsPlan, topics: list[PlannedTopic], deadlin
     failures = add_partitions(target, totals, deadline)
     for topic in topics:
         if topic.target in failures:
+            plan.is_outdated |= failures[topic.target].kafka_name == "INVALID_PARTITIONS"  # already has as many
             plan.stops[topic.source] = topic_stops.refused(failures[topic.target], "Alter", topic.target)
             topic.partitions = topic.target_partitions
     return totals.keys() - failures.keys()

@@ -74,7 +74,8 @@ class TopicsPlan:
     internal topics are in none.
 
     `partitions` has the source's counts, also for stopped topics. `problems` stop no topic. `forgotten` topics have a
-    stored record, and exist on neither cluster."""
+    stored record, and exist on neither cluster. `is_outdated`: another client created or changed a target topic
+    meanwhile, so a new plan may not have that topic's stop."""
 
     definition: MirrorDefinition
     stored: Mapping[str, StoredTopic]
@@ -85,6 +86,7 @@ class TopicsPlan:
     problems: list[str] = field(default_factory=list)
     forgotten: list[str] = field(default_factory=list)
     opposite: list[OppositeMirror] = field(default_factory=list)
+    is_outdated: bool = False
 
     def outlived_copies(self) -> set[str]:
         """The target topics whose original was deleted, or was created again and awaits `mirror resume`."""
@@ -95,6 +97,17 @@ class TopicsPlan:
     def stop(self, topic: str, stop: PartitionStop) -> None:
         self.topics.pop(topic, None)
         self.stops[topic] = stop
+
+    def stop_until_visible(self, topic: PlannedTopic) -> None:
+        """The target topic exists, but the target has not reported its partitions and settings."""
+        self.is_outdated = True
+        self.stop(topic.source, topic_stops.not_visible(topic.target))
+
+    def stop_for_refused_creation(self, topic: PlannedTopic, error: LogctlError) -> None:
+        if error.kafka_name == "TOPIC_ALREADY_EXISTS":  # the next plan checks the topic's records
+            self.stop_until_visible(topic)
+        else:
+            self.stop(topic.source, topic_stops.refused(error, "Create", topic.target))
 
 
 def plan_topics(
@@ -250,7 +263,7 @@ class _TopicPlanner:
                 rights = "Create, Write, Read, Alter and AlterConfigs"
                 plan.stop(topic.source, topic_stops.refused(error, rights, topic.target))
             else:
-                plan.stop(topic.source, topic_stops.not_visible(topic.target))
+                plan.stop_until_visible(topic)
 
     def _check_deleted(self, topic: PlannedTopic) -> None:
         """A deleted copy is created again only if it had no records, or with the operator's acceptance."""
@@ -332,7 +345,7 @@ class _TopicPlanner:
         for topic in topics:
             result = results[topic.target]
             if isinstance(result, LogctlError):
-                self._plan.stop(topic.source, topic_stops.refused(result, "Create", topic.target))
+                self._plan.stop_for_refused_creation(topic, result)
                 continue
             topic.replication_factor = factor or self._replication_factor(topic, result)
             topic.target_settings = result.settings
@@ -368,7 +381,10 @@ class _TopicPlanner:
                 del concerned[target].changes[name]
                 concerned[target].left_out[name] = f"the target cluster refused the setting: {error.kafka_message}"
         for topic in failed:
-            self._report_refusal(topic, failures[topic.target])
+            if failures[topic.target].kafka_name == "TOPIC_ALREADY_EXISTS":
+                self._plan.stop_until_visible(topic)
+            else:
+                self._report_refusal(topic, failures[topic.target])
 
     def _report_refusal(self, topic: PlannedTopic, error: LogctlError) -> None:
         """A harmless value that the target does not accept is only left out, as an unknown setting is."""

@@ -10,6 +10,7 @@ from support.mirrors import PATIENCE_S, ClusterPair, MirrorSide, cluster_pair
 from support.waiting import wait_until
 
 from logctl.client.deadline import Deadline
+from logctl.mirror import topic_changes, topic_plan
 from logctl.mirror.acls import held_back_acls, read_acls
 from logctl.mirror.control import ControlWriter, create_state_topics
 from logctl.mirror.definition import MirrorDefinition
@@ -209,3 +210,30 @@ def test_a_revoked_acl_does_not_return_through_the_opposite_mirror(pair: Cluster
     revoke(pair.source, "User:bob", "echo")
     follow(pair.back, back)
     assert acls_of(pair.source, "User:bob") == set()
+
+
+@pytest.mark.parametrize(
+    ("name", "module", "function"),
+    [
+        ("raced-validation", topic_plan, "create_topics"),
+        ("raced-creation", topic_changes, "create_topics"),
+        ("raced-growth", topic_changes, "add_partitions"),
+    ],
+    ids=["validation", "creation", "growth"],
+)
+def test_a_topic_that_another_instance_changes_first_is_not_stopped(pair, monkeypatch, name, module, function) -> None:
+    pair.source.create(name, 3)
+    definition = define(pair, name)
+    if function == "add_partitions":
+        pair.target.create(name, 1)
+    request = getattr(module, function)
+
+    def after_another_instance(*arguments, **options):
+        monkeypatch.undo()
+        follow(pair, definition)
+        return request(*arguments, **options)
+
+    monkeypatch.setattr(module, function, after_another_instance)
+    followed = follow(pair, definition)
+    assert followed.stops == {}
+    assert [(topic.target, topic.partitions) for topic in followed.topics] == [(name, 3)]

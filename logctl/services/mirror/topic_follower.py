@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
-from logctl.client.deadline import Deadline
+from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
 from logctl.errors import LogctlError
 from logctl.mirror.acls import apply_acls, plan_acls
@@ -19,6 +19,8 @@ from logctl.mirror.topic_plan import TopicsPlan, plan_topics
 SchemaCopy = Callable[[MirrorDefinition, Collection[str], Deadline], Iterable[MirrorProblem]]
 """Copies the schemas for a definition and its source topics. The command line supplies it, because services may not
 import `admin`."""
+_REPLANNING_S: Final = 5.0
+"""How long topics are planned again after another client, such as a second instance, changed a target topic first."""
 
 
 class FollowedTopics(NamedTuple):
@@ -51,15 +53,15 @@ class TopicFollower:
 
     def follow(self, definition: MirrorDefinition, deadline: Deadline) -> FollowedTopics:
         """Raises the errors of a cluster that does not answer. Failures of ACLs and schemas are problems."""
-        control = self._control.read(deadline)
-        plan = plan_topics(self._source, self._target, definition, deadline, control)
-        if self._control.read(deadline).phase.is_failed_over:  # the failover has set the held-back settings
-            return FollowedTopics([], {}, {}, [])
-        changes = {name: _changes(plan, name) for name in plan.topics}
-        topics, stops = apply_topics(self._target, plan, deadline)
-        for name in plan.topics.keys() - stops.keys():
-            if changes[name]:
-                self._log(f"Topic {plan.topics[name].target} on the target cluster: {'; '.join(changes[name])}")
+        patience, backoff = deadline.at_most(min(_REPLANNING_S, deadline.left_s / 2)), Backoff()
+        while True:
+            plan = plan_topics(self._source, self._target, definition, deadline, self._control.read(deadline))
+            if self._control.read(deadline).phase.is_failed_over:  # the failover has set the held-back settings
+                return FollowedTopics([], {}, {}, [])
+            topics, stops = self._apply(plan, deadline)
+            if not plan.is_outdated or patience.expired:
+                break
+            backoff.pause(patience)
         self._log_left_out(plan)
         problems = [MirrorProblem("topics", problem) for problem in plan.problems]
         if definition.copies_acls:
@@ -70,6 +72,14 @@ class TopicFollower:
             except LogctlError as error:
                 problems.append(MirrorProblem("schemas", error.message, error.hint))
         return FollowedTopics(topics, stops, plan.partitions, problems)
+
+    def _apply(self, plan: TopicsPlan, deadline: Deadline) -> tuple[list[MirroredTopic], dict[str, PartitionStop]]:
+        changes = {name: _changes(plan, name) for name in plan.topics}
+        topics, stops = apply_topics(self._target, plan, deadline)
+        for name in plan.topics.keys() - stops.keys():
+            if changes[name]:
+                self._log(f"Topic {plan.topics[name].target} on the target cluster: {'; '.join(changes[name])}")
+        return topics, stops
 
     def _follow_acls(self, topics: TopicsPlan, deadline: Deadline) -> list[MirrorProblem]:
         try:
