@@ -163,7 +163,7 @@ def test_a_listener_reachable_from_outside_is_reported() -> None:
 
 
 @pytest.mark.parametrize(
-    ("name", "text", "says"),
+    ("name", "text", "expected"),
     [
         ("advertised.listeners", "PLAINTEXT://a..b:9092", "advertised.listeners has the malformed host name 'a..b'"),
         ("max.connections.per.ip.overrides", "[::1]:5, .a:7", "overrides has the malformed host name '.a'"),
@@ -171,10 +171,10 @@ def test_a_listener_reachable_from_outside_is_reported() -> None:
         ("group.max.session.timeout.ms", "5999", "(6000) is above group.max.session.timeout.ms (5999)"),
     ],
 )
-def test_an_accepted_value_that_cannot_work_is_reported(name: str, text: str, says: str) -> None:
-    [said] = Settings.of([ConfigFileEntry(name, text, "node.yaml:7")]).remarks
-    assert said.startswith("node.yaml:7: ")
-    assert says in said
+def test_an_accepted_value_that_cannot_work_is_reported(name: str, text: str, expected: str) -> None:
+    [remark] = Settings.of([ConfigFileEntry(name, text, "node.yaml:7")]).remarks
+    assert remark.startswith("node.yaml:7: ")
+    assert expected in remark
 
 
 @pytest.mark.parametrize("host", ["", "logs.example.", "bücher.example", "[::1]"])

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 from collections.abc import Iterator
 from typing import Any
 
@@ -213,24 +214,26 @@ def test_a_revoked_acl_does_not_return_through_the_opposite_mirror(pair: Cluster
 
 
 @pytest.mark.parametrize(
-    ("name", "module", "function"),
+    ("name", "module", "function", "call"),
     [
-        ("raced-validation", topic_plan, "create_topics"),
-        ("raced-creation", topic_changes, "create_topics"),
-        ("raced-growth", topic_changes, "add_partitions"),
+        ("raced-defaults", topic_plan, "create_topics", 1),
+        ("raced-settings", topic_plan, "create_topics", 2),
+        ("raced-creation", topic_changes, "create_topics", 1),
+        ("raced-growth", topic_changes, "add_partitions", 1),
     ],
-    ids=["validation", "creation", "growth"],
+    ids=["defaults", "settings", "creation", "growth"],
 )
-def test_a_topic_that_another_instance_changes_first_is_not_stopped(pair, monkeypatch, name, module, function) -> None:
+def test_a_topic_that_another_instance_changes_is_not_stopped(pair, monkeypatch, name, module, function, call) -> None:
     pair.source.create(name, 3)
+    change(pair.source, name, "retention.ms", "90000000")
     definition = define(pair, name)
     if function == "add_partitions":
         pair.target.create(name, 1)
-    request = getattr(module, function)
+    request, calls = getattr(module, function), itertools.count(1)
 
     def after_another_instance(*arguments, **options):
-        monkeypatch.undo()
-        follow(pair, definition)
+        if next(calls) == call:
+            follow(pair, definition)
         return request(*arguments, **options)
 
     monkeypatch.setattr(module, function, after_another_instance)

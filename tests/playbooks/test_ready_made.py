@@ -62,8 +62,8 @@ def test_the_health_report_tells_brokers_and_findings(shell: PlaybookShell) -> N
 def test_the_health_report_names_the_check_of_each_finding(shell: PlaybookShell, tmp_path: Path) -> None:
     with running_node(tmp_path / "node") as node:
         shell("config", "set", "--broker", "1", "leader.replication.throttled.rate=10000000", "-y", "-b", node.address)
-        told = shell("playbook", "run", "weekly-health-report", "-b", node.address).out
-    assert "(health check forgotten-throttles)\n" in told
+        report = shell("playbook", "run", "weekly-health-report", "-b", node.address).out
+    assert "(health check forgotten-throttles)\n" in report
 
 
 def test_a_group_goes_to_another_topic(shell: PlaybookShell, name: str) -> None:
