@@ -19,7 +19,7 @@ from tempfile import TemporaryDirectory
 from typing import Final, TypeVar
 
 import pytest
-from hypothesis import HealthCheck, settings
+from hypothesis import HealthCheck, given, settings, strategies
 
 settings.register_profile("repeatable", derandomize=True, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("repeatable")
@@ -49,9 +49,19 @@ def pytest_configure(config: pytest.Config) -> None:
     _use_new_home()
 
 
+@given(strategies.none())
+def _register_hypothesis_generator(_: None) -> None:
+    """The first property of a process registers Hypothesis's random generator, and must run before `gc.freeze()`.
+
+    Hypothesis warns if `gc.get_referrers` finds no reference to the generator, and that search skips frozen objects.
+    On Python 3.14 the thread-local dictionary that holds the generator is frozen too.
+    """
+
+
 @pytest.hookimpl(wrapper=True)
 def pytest_collection() -> Generator[None, object, object]:
     """Modules and test items stay until the end, and each full garbage collection would visit them for 0.4 s."""
+    _register_hypothesis_generator()
     gc.disable()
     try:
         return (yield)
