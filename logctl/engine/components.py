@@ -30,6 +30,7 @@ from logctl.engine.broker.partitions.pending_writes import Appends
 from logctl.engine.broker.partitions.purgatory import DelayedOperationPurgatory
 from logctl.engine.broker.partitions.replica_manager import ReplicaManager
 from logctl.engine.broker.replication.fetcher import FetchLimits
+from logctl.engine.broker.wall_clock import WallClock
 from logctl.engine.config import dynamic_settings
 from logctl.engine.config.settings import ListenerAddress, Settings
 from logctl.engine.controller.brokers import start_broker, stop_broker
@@ -75,6 +76,7 @@ class NodeComponents:
         log_event: LogEvent,
         new_uuid: Callable[[], bytes],
         clock: Callable[[], int],
+        wall: WallClock | None = None,
         jitter: Callable[[int], int] = lambda limit: 0,
     ) -> None:
         """Reads the metadata log. Raises OperationFailed when it cannot be used, DiskFault."""
@@ -90,7 +92,7 @@ class NodeComponents:
         ]
         self.settings_listeners: list[Callable[[], None]] = []
         """Called when settings have changed while the node runs."""
-        self.appends = Appends()
+        self.appends = Appends(wall)
         waiting = DelayedOperationPurgatory()
         self.metadata = self._open_metadata(disk, paths[0], identities[0].directory_id)
         self.addresses = Addresses(
@@ -154,6 +156,7 @@ class NodeComponents:
             node_id=settings.node_id,
             rules=controller_rules(settings, self.cluster_id),
             clock=self._clock,
+            wall=self.appends.wall,
             new_uuid=self._new_uuid,
             mark_dirty=self._mark_dirty,
             clean=self.directories[0].clean,

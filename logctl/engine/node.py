@@ -37,12 +37,13 @@ from logctl.engine.config.settings import ListenerAddress, Settings
 from logctl.engine.listeners.peer_access import PeerAccess
 from logctl.engine.listeners.prefixes import LISTENER_PREFIX
 from logctl.engine.log.disk import DiskFault, RealDisk
+from logctl.engine.network.clock import NodeClock, wall_ms
 from logctl.engine.network.event_loop import asyncio
 from logctl.engine.network.limits import limits_of
 from logctl.engine.network.peers import Peers
 from logctl.engine.network.poller import TickLoop
 from logctl.engine.network.port_owner import port_owner
-from logctl.engine.network.server import Server, wall_ms
+from logctl.engine.network.server import Server
 from logctl.engine.quorum.voters import VoterEndpoint
 from logctl.engine.storage.cleaner_thread import CleanerThread
 from logctl.engine.storage.log_dir_setup import LogDirSetup
@@ -127,6 +128,7 @@ class NodeProcess:
         """Called with the addresses when the first request can be answered."""
         self._node_log_path = node_log_path
         self._log_event = node_log.log_event
+        self._clock = NodeClock(self._log_event)
         self._disk = NodeDisk()
         self._folders = LogDirSetup(settings, self._disk, self._log_event)
         self._loop = TickLoop()
@@ -170,10 +172,11 @@ class NodeProcess:
             identities,
             log_event=self._log_event,
             new_uuid=new_uuid,
-            clock=wall_ms,
+            clock=self._clock.now_ms,
+            wall=self._clock.wall,
             jitter=randrange,
         )
-        self._server = Server(self._parts.broker, limits_of(self.settings), self._log_event)
+        self._server = Server(self._parts.broker, limits_of(self.settings), self._log_event, clock=self._clock.now_ms)
         self._server.secured = secured
         self._parts.check_listeners()
         self._peers = self._connect_peers()
@@ -304,7 +307,7 @@ class NodeProcess:
 
     def _cleaned(self, task: CleaningTask, outcome: Outcome) -> None:
         """A round of compaction needs the log's owner."""
-        self._parts.broker.cleaner.returned(task, outcome, wall_ms())
+        self._parts.broker.cleaner.returned(task, outcome, self._clock.now_ms())
         self._server.ring()
 
     def _look_over_aside(self) -> None:

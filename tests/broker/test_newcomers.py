@@ -43,11 +43,8 @@ def test_a_newcomer_makes_the_follower_ask_nothing_so_that_the_running_question_
 
 
 @pytest.mark.parametrize("at_once", [True, False])
-def test_a_leader_answers_the_question_that_waits_when_the_node_asks_more(
-    tmp_path: Path, at_once: bool, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_leader_answers_the_question_that_waits_when_the_node_asks_more(tmp_path: Path, at_once: bool) -> None:
     with LiveServer(tmp_path) as live:
-        monkeypatch.setattr(live.server, "_watch_clock", lambda now_ms: None)  # it stands, which is no step back
         live.create("orders")
         both = {"replicas": (NODE, OTHER), "isr": (NODE, OTHER), "directories": (b"d" * 16, b"e" * 16)}
         live.run(lambda: live.room.change("orders", 0, **both))

@@ -21,9 +21,8 @@ OTHER = 2
 
 
 @pytest.fixture(params=(True, False), ids=("flushed", "unflushed"))
-def live(tmp_path: Path, request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Iterator[LiveServer]:
+def live(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[LiveServer]:
     with LiveServer(tmp_path, flush_every_batch=request.param) as live:
-        monkeypatch.setattr(live.server, "_watch_clock", lambda now_ms: None)  # it stands, which is no step back
         live.create("orders", partitions=2, min_insync_replicas="2")
         for partition in range(2):
             lead(live, partition)

@@ -164,12 +164,11 @@ def test_who_hangs_up_while_waiting_is_forgotten(live: LiveServer) -> None:
     wait_until(lambda: not live.server.connections, "the connection to be removed", 10)
 
 
-def test_a_clock_set_back_does_not_keep_anybody_waiting(live: LiveServer) -> None:
-    client = live.connect()
-    client.send(fetch(wait_ms=1000), 12)
-    wait_until(lambda: len(live.room.waiting) == 1, "the fetch to be parked", 10)
-    live.pass_time(-3_600_000)
-    assert fetched(client.receive()[1]) == []
+def test_the_fault_of_a_delayed_operation_without_a_request_is_logged(live: LiveServer) -> None:
+    live.run(lambda: live.room.waiting.faults.append((object(), KeyError("the first fault"))))
+    live.pass_time(1)
+    wait_until(lambda: live.said("the first fault"), "the fault to be logged", 10)
+    assert not live.said("AttributeError")
 
 
 # Waiting for the disk.

@@ -91,6 +91,7 @@ class Broker:
         self.replicas = replicas
         self.cleaner = LogCleaner(replicas, log_event)
         self.appends = appends
+        self.wall = appends.wall
         self.waiting = waiting
         self.sessions = sessions
         self.log_event = log_event
@@ -200,6 +201,7 @@ class Broker:
         return self.lifecycle.epoch
 
     def clock(self) -> int:
+        """The monotonic time; `wall` converts it."""
         return self.metadata.clock()
 
     def handle(self, request: Request[Any], now_ms: int) -> Answer:

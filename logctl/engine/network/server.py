@@ -23,7 +23,7 @@ import errno
 import socket
 import traceback
 from collections.abc import Callable, Mapping, Sequence
-from time import thread_time_ns, time
+from time import thread_time_ns
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.engine.broker.request import Peer, Request
@@ -54,17 +54,12 @@ if TYPE_CHECKING:
 _ACCEPTED_PER_TURN: Final = 64
 _WRITTEN_AT_ONCE_BYTES: Final = 512 << 10
 _SWEEP_S: Final = 1.0
-_CLOCK_STEP_MS: Final = 1000
 _OUT_OF_DESCRIPTORS: Final = (errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM)
 
 
-def wall_ms() -> int:
-    return int(time() * 1000)
-
-
 class Server:
-    """Serves a broker. `log_event(kind, message)` writes to the node's log; `clock` answers in milliseconds since
-    1970."""
+    """Serves a broker. `log_event(kind, message)` writes to the node's log; `clock` is the broker's monotonic
+    clock."""
 
     work_ns: Callable[[], int] = staticmethod(thread_time_ns)
     """What this thread has worked so far."""
@@ -75,7 +70,7 @@ class Server:
         limits: Limits,
         log_event: Callable[[str, str], None],
         *,
-        clock: Callable[[], int] = wall_ms,
+        clock: Callable[[], int],
     ) -> None:
         self.broker = broker
         self.quotas = broker.client_quotas
@@ -120,7 +115,6 @@ class Server:
         self._timer: asyncio.TimerHandle | None = None
         self._timer_ms = 0
         self._sweeper: asyncio.TimerHandle | None = None
-        self._clock_ahead_ms = 0
         self._unwritten_bytes = 0
         self._lost: Lost | None = None
         broker.authorization.report = lambda message: self.log_event("authorization", message)
@@ -140,7 +134,6 @@ class Server:
         listeners wait until `admit_clients`. Raises UsageError when an address cannot be had; nothing is open then.
         """
         self.loop = loop
-        self._clock_ahead_ms = self.clock() - int(loop.time() * 1000)
         opened: list[tuple[str, str, int]] = []
         self._is_clustered = controllers is not None
         self._controller_listeners = frozenset(listener.name for listener in controllers or ())
@@ -534,11 +527,14 @@ class Server:
         return server_error(request)
 
     def _report_faults(self) -> None:
-        """Log the exceptions of parked requests, and close their connections, which wait for the responses."""
+        """Log the exceptions of delayed operations, and close the connections that wait for their responses."""
         faults, self.broker.waiting.faults = self.broker.waiting.faults, []
         for request, error in faults:
-            self.metrics.requests_failed += 1
             story = "".join(traceback.format_exception(error))
+            if not isinstance(request, Request):
+                self.log_event("node", f"A delayed operation failed. Internal fault of the node:\n{story}")
+                continue
+            self.metrics.requests_failed += 1
             self.log_event("node", f"A request failed ({said(request)}). Internal fault of the node:\n{story}")
             connection = self.connections.get(request.peer.connection_id)
             if connection is not None:
@@ -565,7 +561,6 @@ class Server:
     def sweep(self) -> None:
         """Close connections that are idle, or have not completed a request in time."""
         now_ms = self.now_ms = self.clock()
-        self._watch_clock(now_ms)
         for connection, since_ms in list(self.patience.items()):
             self._watch(connection, since_ms, now_ms)
         idle_since_ms = now_ms - self.limits.idle_ms if self.limits.idle_ms >= 0 else 0
@@ -586,14 +581,6 @@ class Server:
                 connection.cut(f"sent nothing for {limits.first_byte_ms // 1000} seconds")
         elif now_ms - since_ms > limits.partial_frame_ms + connection.filled * 1000 // 65536:
             connection.cut(f"sent only {connection.filled} bytes of a request in {(now_ms - since_ms) // 1000} s")
-
-    def _watch_clock(self, now_ms: int) -> None:
-        """When the wall clock was set back, deadlines taken before would come late: answer what waits now."""
-        ahead_ms = now_ms - int(self.loop.time() * 1000)
-        if ahead_ms < self._clock_ahead_ms - _CLOCK_STEP_MS:
-            self.tick_soon()
-            self.broker.waiting.expire_all(now_ms)
-        self._clock_ahead_ms = ahead_ms
 
 
 def _fenced(replica: Replica) -> bool:

@@ -57,6 +57,7 @@ from logctl.engine.broker.metadata.snapshots import (
     read_piece,
 )
 from logctl.engine.broker.metadata.voter_records import controls_of, leader_control, note_controls, note_snapshot
+from logctl.engine.broker.wall_clock import WallClock
 from logctl.engine.controller.decision import Controller, ControllerSettings, Decision
 from logctl.engine.controller.image import Image
 from logctl.engine.controller.replay import apply
@@ -76,8 +77,6 @@ from logctl.wire.errors import WireError
 _RECORDS_PER_BATCH: Final = 20_000
 _MANY_RECORDS: Final = 500
 """A larger commit is applied in the tick after its high watermark is sent, so that all nodes apply it in parallel."""
-_WORTH_A_SNAPSHOT_BYTES: Final = 256 << 10
-"""Replaying less than this at the next start is quicker than writing a snapshot at the stop."""
 
 Listener = Callable[[Image, Image, list[Any] | None], None]
 """(image before, image after, the records between them), in the order of the log. Without records after a
@@ -126,6 +125,7 @@ class MetadataLog:
         rules: ControllerSettings,
         options: Options,
         clock: Callable[[], int],
+        wall: WallClock,
         new_uuid: Callable[[], bytes],
         mark_dirty: Callable[[Log], object],
     ) -> None:
@@ -154,9 +154,10 @@ class MetadataLog:
         self._log_dir = log_dir
         self._path = f"{log_dir}/{DIRECTORY}"
         self.snapshots = SnapshotKeeper(
-            disk, self._path, stored.log, options, clock, self.notes, stored.bytes_behind_snapshot
+            disk, self._path, stored.log, options, clock, wall, self.notes, stored.bytes_behind_snapshot
         )
         self.clock = clock
+        self._wall = wall
         self._new_uuid = new_uuid
         self._mark_dirty = mark_dirty
         self._working = self.image
@@ -174,6 +175,7 @@ class MetadataLog:
         clock: Callable[[], int],
         new_uuid: Callable[[], bytes],
         mark_dirty: Callable[[Log], object],
+        wall: WallClock | None = None,
         clean: bool = False,
         voters: tuple[int, ...] = (),
         directory_id: bytes = ANY_DIRECTORY,
@@ -185,7 +187,7 @@ class MetadataLog:
     ) -> MetadataLog:
         """The metadata log of the node whose first log directory is `log_dir`, replayed; call `start` next.
 
-        `clock` answers ms since 1970. `mark_dirty` is called with a log that needs a flush. `voters` are those of the
+        `clock` is monotonic. `mark_dirty` is called with a log that needs a flush. `voters` are those of the
         settings, which hold where the log names none; without any the node is its own quorum, unless it `joins` one.
         Raises OperationFailed when what is on disk cannot be used, DiskFault.
         """
@@ -206,6 +208,7 @@ class MetadataLog:
             rules=rules,
             options=options,
             clock=clock,
+            wall=wall or WallClock(),
             new_uuid=new_uuid,
             mark_dirty=mark_dirty,
         )
@@ -312,7 +315,7 @@ class MetadataLog:
         if self.has_failed:
             return
         if self._copier.take(source, reply, self.applied_offset, self.clock()):
-            self.snapshots.appended(len(reply.records), self.clock())
+            self.snapshots.appended(len(reply.records))
             self._mark_dirty(self.log)
         self._carry_out()
 
@@ -360,7 +363,7 @@ class MetadataLog:
         """
         if clean:
             self.flush()
-            if self.snapshots.since_bytes >= _WORTH_A_SNAPSHOT_BYTES:
+            if self.snapshots.is_worthwhile_at_stop:
                 self._begin_snapshot()
         self.log.close(clean)
 
@@ -379,8 +382,7 @@ class MetadataLog:
         """
         if not self.is_leader:
             raise WireError(errors.NOT_CONTROLLER, "This node does not lead the metadata quorum")
-        controller = Controller(self._working, self.clock(), self.log.end_offset, self._new_uuid, self.rules)
-        decision = decide(controller)
+        decision = decide(Controller(self._working, self._wall_ms(), self.log.end_offset, self._new_uuid, self.rules))
         if decision.records:
             image = apply(self._working, decision.records)
             try:
@@ -403,35 +405,32 @@ class MetadataLog:
         Raises WireError when the log cannot be written.
         """
         try:
-            self._write_controls(controls, self.clock())
+            self._write_controls(controls)
         except DiskFault as fault:
             self._yield_to_others(fault)
             raise WireError(errors.KAFKA_STORAGE_ERROR, fault.message) from fault
         decision = Decision[Any]([], None)
-        self._waiting.append(
-            _Waiting(self.log.end_offset, self._working, [], decision, lambda decision: done(), failed)
-        )
+        self._waiting.append(_Waiting(self.log.end_offset, self._working, [], decision, lambda _: done(), failed))
         self._carry_out()
 
     def _append(self, records: list[Any]) -> None:
         """Write records as one batch (very many: as several). When it raises (DiskFault, WireError) nothing was."""
         level = self._working.metadata_version or NEWEST_METADATA_LEVEL
-        now_ms = self.clock()
-        batches = [
-            encode_batch(chunk, lambda kind: record_version(kind, level), now_ms=now_ms)
-            for chunk in in_batches(records, _RECORDS_PER_BATCH)
-        ]
-        self._write(batches, now_ms)
+        chunks, wall_ms = in_batches(records, _RECORDS_PER_BATCH), self._wall_ms()
+        self._write([encode_batch(chunk, lambda kind: record_version(kind, level), now_ms=wall_ms) for chunk in chunks])
 
-    def _write(self, batches: list[bytearray], now_ms: int) -> None:
+    def _wall_ms(self) -> int:
+        return self._wall.at(self.clock())
+
+    def _write(self, batches: list[bytearray]) -> None:
         try:
             for batch in batches:
-                self.log.stage(memoryview(batch), self.epoch, now_ms, COORDINATOR)
+                self.log.stage(memoryview(batch), self.epoch, self.clock(), COORDINATOR)
         except WireError:
             self.log.discard_staged()
             raise
         self.log.write()
-        self.snapshots.appended(sum(map(len, batches)), now_ms)
+        self.snapshots.appended(sum(map(len, batches)))
         self._mark_dirty(self.log)
 
     # ---- committing ----
@@ -500,11 +499,10 @@ class MetadataLog:
 
     def _take_office(self, change: LeaderChange) -> None:
         self._take_over()
-        now_ms = self.clock()
         controls = [leader_control(change.leader_id, change.voters.ids, change.granting)]
         if self.log.end_offset == 0:
             controls += controls_of(self.voters.newest)
-        self._write_controls(controls, now_ms)
+        self._write_controls(controls)
         records: list[Any] = []
         if self._working.transaction_start is not None:
             from logctl.wire.stored.abort_transaction_record import AbortTransactionRecord
@@ -515,11 +513,11 @@ class MetadataLog:
         if records:
             self.decide(lambda controller: Decision(records, None), lambda decision: None)
 
-    def _write_controls(self, controls: list[ControlRecord], now_ms: int) -> None:
+    def _write_controls(self, controls: list[ControlRecord]) -> None:
         first = self.log.end_offset
-        self._write([encode_control_batch(controls, now_ms=now_ms)], now_ms)
+        self._write([encode_control_batch(controls, now_ms=self._wall_ms())])
         if note_controls(self.voters, first, controls):
-            self.raft.voters_changed(self.voters.voters, now_ms)
+            self.raft.voters_changed(self.voters.voters, self.clock())
 
     def _take_over(self) -> None:
         """What earlier leaders have written and may not be committed yet: decisions build on it, and it is

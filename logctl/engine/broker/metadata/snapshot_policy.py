@@ -13,6 +13,7 @@ from typing import NamedTuple
 
 from logctl.engine.broker.metadata.batches import ControlRecord
 from logctl.engine.broker.metadata.snapshots import OffsetAndEpoch, encode_snapshot, list_snapshots
+from logctl.engine.broker.wall_clock import WallClock
 from logctl.engine.controller.image import Image
 from logctl.engine.controller.snapshot import image_records
 from logctl.engine.controller.versions import record_version
@@ -65,6 +66,7 @@ class SnapshotKeeper:
         log: Log,
         options: Options,
         clock: Callable[[], int],
+        wall: WallClock,
         notes: list[str],
         since_bytes: int,
     ) -> None:
@@ -77,17 +79,23 @@ class SnapshotKeeper:
         self._log = log
         self._options = options
         self._clock = clock
+        self._wall = wall
         self._notes = notes
         self._last_append_ms = self._last_snapshot_ms = clock()
         self._runs = False
 
-    def appended(self, size_bytes: int, now_ms: int) -> None:
+    def appended(self, size_bytes: int) -> None:
         self.since_bytes += size_bytes
-        self._last_append_ms = now_ms
+        self._last_append_ms = self._clock()
 
     @property
     def are_many_bytes_behind(self) -> bool:
         return self.since_bytes >= self._options.snapshot_interval_bytes
+
+    @property
+    def is_worthwhile_at_stop(self) -> bool:
+        """Whether writing a snapshot at the stop is quicker than replaying the log at the next start."""
+        return self.since_bytes >= 256 << 10
 
     def due_ms(self) -> int | None:
         """By the clock; None when there is nothing new, or the clock does not count."""
@@ -104,11 +112,8 @@ class SnapshotKeeper:
         self._runs = True
         self.since_bytes = 0
         self._last_snapshot_ms = self._clock()
-        self.run(
-            SnapshotTask(
-                self._disk, self._path, snapshot, image, self._last_append_ms, self._clock(), controls
-            )
-        )
+        appended_ms, created_ms = self._wall.at(self._last_append_ms), self._wall.at(self._last_snapshot_ms)
+        self.run(SnapshotTask(self._disk, self._path, snapshot, image, appended_ms, created_ms, controls))
 
     def _run_here(self, task: SnapshotTask) -> None:
         try:

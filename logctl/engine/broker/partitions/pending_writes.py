@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from errno import EIO
 from typing import TYPE_CHECKING
 
+from logctl.engine.broker.wall_clock import WallClock
 from logctl.engine.log.disk import DiskFault
 
 if TYPE_CHECKING:
@@ -46,7 +47,9 @@ class Appends:
     `owners` holds, for each log that may be flushed, the function to call when its flushed end has moved.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, wall: WallClock | None = None) -> None:
+        self.wall = wall or WallClock()
+        """Logs take the wall time."""
         self.staged: list[Replica] = []
         self.dirty: set[Log] = set()
         self.owners: dict[Log, Callable[[], None]] = {}

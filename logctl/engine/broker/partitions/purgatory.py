@@ -87,8 +87,8 @@ class DelayedOperationPurgatory:
     """All parked requests of a node."""
 
     def __init__(self) -> None:
-        self.faults: list[tuple[Request[Any], Exception]] = []
-        """Requests that could not be answered because of a fault of the node; the server empties it."""
+        self.faults: list[tuple[object, Exception]] = []
+        """Requests, or operations without a request, that met a fault of the node; the server empties it."""
         self.decided: list[DelayedResponse] = []
         """Produce responses that are decided; the server empties it at the end of the tick."""
         self._pending_batches: dict[PendingBatches, None] = {}
@@ -164,7 +164,7 @@ class DelayedOperationPurgatory:
         self.pending_due_ms = min((due_ms for due_ms in dues.values() if due_ms is not None), default=NEVER_MS)
 
     def expire_all(self, now_ms: int) -> None:
-        """Answer all requests: the clock was set back, or the node stops."""
+        """Answer all requests: the node stops."""
         for parked in list(self._by_request.values()):
             self._give_up(parked, now_ms)
         self._expire_pending(None)

@@ -293,7 +293,7 @@ class Replica(WatchKey):
                 errors.NOT_ENOUGH_REPLICAS,
                 f"The partition has {len(self.isr)} replica(s) in sync, but min.insync.replicas is {wanted}",
             )
-        appended = self.log.stage(batches, self.leader_epoch, now_ms, CLIENT)
+        appended = self.log.stage(batches, self.leader_epoch, now_ms + self._appends.wall.ahead_ms, CLIENT)
         if appended.duplicate:
             if self.durable and self.log.flushed_end <= appended.last_offset:
                 self._appends.dirty.add(self.log)
@@ -311,7 +311,7 @@ class Replica(WatchKey):
             raise WireError(self.refusal)
         if self.short_of_isr:
             raise WireError(errors.NOT_ENOUGH_REPLICAS)
-        appended = self.log.stage(batch, self.leader_epoch, now_ms, COORDINATOR)
+        appended = self.log.stage(batch, self.leader_epoch, now_ms + self._appends.wall.ahead_ms, COORDINATOR)
         if self._appends.traffic is not None:
             self._appends.traffic[self.topic_id].appended(len(batch), appended)
         if not self._staged:
@@ -320,7 +320,7 @@ class Replica(WatchKey):
 
     def copy(self, batches: memoryview, now_ms: int) -> None:
         """Stage what the leader sent. Raises WireError when it does not go on where the log ends."""
-        self.log.stage(batches, self.leader_epoch, now_ms, REPLICATION)
+        self.log.stage(batches, self.leader_epoch, now_ms + self._appends.wall.ahead_ms, REPLICATION)
         self.log.producers.forget_stable(self.high_watermark)
         if not self._staged:
             self._staged = True
@@ -473,13 +473,13 @@ class Replica(WatchKey):
     def begin_anew(self, offset: int, now_ms: int) -> None:
         """The leader has nothing below `offset` any more. Durable on return. Raises DiskFault."""
         self._drop_staged()
-        self.log.truncate_fully_at(offset, now_ms)
+        self.log.truncate_fully_at(offset, self._appends.wall.at(now_ms))
         self.high_watermark = offset
 
     def restart_behind(self, part: RemotePart, now_ms: int) -> None:
         """The leader has these records only in remote storage. Durable on return. Raises DiskFault."""
         self._drop_staged()
-        self.log.restart_behind(part, now_ms)
+        self.log.restart_behind(part, self._appends.wall.at(now_ms))
         self.high_watermark = part.end_offset
 
     # Reading.

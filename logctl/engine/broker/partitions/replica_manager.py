@@ -71,6 +71,7 @@ class ReplicaManager:
         self._files = OpenFiles(disk)
         self._rules = rules
         self._appends = appends
+        self.wall = appends.wall
         self._waiting = waiting
         self._log_event = log_event
         self.new_id = new_id
@@ -326,7 +327,7 @@ class ReplicaManager:
                 location.place,
                 replica.topic_id,
                 location.directory,
-                self._now_ms,
+                self.wall.at(self._now_ms),
                 replica.closed_at,
                 takes_back=takes_back,
             )
