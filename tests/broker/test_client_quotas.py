@@ -61,13 +61,6 @@ def test_old_samples_are_forgotten() -> None:
     assert usage.is_idle(START_MS + 4500)
 
 
-def test_a_clock_that_is_set_back_starts_a_new_window() -> None:
-    usage = QuotaUsage(100.0, samples=11, sample_ms=1000)
-    usage.record(5000, START_MS)
-    assert usage.record(10, START_MS - 500_000) == 0
-    assert usage.total == 10
-
-
 def test_a_changed_limit_holds_for_what_was_used_before() -> None:
     table = QuotaTable(PRODUCED, QuotaUsage, 11, 1000)
     assert table.configure({EVERYBODY: {PRODUCED: 100.0}})

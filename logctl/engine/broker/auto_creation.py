@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.engine.broker.transactions.coordinator import TRANSACTION_TOPIC
+from logctl.engine.controller.names import TRANSACTION_TOPIC
 from logctl.tier.names import METADATA_TOPIC
 from logctl.wire import errors
 from logctl.wire.messages.create_topics import CreatableTopic, CreatableTopicConfig, CreateTopicsRequest

@@ -50,6 +50,7 @@ class Controller(NamedTuple):
 
     image: Image
     now_ms: int
+    """The wall time."""
     next_offset: int
     new_uuid: Callable[[], bytes]
     rules: ControllerSettings = ControllerSettings()

@@ -11,7 +11,8 @@ from logctl.wire.errors import WireError
 
 MAX_LENGTH: Final = 249
 METADATA_TOPIC: Final = "__cluster_metadata"
-INTERNAL_TOPICS: Final = frozenset({"__consumer_offsets", "__transaction_state", "__share_group_state"})
+TRANSACTION_TOPIC: Final = "__transaction_state"
+INTERNAL_TOPICS: Final = frozenset({"__consumer_offsets", TRANSACTION_TOPIC, "__share_group_state"})
 _LEGAL: Final = re.compile(r"[a-zA-Z0-9._-]+")
 
 

@@ -158,8 +158,9 @@ class RetainedLog(Appender):
         return self._trash[0][0] if self._trash else None
 
     def purge_deleted(self, now_ms: int) -> None:
-        """Remove files renamed to `*.deleted` whose file.delete.delay.ms has passed. Raises DiskFault."""
-        while self._trash and self._trash[0][0] <= now_ms:
+        """Remove files renamed to `*.deleted` whose file.delete.delay.ms has passed, or began before the clock was set
+        back. Raises DiskFault."""
+        while self._trash and not 0 < self._trash[0][0] - now_ms <= self._config.file_delete_delay_ms:
             self._disk.remove(self._trash[0][1])
             self._trash.pop(0)
 

@@ -76,8 +76,8 @@ def of_transactions(coordinator: TransactionCoordinator, now_ms: int) -> list[Fa
         shards = [partition.shard for partition in coordinator.coordinators()]
     except WireError:
         return [ended]
-    starts_ms = [transaction.started_ms for shard in shards for transaction in shard.unfinished.values()]
-    age_ms = max(now_ms - min([start_ms for start_ms in starts_ms if start_ms >= 0], default=now_ms), 0)
+    starts_ms = [transaction.began_ms for shard in shards for transaction in shard.unfinished.values()]
+    age_ms = now_ms - min(starts_ms, default=now_ms)
     return [
         ended,
         gauge("transactions_open", "Unfinished transactions that this broker coordinates.", len(starts_ms)),

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.engine.broker.transactions.coordinator import TRANSACTION_TOPIC
+from logctl.engine.controller.names import TRANSACTION_TOPIC
 from logctl.engine.simulation.client_ledger import ensure
 
 if TYPE_CHECKING:
@@ -66,7 +66,12 @@ class CoordinatorInvariants:
         from logctl.engine.simulation.cluster_invariants import batches_of
 
         fresh = CoordinatorPartition(
-            coordinator.replica, coordinator._topic, coordinator._new_shard, coordinator._waiting, lambda message: None
+            coordinator.replica,
+            coordinator._topic,
+            coordinator._new_shard,
+            coordinator._waiting,
+            coordinator._wall,
+            lambda message: None,
         )
         log = coordinator.replica.log
         for _, data in batches_of(log, log.start_offset, log.end_offset):

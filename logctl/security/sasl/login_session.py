@@ -90,29 +90,31 @@ class LoginSession:
         """A mechanism was chosen, and its exchange is not complete."""
         return self._exchange is not None
 
-    def respond(self, token: bytes, now_ms: int) -> bytes:
-        """The answer to a token of the client. Raises LoginFailed."""
+    def respond(self, token: bytes, now_ms: int, wall_ahead_ms: int = 0) -> bytes:
+        """The answer to a token of the client. Sessions run on the clock of `now_ms`; tokens expire by the wall clock,
+        which is `wall_ahead_ms` ahead. Raises LoginFailed."""
         exchange = self._exchange
         assert exchange is not None
         try:
-            answer = exchange.respond(token, now_ms)
+            answer = exchange.respond(token, now_ms + wall_ahead_ms)
         except ValueError:
             raise self._refused(f"invalid credentials with SASL mechanism {self._mechanism}") from None
         except LoginFailed as failure:
             raise self._refused(str(failure)) from None
         if exchange.result is not None:
-            self._begin_session(exchange.result, now_ms)
+            self._begin_session(exchange.result, now_ms, wall_ahead_ms)
         return answer
 
-    def _begin_session(self, result: Authenticated, now_ms: int) -> None:
+    def _begin_session(self, result: Authenticated, now_ms: int, wall_ahead_ms: int) -> None:
         if self.user not in (None, result.user):
             raise self._refused("re-authentication must be by the user of the connection's first login")
-        if result.expires_ms is not None and result.expires_ms <= now_ms:
+        expires_ms = None if result.expires_ms is None else result.expires_ms - wall_ahead_ms
+        if expires_ms is not None and expires_ms <= now_ms:
             raise self._refused("the token used for the SASL login has expired")
         self.user, self.by_token, self._exchange = result.user, result.by_token, None
         session_max_ms = self.rules.session_max_ms.get(self._mechanism, 0)
         latest_ms = now_ms + session_max_ms if session_max_ms > 0 else None
-        self.ends_ms = min((end for end in (latest_ms, result.expires_ms) if end is not None), default=None)
+        self.ends_ms = min((end for end in (latest_ms, expires_ms) if end is not None), default=None)
 
     def _refused(self, reason: str) -> LoginFailed:
         self.failure, self._exchange = reason, None

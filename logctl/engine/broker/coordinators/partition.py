@@ -29,6 +29,7 @@ from logctl.wire.schema import Message
 if TYPE_CHECKING:
     from logctl.engine.broker.partitions.purgatory import DelayedOperationPurgatory
     from logctl.engine.broker.partitions.replica import Replica
+    from logctl.engine.broker.wall_clock import WallClock
 
 LOAD_SLICE_BYTES: Final = 256 << 10
 BATCH_BYTES: Final = 512 << 10
@@ -75,6 +76,7 @@ class CoordinatorPartition(Generic[ShardType]):
         topic: CoordinatorTopic,
         new_shard: Callable[[], ShardType],
         waiting: DelayedOperationPurgatory,
+        wall: WallClock,
         log_event: Callable[[str], None],
     ) -> None:
         self.replica = replica
@@ -83,6 +85,7 @@ class CoordinatorPartition(Generic[ShardType]):
         self._topic = topic
         self._new_shard = new_shard
         self._waiting = waiting
+        self._wall = wall
         self._log_event = log_event
         self._codec = compression.NAMES[topic.codec]
         self._due: deque[_Due] = deque()
@@ -110,12 +113,12 @@ class CoordinatorPartition(Generic[ShardType]):
         found = log.read(self._position, LOAD_SLICE_BYTES, log.written_end, minimum_one_batch=True)
         data = found.file.pread(found.length, found.position) if found.file is not None else b""
         for batch in iter_batches(data):
-            self._replay_batch(batch, now_ms)
+            self._replay_batch(batch, self._wall.at(now_ms))
         if self._position >= log.written_end or not data:
             self._begin(now_ms)
         return len(data)
 
-    def _replay_batch(self, batch: memoryview, now_ms: int) -> None:
+    def _replay_batch(self, batch: memoryview, wall_ms: int) -> None:
         header = read_batch_header(batch)
         self._position = header.base_offset + header.last_offset_delta + 1
         if header.is_control:
@@ -126,7 +129,7 @@ class CoordinatorPartition(Generic[ShardType]):
         for record in iter_records(batch):
             self._loaded_records += 1
             try:
-                self.shard.replay_record(record.key, record.value, now_ms, producer_id)
+                self.shard.replay_record(record.key, record.value, wall_ms, producer_id, record.offset)
             except (MalformedMessage, ValueError) as error:
                 self._log_event(f"{self.name}: the coordinator skipped the record at offset {record.offset}: {error}")
 
@@ -135,7 +138,7 @@ class CoordinatorPartition(Generic[ShardType]):
         if self._loaded_records:
             content = f"{self.shard.count()} {self._topic.content}"
             self._log_event(f"The coordinator has loaded {self.name}: {self._loaded_records} records, {content}")
-        result = CoordinatorResult(now_ms)
+        result = CoordinatorResult(now_ms, self._wall.ahead_ms)
         self.shard.loaded(result)
         self.finish(result)
 
@@ -150,7 +153,7 @@ class CoordinatorPartition(Generic[ShardType]):
     def close(self, now_ms: int, code: int = errors.NOT_COORDINATOR) -> None:
         """This node does not coordinate the partition any more: fail all waiting requests."""
         self.loading = True  # first, because a failed request may be submitted again at once
-        result = CoordinatorResult(now_ms)
+        result = CoordinatorResult(now_ms, self._wall.ahead_ms)
         self.shard.unload(result)
         for reply, response in result.answers:
             reply(response)
@@ -167,7 +170,7 @@ class CoordinatorPartition(Generic[ShardType]):
         """Append the records and let the responses wait for them. Raises WireError when the log refuses; the shard is
         loading again then, and all responses are errors."""
         if result.entries:
-            encoded = [self.shard.encode(entry, result.now_ms) for entry in result.entries]
+            encoded = [self.shard.encode(entry, result.wall_ms) for entry in result.entries]
             try:
                 self._append(encoded, result)
             except WireError as error:

@@ -42,10 +42,12 @@ class CoordinatorResult:
     """`entries` to append, in order; `answers` to give once they are durable. With a `producer_id` the entries are
     part of that producer's transaction."""
 
-    __slots__ = ("answers", "entries", "now_ms", "producer_epoch", "producer_id")
+    __slots__ = ("answers", "entries", "now_ms", "producer_epoch", "producer_id", "wall_ms")
 
-    def __init__(self, now_ms: int) -> None:
+    def __init__(self, now_ms: int, wall_ahead_ms: int = 0) -> None:
         self.now_ms = now_ms
+        self.wall_ms = now_ms + wall_ahead_ms
+        """For times that are stored; timers use `now_ms`."""
         self.entries: list[RecordToAppend] = []
         self.answers: list[tuple[PendingReply, Any]] = []
         self.producer_id = self.producer_epoch = -1

@@ -49,6 +49,7 @@ class CoordinatorRuntime(Generic[ShardType]):
         self._topic = topic
         self._node_id = node_id
         self._replicas = replicas
+        self._wall = replicas.wall
         self._waiting = waiting
         self._log_event = partial(log_event, topic.content)
         self._coordinators: dict[int, CoordinatorPartition[ShardType]] = {}
@@ -58,7 +59,7 @@ class CoordinatorRuntime(Generic[ShardType]):
         self._expiry_due_ms = 0
         self._to_expire: list[int] = []
 
-    def _new_shard(self) -> ShardType:
+    def _new_shard(self, replica: Replica) -> ShardType:
         raise NotImplementedError
 
     def _expiry_interval_ms(self) -> int:
@@ -99,7 +100,8 @@ class CoordinatorRuntime(Generic[ShardType]):
         """An empty partition serves at once. The import is late, so that a node without the topic starts sooner."""
         from logctl.engine.broker.coordinators.partition import CoordinatorPartition
 
-        coordinator = CoordinatorPartition(replica, self._topic, self._new_shard, self._waiting, self._log_event)
+        new_shard = partial(self._new_shard, replica)
+        coordinator = CoordinatorPartition(replica, self._topic, new_shard, self._waiting, self._wall, self._log_event)
         self._coordinators[replica.partition] = coordinator
         if replica.log.start_offset == replica.log.written_end:
             coordinator.load(now_ms)
@@ -157,7 +159,7 @@ class CoordinatorRuntime(Generic[ShardType]):
         """Take one step in the key's shard. The response that `act` returns, and those in the result, are sent once the
         step's records are durable. Raises WireError when the step is refused."""
         coordinator = self.coordinator(key)
-        result = CoordinatorResult(now_ms)
+        result = CoordinatorResult(now_ms, self._wall.ahead_ms)
         try:
             response = act(coordinator.shard, result)
             if response is not None:
@@ -170,7 +172,7 @@ class CoordinatorRuntime(Generic[ShardType]):
     ) -> tuple[CoordinatorPartition[ShardType], Result]:
         """As `run`, but the caller responds, with `when_durable` of the coordinator."""
         coordinator = self.coordinator(key)
-        result = CoordinatorResult(now_ms)
+        result = CoordinatorResult(now_ms, self._wall.ahead_ms)
         try:
             response = act(coordinator.shard, result)
         finally:
@@ -196,7 +198,7 @@ class CoordinatorRuntime(Generic[ShardType]):
         act: Callable[[ShardType, CoordinatorResult], None],
     ) -> None:
         """A step without a request."""
-        result = CoordinatorResult(now_ms)
+        result = CoordinatorResult(now_ms, self._wall.ahead_ms)
         act(coordinator.shard, result)
         self._settle(coordinator, result)
 

@@ -29,7 +29,7 @@ class CoordinatorShard(Protocol):
     def encode(self, entry: RecordToAppend, timestamp: int) -> NewRecord:
         """The entry as a record of the topic."""
 
-    def replay_record(self, key: Any, value: Any, now_ms: int, producer_id: int = -1) -> None:
+    def replay_record(self, key: Any, value: Any, wall_ms: int, producer_id: int = -1, offset: int = -1) -> None:
         """Apply a record of the log. `producer_id` is that of a transactional batch. Raises MalformedMessage."""
 
     def replay_marker(self, producer_id: int, commit: bool) -> None:

@@ -117,11 +117,11 @@ class ClassicGroup:
     """One group. `subscribed` are the topics its members read, None when that is not known; `written` is what the log
     says of the group, None while it says nothing (a group that only has offsets)."""
 
-    def __init__(self, group_id: str, now_ms: int) -> None:
+    def __init__(self, group_id: str, wall_ms: int) -> None:
         self.group_id = group_id
         self.state = ClassicGroupState.EMPTY
         self.previous_state = ClassicGroupState.EMPTY
-        self.state_since_ms = now_ms
+        self.state_since_ms = wall_ms
         self.generation = 0
         self.protocol_type: str | None = None
         self.protocol_name: str | None = None
@@ -140,8 +140,8 @@ class ClassicGroup:
     def is_empty(self) -> bool:
         return self.state is ClassicGroupState.EMPTY
 
-    def enter(self, state: ClassicGroupState, now_ms: int) -> None:
-        self.previous_state, self.state, self.state_since_ms = self.state, state, now_ms
+    def enter(self, state: ClassicGroupState, wall_ms: int) -> None:
+        self.previous_state, self.state, self.state_since_ms = self.state, state, wall_ms
 
     # Members.
 
@@ -248,15 +248,15 @@ class ClassicGroup:
     def uses_consumer_protocol(self) -> bool:
         return self.protocol_type == CONSUMER
 
-    def next_generation(self, now_ms: int) -> None:
+    def next_generation(self, wall_ms: int) -> None:
         """The join phase is over: next generation, choose the protocol, wait for the leader's sync."""
         self.generation += 1
         if self.members:
             self.protocol_name = self.choose_protocol()
-            self.enter(ClassicGroupState.COMPLETING, now_ms)
+            self.enter(ClassicGroupState.COMPLETING, wall_ms)
         else:
             self.protocol_name = None
-            self.enter(ClassicGroupState.EMPTY, now_ms)
+            self.enter(ClassicGroupState.EMPTY, wall_ms)
         self.not_synced.clear()
         self.note_subscriptions()
 
@@ -307,9 +307,9 @@ class ClassicGroup:
         return sum(shares) + 200 * len(self.members) <= MOST_RECORD_BYTES
 
     @classmethod
-    def restore(cls, group_id: str, value: GroupMetadataValue, now_ms: int) -> ClassicGroup:
+    def restore(cls, group_id: str, value: GroupMetadataValue, wall_ms: int) -> ClassicGroup:
         """The group that a record describes: stable, or empty when it lists no members."""
-        group = cls(group_id, now_ms if value.current_state_timestamp < 0 else value.current_state_timestamp)
+        group = cls(group_id, wall_ms if value.current_state_timestamp < 0 else value.current_state_timestamp)
         group.generation = value.generation
         group.protocol_type = value.protocol_type or None
         group.protocol_name = value.protocol

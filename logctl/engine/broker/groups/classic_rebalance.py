@@ -243,7 +243,7 @@ class ClassicRebalance:
         self._stop(group.sync_timer)
         group.not_synced.clear()
         first = group.is_empty
-        group.enter(ClassicGroupState.PREPARING, result.now_ms)
+        group.enter(ClassicGroupState.PREPARING, result.wall_ms)
         if first:
             delay_ms = self._context.settings.initial_rebalance_delay_ms
             remaining_ms = max(group.rebalance_timeout_ms - delay_ms, 0)
@@ -279,7 +279,7 @@ class ClassicRebalance:
             # Only absent static members are left: their sessions decide.
             self._start_join_timer(result, group, group.rebalance_timeout_ms, self._join_phase_over)
             return
-        group.next_generation(result.now_ms)
+        group.next_generation(result.wall_ms)
         if group.is_empty:
             self.store(result, group)
         else:
@@ -326,7 +326,7 @@ class ClassicRebalance:
             self._abandon_syncs(result, group, errors.UNKNOWN_SERVER_ERROR)
             self.prepare(result, group)
             return
-        group.enter(ClassicGroupState.STABLE, result.now_ms)
+        group.enter(ClassicGroupState.STABLE, result.wall_ms)
         self.store(result, group)
         for member in group.members.values():
             if member.syncing is not None:

@@ -51,7 +51,7 @@ PartitionCheck = Callable[[OffsetCommitRequestTopic, int], None]
 def _expiry(result: CoordinatorResult, request: OffsetCommitRequest) -> int:
     if request.retention_time_ms == UNSET:
         return UNSET
-    return min(result.now_ms + request.retention_time_ms, FOREVER_MS)
+    return min(result.wall_ms + request.retention_time_ms, FOREVER_MS)
 
 
 def _anything(_topic: OffsetCommitRequestTopic, _partition: int) -> None:
@@ -102,7 +102,7 @@ class Commits:
 
     def _make_group(self, result: CoordinatorResult, group_id: str) -> None:
         if result.entries and group_id not in self._context.groups:
-            self._context.groups[group_id] = ClassicGroup(group_id, result.now_ms)
+            self._context.groups[group_id] = ClassicGroup(group_id, result.wall_ms)
 
     def _commit_one(
         self,
@@ -119,12 +119,12 @@ class Commits:
             partition.committed_offset,
             partition.committed_leader_epoch,
             metadata,
-            result.now_ms,
+            result.wall_ms,
             topic_id=topic.topic_id,
         )
         if expire_timestamp_ms != UNSET:
             # The one version of the record that has an expiry has neither epoch nor topic id.
-            offset = Committed(partition.committed_offset, UNSET, metadata, result.now_ms, expire_timestamp_ms)
+            offset = Committed(partition.committed_offset, UNSET, metadata, result.wall_ms, expire_timestamp_ms)
         self._offsets.put(result, group_id, topic.name, partition.partition_index, offset)
         return errors.NONE
 

@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from logctl.engine.broker.coordinators.partition import CoordinatorPartition
     from logctl.engine.broker.groups.shard import Shard
     from logctl.engine.broker.partitions.purgatory import DelayedOperationPurgatory
+    from logctl.engine.broker.partitions.replica import Replica
     from logctl.engine.broker.partitions.replica_manager import ReplicaManager
     from logctl.wire.messages.offset_commit import OffsetCommitRequest
 
@@ -57,7 +58,7 @@ class GroupCoordinator(CoordinatorRuntime["Shard"]):
     def _overrides(self, group_id: str) -> Mapping[str, str]:
         return self._image.configs.get((ResourceType.GROUP, group_id), {})
 
-    def _new_shard(self) -> Shard:
+    def _new_shard(self, replica: Replica) -> Shard:
         from logctl.engine.broker.groups.shard import Shard
 
         shard = Shard(self.settings, self._timers, self._fresh_id)
@@ -108,7 +109,7 @@ class GroupCoordinator(CoordinatorRuntime["Shard"]):
         is durable. Raises WireError, also when only `run` can word the response."""
         if coordinator.loading or coordinator.replica.refusal or coordinator.has_lost_writes:
             raise WireError(errors.NOT_COORDINATOR)
-        result = CoordinatorResult(now_ms)
+        result = CoordinatorResult(now_ms, self._wall.ahead_ms)
         code = coordinator.shard.commit_one(result, caller, request)
         if code:
             raise WireError(code)
@@ -125,13 +126,11 @@ class GroupCoordinator(CoordinatorRuntime["Shard"]):
     def _on_timer(self, timer: Timer, now_ms: int) -> None:
         """A deadline of a group has come. Timers of groups that were unloaded meanwhile mean nothing."""
         group: Any = timer.arguments[0]
-        coordinator = self._coordinators.get(self.partition_of(group.group_id))
-        if (
-            coordinator is not None
-            and not coordinator.loading
-            and coordinator.shard.groups.get(group.group_id) is group
-        ):
-            self._step(coordinator, now_ms, lambda _shard, result: timer.act(result, *timer.arguments))
+        # Not by the hash of the id, which names another partition if the topic has been enlarged.
+        for coordinator in self._coordinators.values():
+            if coordinator.shard.groups.get(group.group_id) is group and not coordinator.loading:
+                self._step(coordinator, now_ms, lambda _shard, result: timer.act(result, *timer.arguments))
+                return
 
     def _expiry_interval_ms(self) -> int:
         return self.settings.offsets_retention_check_interval_ms

@@ -146,7 +146,7 @@ class Migration:
         for member_id in list(group.members):
             for timer in group.forget_timers(member_id):
                 self._context.timers.stop(timer)
-        classic = ClassicGroup(group.group_id, result.now_ms)
+        classic = ClassicGroup(group.group_id, result.wall_ms)
         classic.generation = group.epoch
         for member in group.members.values():
             if member.member_id not in left:

@@ -195,14 +195,14 @@ class CommittedOffsets:
             if selects(group_id, topic, offset) and self.is_pending(group_id, topic, partition):
                 self.drop(result, group_id, topic, partition)
 
-    def expire(self, result: CoordinatorResult, group_id: str, expiry: Expiry, now_ms: int, retention_ms: int) -> bool:
+    def expire(self, result: CoordinatorResult, group_id: str, expiry: Expiry, wall_ms: int, retention_ms: int) -> bool:
         """Drop what has expired; answers whether the group has no offsets any more."""
         reads = expiry.reads
         for topic, partition in list(self._places(group_id)):
             if reads is None or topic in reads or self.is_pending(group_id, topic, partition):
                 continue
             offset = self.by_group[group_id][topic][partition]
-            if _has_expired(offset, expiry.base_ms, now_ms, retention_ms):
+            if _has_expired(offset, expiry.base_ms, wall_ms, retention_ms):
                 self.drop(result, group_id, topic, partition)
         return group_id not in self.by_group and not any(group_id in groups for groups in self.pending.values())
 
@@ -222,8 +222,8 @@ def _remove_from(groups: dict[str, dict[str, dict[int, Any]]], group_id: str, to
         groups.pop(group_id, None)
 
 
-def _has_expired(offset: Committed, base_ms: int | None, now_ms: int, retention_ms: int) -> bool:
+def _has_expired(offset: Committed, base_ms: int | None, wall_ms: int, retention_ms: int) -> bool:
     if offset.expire_timestamp_ms != NO_EXPIRY:
-        return now_ms >= offset.expire_timestamp_ms
+        return wall_ms >= offset.expire_timestamp_ms
     since_ms = offset.commit_timestamp_ms if base_ms is None else base_ms
-    return now_ms - since_ms >= retention_ms
+    return wall_ms - since_ms >= retention_ms

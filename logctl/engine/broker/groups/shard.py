@@ -97,26 +97,26 @@ class Shard:
     def count(self) -> int:
         return len(self.groups)
 
-    def replay_record(self, key: Any, value: Any, now_ms: int, producer_id: int = -1) -> None:
+    def replay_record(self, key: Any, value: Any, wall_ms: int, producer_id: int = -1, offset: int = -1) -> None:
         """Take in one record of the log. Raises MalformedMessage."""
         entry = records.decode(key, value)
         if entry is not None:
-            self.replay(entry, now_ms, producer_id)
+            self.replay(entry, wall_ms, producer_id)
 
-    def replay(self, entry: RecordToAppend, now_ms: int, producer_id: int = -1) -> None:
+    def replay(self, entry: RecordToAppend, wall_ms: int, producer_id: int = -1) -> None:
         key, value = entry
         if isinstance(key, OffsetCommitKey):
             self.offsets.replay(key, value, producer_id)  # type: ignore[arg-type]
             if value is not None and key.group not in self.groups:
-                self.groups[key.group] = ClassicGroup(key.group, now_ms)
+                self.groups[key.group] = ClassicGroup(key.group, wall_ms)
         elif isinstance(key, GroupMetadataKey):
-            self._replay_classic(key.group, value, now_ms)
+            self._replay_classic(key.group, value, wall_ms)
         else:
             self._replay_consumer(entry)
 
-    def _replay_classic(self, group_id: str, value: Any, now_ms: int) -> None:
+    def _replay_classic(self, group_id: str, value: Any, wall_ms: int) -> None:
         if value is not None:
-            self.groups[group_id] = ClassicGroup.restore(group_id, value, now_ms)
+            self.groups[group_id] = ClassicGroup.restore(group_id, value, wall_ms)
         elif isinstance(self.groups.get(group_id), ClassicGroup):
             del self.groups[group_id]
 
@@ -194,7 +194,7 @@ class Shard:
         if group is not None:
             self._rounds.join(result, group, caller, request, reply)
             return
-        group = self.groups[request.group_id] = ClassicGroup(request.group_id, result.now_ms)
+        group = self.groups[request.group_id] = ClassicGroup(request.group_id, result.wall_ms)
         self._rounds.join(result, group, caller, request, reply)
         if group.members or group.pending:
             self._rounds.store(result, group)
@@ -303,7 +303,7 @@ class Shard:
             expiry = expiry_of(group)
             if expiry is None:
                 continue
-            nothing_left = self.offsets.expire(result, group_id, expiry, result.now_ms, retention_ms)
+            nothing_left = self.offsets.expire(result, group_id, expiry, result.wall_ms, retention_ms)
             if nothing_left and group.is_empty:
                 self._bury(result, group)
 

@@ -85,7 +85,7 @@ class TargetAssignmentBuilder:
         for regex, topics in found.items():
             before = group.regexes.get(regex)
             changed |= topics != (before.topics if before else frozenset())
-            resolved = ResolvedRegex(topics, self._context.image_version, result.now_ms)
+            resolved = ResolvedRegex(topics, self._context.image_version, result.wall_ms)
             records.put_regex(result, group, regex, resolved)
         return changed
 
@@ -96,10 +96,10 @@ class TargetAssignmentBuilder:
         within ten seconds. Answers whether any matches something else than before."""
         if not group.regexes:
             return False
-        last_ms = max(resolved.timestamp for resolved in group.regexes.values())
+        age_ms = result.wall_ms - max(resolved.timestamp for resolved in group.regexes.values())
         seen = min(resolved.version for resolved in group.regexes.values())
-        is_old = result.now_ms > last_ms + self._context.settings.regex_refresh_interval_ms
-        if result.now_ms <= last_ms + REGEX_REFRESH_MIN_MS or not (is_old or seen < self._context.topics_version):
+        is_old = not 0 <= age_ms <= self._context.settings.regex_refresh_interval_ms  # negative: by another clock
+        if 0 <= age_ms <= REGEX_REFRESH_MIN_MS or not (is_old or seen < self._context.topics_version):
             return False
         try:
             return self.put_resolved(result, group, self._match(list(group.regexes), shows_topic))
@@ -118,12 +118,12 @@ class TargetAssignmentBuilder:
         if group.epoch <= group.assignment_epoch:
             return
         interval_ms = self._context.settings.assignment_interval_ms(group.group_id)
-        if group.assignment_timestamp and interval_ms and result.now_ms < group.assignment_timestamp + interval_ms:
+        if group.assignment_timestamp and 0 <= result.wall_ms - group.assignment_timestamp < interval_ms:
             return
         for member_id, target in self._new_targets(group).items():
             if group.targets.get(member_id) != target:
                 records.put_target(result, group, member_id, target)
-        records.put_target_epoch(result, group, group.epoch, result.now_ms)
+        records.put_target_epoch(result, group, group.epoch, result.wall_ms)
 
     def _new_targets(self, group: ConsumerGroup) -> dict[str, dict[bytes, frozenset[int]]]:
         wishes = {

@@ -79,13 +79,13 @@ def _partition(
 def _voter(broker: Broker, voter: VoterNode, now_ms: int) -> ReplicaState:
     if voter.node_id == broker.node_id:
         return _own(broker, voter.directory_id, now_ms)
-    return _state(voter.node_id, voter.directory_id, broker.metadata.raft.progress_of(voter.node_id))
+    return _state(broker, voter.node_id, voter.directory_id, broker.metadata.raft.progress_of(voter.node_id))
 
 
 def _observers(broker: Broker, now_ms: int) -> list[ReplicaState]:
     """Observers; the leader itself after its removal from the voters."""
     raft = broker.metadata.raft
-    found = [_state(*who, seen) for who, seen in sorted(raft.observers(now_ms, OBSERVED_MS).items())]
+    found = [_state(broker, *who, seen) for who, seen in sorted(raft.observers(now_ms, OBSERVED_MS).items())]
     return found if raft.is_voter else [_own(broker, raft.directory_id, now_ms), *found]
 
 
@@ -95,20 +95,20 @@ def _own(broker: Broker, directory_id: bytes, now_ms: int) -> ReplicaState:
         replica_id=broker.node_id,
         replica_directory_id=directory_id,
         log_end_offset=broker.metadata.log_end,
-        last_fetch_timestamp=now_ms,
-        last_caught_up_timestamp=now_ms,
+        last_fetch_timestamp=broker.wall.at(now_ms),
+        last_caught_up_timestamp=broker.wall.at(now_ms),
     )
 
 
-def _state(node_id: int, directory_id: bytes, seen: VoterProgress | None) -> ReplicaState:
+def _state(broker: Broker, node_id: int, directory_id: bytes, seen: VoterProgress | None) -> ReplicaState:
     if seen is None:
         return ReplicaState(replica_id=node_id, replica_directory_id=directory_id, log_end_offset=-1)
     return ReplicaState(
         replica_id=node_id,
         replica_directory_id=directory_id,
         log_end_offset=seen.offset,
-        last_fetch_timestamp=seen.fetched_ms,
-        last_caught_up_timestamp=seen.caught_up_ms,
+        last_fetch_timestamp=broker.wall.at(seen.fetched_ms) if seen.fetched_ms >= 0 else -1,
+        last_caught_up_timestamp=broker.wall.at(seen.caught_up_ms) if seen.caught_up_ms >= 0 else -1,
     )
 
 

@@ -53,11 +53,23 @@ def handle(
             found.setdefault(replica.topic, []).append(_described(broker, replica))
     response = _of_broker(broker, has_tiered_topics=bool(found))
     response.topics = [TieredTopicState(name, partitions) for name, partitions in found.items()]
+    _to_wall_times(broker, response)
     if not broker.authorization.may_on_cluster(request, AclOperation.DESCRIBE_CONFIGS):
         response.url = None
         for failure in response.failures + [one for states in found.values() for at in states for one in at.failures]:
             failure.message, failure.hint = _HIDDEN, ""
     return response
+
+
+def _to_wall_times(broker: Broker, response: DescribeTieredStorageResponse) -> None:
+    """Convert the monotonic times in the response; -1 means none."""
+    states = [state for topic in response.topics for state in topic.partitions]
+    for state in states:
+        if state.waiting_since_ms >= 0:
+            state.waiting_since_ms = broker.wall.at(state.waiting_since_ms)
+    for failure in response.failures + [failure for state in states for failure in state.failures]:
+        if failure.since_ms >= 0:
+            failure.since_ms = broker.wall.at(failure.since_ms)
 
 
 def _of_broker(broker: Broker, *, has_tiered_topics: bool) -> DescribeTieredStorageResponse:

@@ -15,7 +15,7 @@ from logctl.engine.broker.auto_creation import create_missing
 from logctl.engine.broker.endpoints import endpoint_for
 from logctl.engine.broker.groups.names import OFFSETS_TOPIC, partition_for
 from logctl.engine.broker.request import PARKED, Answer, Request
-from logctl.engine.broker.transactions.coordinator import TRANSACTION_TOPIC
+from logctl.engine.controller.names import TRANSACTION_TOPIC
 from logctl.security.acl import AclOperation, AclResource
 from logctl.wire import errors
 from logctl.wire.errors import WireError

@@ -34,4 +34,5 @@ def handle(broker: Broker, request: Request[HeartbeatRequest], now_ms: int) -> H
         if error.code == errors.COORDINATOR_LOAD_IN_PROGRESS:
             return HeartbeatResponse()
         raise
-    return HeartbeatResponse(error_code=coordinator.shard.heartbeat(CoordinatorResult(now_ms), body))
+    result = CoordinatorResult(now_ms, broker.wall.ahead_ms)
+    return HeartbeatResponse(error_code=coordinator.shard.heartbeat(result, body))

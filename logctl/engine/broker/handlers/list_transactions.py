@@ -35,7 +35,7 @@ def handle(broker: Broker, request: Request[ListTransactionsRequest], now_ms: in
         for transaction in coordinator.shard.transactions.values()
         if (not states or _LABELS[transaction.state] in states)
         and (not producer_ids or transaction.producer_id in producer_ids)
-        and (body.duration_filter < 0 or now_ms - transaction.started_ms > body.duration_filter)
+        and (body.duration_filter < 0 or broker.wall.at(now_ms) - transaction.started_ms > body.duration_filter)
         and broker.shows(request, AclResource.TRANSACTIONAL_ID, transaction.transactional_id)
     ]
     if body.transactional_id_pattern:

@@ -30,7 +30,7 @@ def handle(broker: Broker, request: Request[SaslAuthenticateRequest], now_ms: in
         message = "SaslAuthenticate must follow SaslHandshake on a SASL listener"
         return SaslAuthenticateResponse(error_code=errors.ILLEGAL_SASL_STATE, error_message=message, auth_bytes=b"")
     try:
-        token = login.respond(bytes(request.body.auth_bytes), now_ms)
+        token = login.respond(bytes(request.body.auth_bytes), now_ms, broker.wall.ahead_ms)
     except LoginFailed as failure:
         code = errors.SASL_AUTHENTICATION_FAILED
         return SaslAuthenticateResponse(error_code=code, error_message=str(failure), auth_bytes=b"")

@@ -157,6 +157,7 @@ class LogCleaner:
         self.offsets_segment_bytes = 8 << 20
         """How large a segment of `__consumer_offsets` becomes."""
         self._replicas = replicas
+        self._wall = replicas.wall
         self._log_event = log_event
         self._triggered: dict[Replica, int] = {}
         """The offset up to which cleaning of a log was requested."""
@@ -177,7 +178,7 @@ class LogCleaner:
         if log.failed is not None:
             return None
         place = LogPosition(replica.topic, replica.partition)
-        return measure(log, directory.compacted_to(place), replica.last_stable_offset, now_ms)
+        return measure(log, directory.compacted_to(place), replica.last_stable_offset, self._wall.at(now_ms))
 
     def is_triggered(self, replica: Replica) -> bool:
         return replica in self._triggered
@@ -185,7 +186,7 @@ class LogCleaner:
     def trigger(self, replica: Replica, now_ms: int) -> None:
         """Clean the log soon, up to where it ends now. Raises DiskFault, WireError."""
         log = replica.log
-        log.roll(now_ms)
+        log.roll(self._wall.at(now_ms))
         self.failures.pop(replica, None)
         self._triggered[replica] = log.end_offset
         self._due_ms = now_ms
@@ -259,8 +260,8 @@ class LogCleaner:
             if self._is_cleanable(replica, now_ms):
                 if self._triggered.get(replica, 0) > replica.log.end_offset:
                     del self._triggered[replica]
-                if self._needs_segment(replica, now_ms):
-                    replica.log.roll(now_ms)
+                if self._needs_segment(replica, self._wall.at(now_ms)):
+                    replica.log.roll(self._wall.at(now_ms))
                 found = self.measure(replica, now_ms)
         if found is None:
             self._triggered.pop(replica, None)
@@ -278,14 +279,14 @@ class LogCleaner:
             and (replica.awake or self._has_sealed_segments(replica))
         )
 
-    def _needs_segment(self, replica: Replica, now_ms: int) -> bool:
+    def _needs_segment(self, replica: Replica, wall_ms: int) -> bool:
         """Whether the segment being written must be closed for its records to be cleaned in time."""
         active, lag_ms = replica.log.segments[-1], replica.log.config.max_compaction_lag_ms
         if active.base < self._triggered.get(replica, 0):
             return True  # the log has moved since the trigger, and the copy has other segments
         if replica.topic == _OFFSETS_TOPIC and active.size >= self.offsets_segment_bytes:
             return True
-        return lag_ms < FOREVER_MS and active.size > 0 and 0 <= active.earliest_timestamp() < now_ms - lag_ms
+        return lag_ms < FOREVER_MS and active.size > 0 and 0 <= active.earliest_timestamp() < wall_ms - lag_ms
 
     def _has_sealed_segments(self, replica: Replica) -> bool:
         """Whether a log that is not open need be opened."""
@@ -304,7 +305,7 @@ class LogCleaner:
             directory.disk,
             log,
             found,
-            now_ms,
+            self._wall.at(now_ms),
             dedupe_buffer_bytes=self.settings.dedupe_buffer_bytes,
             load_factor=self.settings.load_factor,
         )
@@ -345,7 +346,7 @@ class LogCleaner:
 
     def _replace(self, task: CleaningTask, group: CleanedGroup, now_ms: int) -> None:
         try:
-            replaced = task.log.replace_segments(group.replaced, group.cleaned, now_ms)
+            replaced = task.log.replace_segments(group.replaced, group.cleaned, self._wall.at(now_ms))
         except DiskFault as fault:
             self._fail(task, fault, now_ms)
             if task.log.failed is not None:
@@ -362,7 +363,7 @@ class LogCleaner:
         replica, stats, end_offset = task.replica, task.cleaning.stats, task.cleaning.end_offset
         task.directory.note_compacted(task.place, end_offset)
         took_ms = now_ms - task.begun_ms
-        self.last[replica] = LastCleaning(now_ms, took_ms, stats.before_bytes, stats.after_bytes)
+        self.last[replica] = LastCleaning(self._wall.at(now_ms), took_ms, stats.before_bytes, stats.after_bytes)
         self.totals.add(self.last[replica])
         self.failures.pop(replica, None)
         if end_offset < task.bound:

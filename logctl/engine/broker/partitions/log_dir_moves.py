@@ -118,7 +118,7 @@ class LogDirMoves:
             partition=replica.partition,
             topic_id=replica.topic_id,
             config=replica.log.config,
-            now_ms=now_ms,
+            now_ms=self._appends.wall.at(now_ms),
             clean=True,
             recovery_point=replica.log.end_offset if start_offset is not None else 0,
             log_start_offset=start_offset,
@@ -219,20 +219,20 @@ class LogDirMoves:
         source = move.replica.log
         move.unflushed = move.marked_end = 0
         if source.has_remote_part:
-            move.log.restart_behind(source.remote_part(), now_ms)
+            move.log.restart_behind(source.remote_part(), self._appends.wall.at(now_ms))
             return
         first = source.read(source.start_offset, 1, source.written_end)
         offset = source.start_offset
         if first.file is not None:
             offset = min(offset, read_header(first.file.pread(HEADER_BYTES, first.position)).base_offset)
-        move.log.truncate_fully_at(offset, now_ms)
+        move.log.truncate_fully_at(offset, self._appends.wall.at(now_ms))
 
     def _copy_piece(self, move: LogDirMove, source: Log, now_ms: int) -> None:
         part = source.read(max(move.log.end_offset, source.start_offset), _PIECE_BYTES, source.written_end)
         if part.file is None:
             return
         piece = bytearray(part.file.pread(part.length, part.position))
-        move.log.stage(memoryview(piece), -1, now_ms, REPLICATION)
+        move.log.stage(memoryview(piece), -1, self._appends.wall.at(now_ms), REPLICATION)
         move.log.write()
         self._credit_bytes -= len(piece)
         move.unflushed += len(piece)

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from logctl.engine.broker.partitions.log_loader import LogLoader
     from logctl.engine.broker.partitions.purgatory import DelayedOperationPurgatory
     from logctl.engine.broker.partitions.replica import Replica
+    from logctl.engine.broker.wall_clock import WallClock
     from logctl.engine.log.log import Log
 
 _PORTION: Final = 64
@@ -33,11 +34,13 @@ class LogRetention:
         locations: Mapping[tuple[str, int], ReplicaLocation],
         loader: LogLoader,
         waiting: DelayedOperationPurgatory,
+        wall: WallClock,
         log_event: Callable[[str, str], None],
     ) -> None:
         self._locations = locations
         self._loader = loader
         self._waiting = waiting
+        self._wall = wall
         self._log_event = log_event
         self._unchecked: deque[Replica] = deque()
         self._with_deleted_files: dict[Log, None] = {}
@@ -56,38 +59,40 @@ class LogRetention:
         self._with_deleted_files.pop(log, None)
 
     def deadlines_ms(self) -> list[int]:
-        return [0] if self._unchecked else [log.purge_due_ms or 0 for log in self._with_deleted_files]
+        if self._unchecked:
+            return [0]
+        return [self._wall.to_monotonic(log.purge_due_ms or 0) for log in self._with_deleted_files]
 
     def tick(self, now_ms: int) -> None:
-        used = 0
+        used, wall_ms = 0, self._wall.at(now_ms)
         for _ in range(min(_LOOKED_AT_AT_ONCE, len(self._unchecked))):
             replica = self._unchecked.popleft()
-            if self._is_known_to_stay(replica, now_ms):
+            if self._is_known_to_stay(replica, wall_ms):
                 continue
-            if self._needs_its_log(replica, now_ms) and not self._apply(replica, now_ms):
+            if self._needs_its_log(replica, wall_ms) and not self._apply(replica, wall_ms):
                 self._unchecked.append(replica)
                 break
             used += 1
             if used == _PORTION:
                 break
         if self._with_deleted_files:
-            self._purge(now_ms)
+            self._purge(wall_ms)
 
-    def _is_known_to_stay(self, replica: Replica, now_ms: int) -> bool:
+    def _is_known_to_stay(self, replica: Replica, wall_ms: int) -> bool:
         """Whether memory alone shows that retention would change nothing."""
         if replica.removed:
             return True
         if replica.awake:
             log = replica.log
-            return not log.notes and not log.has_restored_segments and not log.is_retention_due(now_ms)
+            return not log.notes and not log.has_restored_segments and not log.is_retention_due(wall_ms)
         if replica.summary is None:
             return not self.may_have_records(replica)
-        return not replica.summary.may_expire(self._loader.config(replica.topic), now_ms)
+        return not replica.summary.may_expire(self._loader.config(replica.topic), wall_ms)
 
-    def _needs_its_log(self, replica: Replica, now_ms: int) -> bool:
+    def _needs_its_log(self, replica: Replica, wall_ms: int) -> bool:
         if not self.may_have_records(replica):
             return False
-        return replica.awake or self.summary(replica).may_expire(self._loader.config(replica.topic), now_ms)
+        return replica.awake or self.summary(replica).may_expire(self._loader.config(replica.topic), wall_ms)
 
     def summary(self, replica: Replica) -> LogSummary:
         """Of a log that is not open."""
@@ -108,7 +113,7 @@ class LogRetention:
         place = replica.topic, replica.partition
         return replica.awake or self._locations[place].directory.has_records(place)
 
-    def _apply(self, replica: Replica, now_ms: int) -> bool:
+    def _apply(self, replica: Replica, wall_ms: int) -> bool:
         """Returns False when the log needs another tick."""
         try:
             log = replica.log
@@ -116,11 +121,11 @@ class LogRetention:
             return True  # the failure to open the log is in the node's log already
         start_offset = log.start_offset
         try:
-            log.roll_if_due(now_ms)
+            log.roll_if_due(wall_ms)
             log.note_committed(replica.high_watermark)
-            for message in log.apply_retention(now_ms, replica.high_watermark):
+            for message in log.apply_retention(wall_ms, replica.high_watermark):
                 self._log_event("retention", message)
-            log.expire_producers(now_ms)
+            log.expire_producers(wall_ms)
             is_done = not log.is_reading_timestamps
         except DiskFault as fault:
             self._log_event("disk", f"{fault.message}. {fault.hint}")
@@ -131,11 +136,11 @@ class LogRetention:
         self.purge_later(log)
         return is_done
 
-    def _purge(self, now_ms: int) -> None:
+    def _purge(self, wall_ms: int) -> None:
         logs, self._with_deleted_files = self._with_deleted_files, {}
         for log in logs:
             try:
-                log.purge_deleted(now_ms)
+                log.purge_deleted(wall_ms)
             except DiskFault as fault:
                 self._log_event("disk", f"{fault.message}. {fault.hint}")
             else:

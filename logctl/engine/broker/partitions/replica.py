@@ -20,10 +20,12 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+from logctl.engine.broker.partitions.arrival_times import ArrivalTimes
 from logctl.engine.broker.partitions.delayed_produce import PendingBatches
 from logctl.engine.broker.partitions.file_range import FileRange
 from logctl.engine.broker.partitions.purgatory import WatchKey
 from logctl.engine.broker.replication.followers import UNKNOWN, Followers
+from logctl.engine.controller.names import TRANSACTION_TOPIC
 from logctl.engine.log.config import FOREVER_MS
 from logctl.engine.log.log import CLIENT, COORDINATOR, REPLICATION
 from logctl.wire import errors
@@ -58,6 +60,7 @@ class Replica(WatchKey):
         "_pending_batches",
         "_staged",
         "_waiting",
+        "arrivals",
         "awake",
         "closed_at",
         "closed_bytes",
@@ -99,6 +102,7 @@ class Replica(WatchKey):
         self.topic = topic
         self.topic_id = topic_id
         self.partition = partition
+        self.arrivals = ArrivalTimes() if topic == TRANSACTION_TOPIC else None
         self.awake = False
         """Whether the log is open."""
         self.closed_at: int | None = None
@@ -311,6 +315,8 @@ class Replica(WatchKey):
             raise WireError(self.refusal)
         if self.short_of_isr:
             raise WireError(errors.NOT_ENOUGH_REPLICAS)
+        if self.arrivals is not None:
+            self.arrivals.note(self.log.end_offset, now_ms)
         appended = self.log.stage(batch, self.leader_epoch, now_ms + self._appends.wall.ahead_ms, COORDINATOR)
         if self._appends.traffic is not None:
             self._appends.traffic[self.topic_id].appended(len(batch), appended)
@@ -320,6 +326,8 @@ class Replica(WatchKey):
 
     def copy(self, batches: memoryview, now_ms: int) -> None:
         """Stage what the leader sent. Raises WireError when it does not go on where the log ends."""
+        if self.arrivals is not None:
+            self.arrivals.note(self.log.end_offset, now_ms)
         self.log.stage(batches, self.leader_epoch, now_ms + self._appends.wall.ahead_ms, REPLICATION)
         self.log.producers.forget_stable(self.high_watermark)
         if not self._staged:

@@ -84,7 +84,7 @@ class ReplicaManager:
         self._removals = LogRemovals(disk, self._run_logging_faults, new_id)
         self._opener = self._open_log
         """One bound method for all replicas."""
-        self.retention = LogRetention(self._by_name, self._openings, waiting, log_event)
+        self.retention = LogRetention(self._by_name, self._openings, waiting, self.wall, log_event)
         self.moves = LogDirMoves(disk, self._files, appends, log_event, new_id, self._moved)
         self.unreported: dict[tuple[bytes, int], bytes] = {}
         """(topic id, partition) -> directory id of replicas that lie where the image does not have them yet."""

@@ -153,13 +153,13 @@ class ClientQuotas:
         peer, table = request.peer, self.mutations
         if table is None or request.from_node:
             return controller
-        usage = table.usage(peer, request.client_id, controller.now_ms)
+        usage = table.usage(peer, request.client_id, request.received_ms)
         if usage is None or getattr(request.body, "validate_only", False):
             return controller
         is_strict = request.version >= _REFUSED_FROM[request.api_key]
 
         def count(partitions: int) -> None:
-            pause_ms = usage.take(partitions, controller.now_ms, is_strict=is_strict)
+            pause_ms = usage.take(partitions, request.received_ms, is_strict=is_strict)
             request.throttle_ms = max(request.throttle_ms, pause_ms)
             if pause_ms and is_strict:
                 message = f"Exceeded controller_mutation_rate ({usage.limit:g} partitions/s); wait {pause_ms} ms"

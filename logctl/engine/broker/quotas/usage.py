@@ -40,7 +40,7 @@ class QuotaUsage:
     def record(self, amount: float, now_ms: int) -> int:
         """Count `amount`; how long the client must pause now, in ms."""
         newest = self._newest
-        if not 0 <= now_ms - newest[0] < self._sample_ms:
+        if now_ms - newest[0] >= self._sample_ms:
             newest = self._begin_sample(now_ms)
         newest[1] += amount
         self.total += amount
@@ -68,8 +68,6 @@ class QuotaUsage:
         return elapsed_ms + max(0, missing) * self._sample_ms
 
     def _begin_sample(self, now_ms: int) -> list[float]:
-        if now_ms < self._newest[0]:  # the clock was set back
-            self._samples.clear()
         self._forget(now_ms)
         self._newest = [now_ms, 0]
         self._samples.append(self._newest)

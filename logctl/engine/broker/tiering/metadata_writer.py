@@ -55,9 +55,10 @@ class MetadataWriter:
     def publish(self, segments: Iterable[RemoteSegment], state: SegmentState) -> None:
         """Does nothing without a metadata topic."""
         now_ms = self._broker.clock()
+        wall_ms = self._broker.wall.at(now_ms)
         for segment in segments:
             if (home := self._reader.home_of(segment.partition)) is not None:
-                home.unconfirmed[encode_event(segment, state, self._broker.node_id, now_ms)] = segment.partition
+                home.unconfirmed[encode_event(segment, state, self._broker.node_id, wall_ms)] = segment.partition
                 self._sending.setdefault(home, _Sending(now_ms))
 
     def is_publishing(self, partition: RemotePartition) -> bool:
@@ -97,7 +98,7 @@ class MetadataWriter:
 
     def _send(self, home: MetadataPartition, sending: _Sending, now_ms: int) -> None:
         values = list(islice(home.unconfirmed, _BATCH_EVENTS))
-        batch = memoryview(build_batch([NewRecord(None, value, (), now_ms) for value in values]))
+        batch = memoryview(build_batch([NewRecord(None, value, (), self._broker.wall.at(now_ms)) for value in values]))
         sending.last_value, sending.resend_ms, sending.obstacle = values[-1], now_ms + _TIMEOUT_MS, ""
         broker, leader = self._broker, self._reader.leader_of(home)
         replica = broker.replicas.get(METADATA_TOPIC, home.number)

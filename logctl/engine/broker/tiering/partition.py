@@ -40,6 +40,7 @@ _DELETED_AT_ONCE: Final = 1000
 class TieredPartition:
     def __init__(self, tier: TieredStorage, replica: Replica) -> None:
         self.tier = tier
+        self._wall = tier.broker.wall
         self.replica = replica
         self.key = RemotePartition(replica.topic, replica.topic_id, replica.partition)
         self.remote = RemoteLog()
@@ -113,7 +114,7 @@ class TieredPartition:
         if known is None or self.tier.writer.is_publishing(self.key):
             return
         if replica.is_leader:
-            if (expired_end := self.remote.expired_end(replica.log, now_ms)) > replica.log.start_offset:
+            if (expired_end := self.remote.expired_end(replica.log, self._wall.at(now_ms))) > replica.log.start_offset:
                 self._begin_at(expired_end, "the earlier remote segments exceed retention.ms or retention.bytes")
                 self.wake()
                 return
@@ -150,7 +151,7 @@ class TieredPartition:
 
     def _remove_local(self, now_ms: int) -> None:
         log, remote = self.replica.log, self.remote
-        end_offset = log.locally_expired_end(now_ms, min(self.replica.high_watermark, remote.end_offset))
+        end_offset = log.locally_expired_end(self._wall.at(now_ms), min(self.replica.high_watermark, remote.end_offset))
         if end_offset <= log.local_start_offset or (remote.holes and not log.has_remote_mark):
             self.removal_fault.forget()
             return
@@ -169,7 +170,7 @@ class TieredPartition:
         broker, log = self.tier.broker, self.replica.log
         if not log.prepare_removal(end_offset):
             self.tier.flush_and_wake(self.replica)
-        elif removed := log.remove_uploaded(end_offset, now_ms):
+        elif removed := log.remove_uploaded(end_offset, self._wall.at(now_ms)):
             self._checked = 0, 0
             self.removal_fault.succeeded()
             broker.log_event("retention", removed)

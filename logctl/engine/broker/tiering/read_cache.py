@@ -50,7 +50,7 @@ class ReadCache(Generic[Value]):
         """An error is kept for a moment only; then the entry is gone, and can be read again."""
         entry = self.peek(key)
         if entry is None or entry.error is not None:
-            if entry is not None and not 0 <= now_ms - entry.used_ms < _PROTECTED_MS:
+            if entry is not None and now_ms - entry.used_ms >= _PROTECTED_MS:
                 self._remove(key)
                 return None
             return entry
@@ -110,4 +110,4 @@ class ReadCache(Generic[Value]):
 
 
 def _is_unused(entry: CacheEntry[Value], now_ms: int, for_ms: int) -> bool:
-    return not entry.is_pending and not 0 <= now_ms - entry.used_ms < for_ms
+    return not entry.is_pending and now_ms - entry.used_ms >= for_ms

@@ -235,7 +235,7 @@ class TieredStorage:
                 self.metadata_fault.failed(LogctlError(reason), self.broker.clock())
 
         self.wake_at(replica, now_ms + _CREATE_AGAIN_MS)
-        if not now_ms < self._create_ms <= now_ms + _CREATE_AGAIN_MS:
+        if now_ms >= self._create_ms:
             self._create_ms = now_ms + _CREATE_AGAIN_MS
             create_missing(self.broker, [METADATA_TOPIC], created)
 

@@ -111,7 +111,7 @@ class Uploader:
         found = replica.log.closed_segment_at(self._partition.remote.end_offset)
         if found is None or found[1] > replica.last_stable_offset or not replica.is_established:
             return None
-        return found if is_due(replica.log, found[0], now_ms) else None
+        return found if is_due(replica.log, found[0], self._tier.broker.wall.at(now_ms)) else None
 
     def _inspected(self, export: SegmentExport, found: ExportedIndexes) -> None:
         self._job = None
@@ -139,7 +139,7 @@ class Uploader:
             tuple(history.entries),
             bool(found.aborted),
             broker.node_id,
-            now_ms,
+            broker.wall.at(now_ms),
         )
         self._upload, self.waiting_since_ms = _Upload(export, segment, indexes), now_ms
         self._tier.writer.publish([segment], SegmentState.COPY_STARTED)
@@ -175,13 +175,13 @@ class Uploader:
             broker.replicas.damages.found(DamagedReplica(replica, Suspicion(error.start_offset, error.position)))
 
 
-def is_due(log: Log, segment: Segment, now_ms: int) -> bool:
+def is_due(log: Log, segment: Segment, wall_ms: int) -> bool:
     """Whether a closed segment has waited as remote.copy.lag.ms or remote.copy.lag.bytes ask. Raises DiskFault."""
     lag_ms, lag_bytes = _copy_lags(log.config)
     if not lag_ms or not lag_bytes:
         return True
     newest_ms = segment.largest_timestamp() if segment.size else -1
-    age_ms = now_ms - (newest_ms if newest_ms >= 0 else segment.modified_ms())
+    age_ms = wall_ms - (newest_ms if newest_ms >= 0 else segment.modified_ms())
     newer_bytes = sum(other.size for other in log.segments if other.base > segment.base)
     return (lag_ms > 0 and not 0 <= age_ms < lag_ms) or 0 < lag_bytes <= newer_bytes
 

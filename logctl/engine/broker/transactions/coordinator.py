@@ -21,16 +21,17 @@ from logctl.engine.broker.coordinators.runtime import CoordinatorRuntime
 from logctl.engine.broker.coordinators.shard import CoordinatorTopic
 from logctl.engine.broker.coordinators.timers import Timer, Timers
 from logctl.engine.broker.producer_ids import NoProducerId
+from logctl.engine.controller.names import TRANSACTION_TOPIC
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 
 if TYPE_CHECKING:
     from logctl.engine.broker.broker import Broker
+    from logctl.engine.broker.partitions.replica import Replica
     from logctl.engine.broker.transactions.marker_sender import MarkerSender
     from logctl.engine.broker.transactions.shard import TransactionShard
     from logctl.engine.broker.transactions.transaction import Transaction
 
-TRANSACTION_TOPIC: Final = "__transaction_state"
 RETRY_MS: Final = 100
 """The pause before a step of the coordinator that the log has refused is tried again."""
 
@@ -101,10 +102,14 @@ class TransactionCoordinator(CoordinatorRuntime["TransactionShard"]):
 
         return MarkerSender(self._broker, self.later)
 
-    def _new_shard(self) -> TransactionShard:
+    def _new_shard(self, replica: Replica) -> TransactionShard:
         from logctl.engine.broker.transactions.shard import TransactionShard
 
-        return TransactionShard(self._broker.producer_ids.take_now, self._feature_level, self._on_prepared)
+        assert replica.arrivals is not None
+        new_producer_id = self._broker.producer_ids.take_now
+        return TransactionShard(
+            replica.partition, replica.arrivals, new_producer_id, self._feature_level, self._on_prepared
+        )
 
     def _feature_level(self) -> int:
         return self._image.features.get("transaction.version", 0)
@@ -132,7 +137,7 @@ class TransactionCoordinator(CoordinatorRuntime["TransactionShard"]):
         if coordinator.replica.short_of_isr:
             submitted.fail(errors.COORDINATOR_NOT_AVAILABLE)
             return
-        result = CoordinatorResult(now_ms)
+        result = CoordinatorResult(now_ms, self._wall.ahead_ms)
         try:
             result.answer(submitted, submitted.step(coordinator.shard, result))
         except NoProducerId:
@@ -178,7 +183,7 @@ class TransactionCoordinator(CoordinatorRuntime["TransactionShard"]):
     def await_decision(self, shard: TransactionShard, transaction: Transaction, now_ms: int) -> None:
         """Send the markers as soon as the log is durable."""
         if shard.is_active:
-            coordinator = self._coordinators[self.partition_of(transaction.transactional_id)]
+            coordinator = self._coordinators[shard.partition]
             self._check_writes(coordinator)
             if shard.is_active:
                 coordinator.when_durable(_Decision(self, shard, transaction), None, now_ms)
@@ -186,13 +191,13 @@ class TransactionCoordinator(CoordinatorRuntime["TransactionShard"]):
     def send_markers(self, shard: TransactionShard, transaction: Transaction) -> None:
         """The decision is durable."""
         if shard.is_active:
-            epoch = self._coordinators[self.partition_of(transaction.transactional_id)].leader_epoch
+            epoch = self._coordinators[shard.partition].leader_epoch
             self.markers.send(transaction, epoch, lambda: shard.is_active, partial(self._complete, shard, transaction))
 
     def _complete(self, shard: TransactionShard, transaction: Transaction, now_ms: int) -> None:
         if not shard.is_active:
             return
-        coordinator = self._coordinators[self.partition_of(transaction.transactional_id)]
+        coordinator = self._coordinators[shard.partition]
         self._check_writes(coordinator)
         if coordinator.replica.short_of_isr or coordinator.replica.refusal or not shard.is_active:
             self.later(RETRY_MS, partial(self._complete, shard, transaction))
@@ -215,7 +220,7 @@ class TransactionCoordinator(CoordinatorRuntime["TransactionShard"]):
         for timer in self._timers.due(now_ms):
             timer.act(now_ms)
 
-    def _open(self, replica: Any, now_ms: int) -> None:
+    def _open(self, replica: Replica, now_ms: int) -> None:
         super()._open(replica, now_ms)
         if self._timeout_timer.deadline_ms is None:
             self._schedule_timeouts(now_ms)

@@ -65,7 +65,8 @@ def write_markers(
     broker: Broker, marker: Marker, partitions: Iterable[TopicPartition], done: Callable[[Codes], None], now_ms: int
 ) -> None:
     """Calls `done` with the error code of each partition, when all markers are replicated or have failed."""
-    record = end_txn_marker(commit=marker.commit, coordinator_epoch=marker.coordinator_epoch, timestamp=now_ms)
+    wall_ms = broker.wall.at(now_ms)
+    record = end_txn_marker(commit=marker.commit, coordinator_epoch=marker.coordinator_epoch, timestamp=wall_ms)
     batch = build_batch(
         [record], producer_id=marker.producer_id, producer_epoch=marker.epoch, transactional=True, control=True
     )

@@ -19,6 +19,7 @@ from collections.abc import Callable, Collection
 from typing import Any, NamedTuple
 
 from logctl.engine.broker.coordinators.result import CoordinatorResult, RecordToAppend
+from logctl.engine.broker.partitions.arrival_times import ArrivalTimes
 from logctl.engine.broker.transactions.transaction import (
     ABORTED,
     COMMITTED,
@@ -56,6 +57,8 @@ class TransactionShard:
 
     def __init__(
         self,
+        partition: int,
+        arrivals: ArrivalTimes,
         new_producer_id: Callable[[], int],
         feature_level: Callable[[], int],
         on_prepared: Callable[[TransactionShard, CoordinatorResult, Transaction], None],
@@ -63,6 +66,10 @@ class TransactionShard:
         self.transactions: dict[str, Transaction] = {}
         self.unfinished: dict[str, Transaction] = {}
         self.is_active = False
+        self.partition = partition
+        self._arrivals = arrivals
+        self._first_offsets: dict[str, int] = {}
+        """While loading: where each unfinished transaction began."""
         self._new_producer_id = new_producer_id
         self._feature_level = feature_level
         self._on_prepared = on_prepared
@@ -111,7 +118,7 @@ class TransactionShard:
         """The first partitions begin a transaction."""
         transaction = self._writable(producer)
         if transaction.state is not TransactionState.ONGOING:
-            transaction.started_ms = result.now_ms
+            transaction.started_ms, transaction.began_ms = result.wall_ms, result.now_ms
         elif transaction.partitions.issuperset(partitions):
             return
         transaction.partitions = transaction.partitions.union(partitions)
@@ -152,7 +159,7 @@ class TransactionShard:
         if has_new_epoch and transaction.is_exhausted:
             transaction.next_producer_id = self._new_producer_id()
         if transaction.state is not TransactionState.ONGOING:
-            transaction.started_ms = result.now_ms
+            transaction.started_ms, transaction.began_ms = result.wall_ms, result.now_ms
         if has_new_epoch:
             transaction.last_epoch = transaction.epoch
             transaction.epoch += 1
@@ -173,7 +180,7 @@ class TransactionShard:
     def timed_out(self, now_ms: int) -> list[Transaction]:
         """The ongoing transactions that began more than their timeout ago."""
         ongoing = (transaction for transaction in self.unfinished.values() if transaction.state not in PREPARED)
-        return [transaction for transaction in ongoing if transaction.started_ms + transaction.timeout_ms < now_ms]
+        return [transaction for transaction in ongoing if transaction.began_ms + transaction.timeout_ms < now_ms]
 
     def _prepare(self, result: CoordinatorResult, transaction: Transaction, commit: bool, version: int) -> None:
         transaction.version = version
@@ -192,12 +199,12 @@ class TransactionShard:
     def expire(self, result: CoordinatorResult, expiration_ms: int) -> None:
         """Delete the ids that have had no transaction for that long."""
         for transactional_id, transaction in list(self.transactions.items()):
-            if transaction.updated_ms + expiration_ms <= result.now_ms and transaction.state not in UNFINISHED:
+            if transaction.updated_ms + expiration_ms <= result.wall_ms and transaction.state not in UNFINISHED:
                 del self.transactions[transactional_id]
                 result.append(TransactionLogKey(transactional_id))
 
     def _write(self, result: CoordinatorResult, transaction: Transaction, state: TransactionState) -> None:
-        transaction.state, transaction.updated_ms = state, result.now_ms
+        transaction.state, transaction.updated_ms = state, result.wall_ms
         self._index(transaction)
         result.append(TransactionLogKey(transaction.transactional_id), transaction.to_record())
 
@@ -217,7 +224,7 @@ class TransactionShard:
         key, value = coordinator_record_bytes(entry.key, entry.value, min(self._feature_level(), 1))
         return NewRecord(key, value, (), timestamp)
 
-    def replay_record(self, key: Any, value: Any, now_ms: int, producer_id: int = -1) -> None:
+    def replay_record(self, key: Any, value: Any, wall_ms: int, producer_id: int = -1, offset: int = -1) -> None:
         record = TRANSACTIONS.read(key or b"", value)
         if not isinstance(record.key, TransactionLogKey):
             return
@@ -226,8 +233,11 @@ class TransactionShard:
             self.transactions.pop(transactional_id, None)
             self.unfinished.pop(transactional_id, None)
         elif isinstance(record.value, TransactionLogValue):
-            self.transactions[transactional_id] = Transaction.from_record(transactional_id, record.value)
-            self._index(self.transactions[transactional_id])
+            transaction = self.transactions[transactional_id] = Transaction.from_record(transactional_id, record.value)
+            earlier = self.unfinished.get(transactional_id)
+            if earlier is None or earlier.started_ms != transaction.started_ms:
+                self._first_offsets[transactional_id] = offset
+            self._index(transaction)
         else:
             raise ValueError(f"the record's value has version {record.version}, which is too new for this node")
 
@@ -235,11 +245,19 @@ class TransactionShard:
         """No transaction writes to this topic."""
 
     def loaded(self, result: CoordinatorResult) -> None:
-        """Finish the transactions that an earlier coordinator has decided."""
+        """Take over the timeouts of an earlier coordinator, and finish the transactions that it has decided."""
         self.is_active = True
         for transaction in self.unfinished.values():
+            transaction.began_ms = self._began_ms(result, transaction)
             if transaction.state in PREPARED:
                 self._on_prepared(self, result, transaction)
+        self._first_offsets.clear()
+
+    def _began_ms(self, result: CoordinatorResult, transaction: Transaction) -> int:
+        """When a loaded transaction began. The stored start time is by the clock of the node that wrote it, so it
+        counts only for a record that is older than this process."""
+        arrived_ms = self._arrivals.time_of(self._first_offsets[transaction.transactional_id])
+        return result.now_ms - max(result.wall_ms - transaction.started_ms, 0) if arrived_ms is None else arrived_ms
 
     def unload(self, result: CoordinatorResult) -> None:
         self.is_active = False

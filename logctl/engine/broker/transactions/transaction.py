@@ -54,6 +54,7 @@ class Transaction:
     When the epochs of a producer id run out, `next_producer_id` is its successor until the markers are written, and
     `previous_producer_id` recognises retries afterwards. `last_epoch` recognises a retried InitProducerId; as in Apache
     Kafka, it is in no record. `unmarked`: while markers are being sent, the partitions that still lack theirs.
+    `started_ms` and `updated_ms` are stored wall times; the timeout runs from `began_ms`, which is monotonic.
     """
 
     transactional_id: str
@@ -69,6 +70,7 @@ class Transaction:
     next_producer_id: int = NO_PRODUCER_ID
     last_epoch: int = NO_EPOCH
     unmarked: set[TopicPartition] | None = None
+    began_ms: int = 0
 
     @classmethod
     def from_record(cls, transactional_id: str, value: TransactionLogValue) -> Transaction:
