@@ -11,8 +11,8 @@ from support.logs import NOW, append, batch, numbered, offsets, open_log, real_l
 from support.topics import alter, create, delete, end, produce
 
 from logctl.engine.broker.partitions import log_removals, replica_manager
-from logctl.engine.log import segment
 from logctl.engine.log.config import LogConfig
+from logctl.engine.log.descriptors import DescriptorBudget
 from logctl.engine.log.disk import RealDisk
 from logctl.engine.log.segment import OpenFiles
 from logctl.engine.log.summary import summarize
@@ -128,7 +128,7 @@ def test_a_topic_is_created_again_before_all_its_folders_were_renamed(tmp_path: 
 def test_logs_share_their_open_files_and_hold_none_when_descriptors_are_scarce(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(segment, "descriptor_limit", lambda disk: 4)
+    monkeypatch.setattr(DescriptorBudget, "of_process", lambda: DescriptorBudget(4))
     files = OpenFiles(RealDisk())
     logs = [open_log(files.disk, tmp_path / f"orders-{number}", files=files) for number in range(3)]
     for log in logs:

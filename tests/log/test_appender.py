@@ -22,6 +22,7 @@ from support.logs import (
     stored,
 )
 
+from logctl.engine.log import transaction_index
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.log.log import CLIENT, COORDINATOR, REPLICATION, Appended, Log, LogConfig, RecordsRefused
 from logctl.engine.simulation.disk import SimulatedDisk
@@ -245,6 +246,25 @@ class TestTransactions:
         found = refusal(log, marker(1, commit=True, coordinator_epoch=3), COORDINATOR)
         assert found.code == errors.TRANSACTION_COORDINATOR_FENCED
 
+    @pytest.mark.parametrize("earlier_aborts", [0, 1])
+    @pytest.mark.parametrize(("operation", "code"), [("write", errno.ENOSPC), ("open", errno.EMFILE)])
+    def test_an_abort_marker_is_refused_with_its_index_entry(self, earlier_aborts, operation, code) -> None:
+        disk, log = simulated()
+        for producer_id in range(10, 10 + earlier_aborts):
+            append(log, numbered(producer_id, 0, transactional=True))
+            end_transaction(log, producer_id, commit=False)
+        append(log, numbered(1, 0, transactional=True), numbered(2, 0, transactional=True))
+        end, listed = log.end_offset, log.aborted_transactions(0, log.end_offset)
+        disk.fail(operation, code, path_part=".txnindex")
+        for producer_id in (1, 2):
+            log.stage(marker(producer_id, commit=False), 0, NOW, COORDINATOR)
+        with pytest.raises(DiskFault):
+            log.write()
+        assert (log.failed, log.end_offset, log.producers.first_unstable_offset) == (None, end, end - 2)
+        assert transaction_index.load(disk, f"{PATH}/{0:020d}.txnindex") == listed
+        end_transaction(log, 1, commit=False)
+        assert [entry[:3] for entry in log.aborted_transactions(0, end + 1)[earlier_aborts:]] == [(1, end - 2, end)]
+
     def test_a_discarded_marker_ends_nothing(self, tmp_path: Path) -> None:
         log = real_log(tmp_path)
         append(log, numbered(1, 0, transactional=True))
@@ -401,6 +421,18 @@ class TestWhenTheDiskRefuses:
         with pytest.raises(DiskFault):
             log.close(clean=True)
         assert offsets(stored(log)) == [0, 1]
+
+    def test_leader_epochs_that_find_no_room_hold_back_only_the_recovery_point(self) -> None:
+        disk, log = simulated()
+        log.stage(batch(2), 7, NOW)
+        log.write()
+        log.checkpoint()
+        disk.fail("write", errno.ENOSPC, path_part="leader-epoch")
+        log.flush()
+        assert (log.failed, log.flushed_end, log.recovery_point) == (None, 2, 0)
+        log.flush()
+        assert log.recovery_point == 2
+        assert disk.read_file(f"{PATH}/leader-epoch-checkpoint").endswith(b"7 0\n")
 
     def test_an_index_that_finds_no_room_is_written_later(self) -> None:
         disk, log = simulated()

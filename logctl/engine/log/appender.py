@@ -7,7 +7,10 @@ the last call into the file with one `pwritev`.
 Everything `stage` changes can be undone until `write` has succeeded: producers keep the tuples they replaced, and a
 mark taken with the first batch of a round has the rest. When a write fails, the file is truncated to its former length
 and the mark is restored, so that nothing is acknowledged that is not there, and the next round may try again. If even
-the truncation fails, the log is fenced: it can be read, but accepts no appends.
+the truncation fails, the log is fenced: it can be read, but accepts no appends, and its owner is called.
+
+The entry of an abort marker in the transaction index is part of the write: without its entry an aborted transaction
+would be read as committed.
 
 Segments roll while staging, in memory. The files beside a sealed segment (indexes, a producer snapshot) are written
 after the batches before them. They only save time: when the disk has no room for them they are written later, or
@@ -17,7 +20,8 @@ rebuilt by recovery.
 from __future__ import annotations
 
 import struct
-from typing import Final, NamedTuple
+from collections.abc import Callable
+from typing import Final, NamedTuple, Self
 
 from logctl.engine.log import transaction_index as aborted_transactions
 from logctl.engine.log.config import FOREVER_MS, LogConfig
@@ -96,8 +100,8 @@ class Appender:
         "_aborted_now", "_active", "_after_max_ms", "_codec", "_config", "_disk", "_epochs_before", "_files", "_grown",
         "_has_closed_files", "_header_suffices", "_history", "_last_epoch", "_mark", "_max_message_bytes", "_new_names",
         "_own_time", "_roll_ms", "_roll_size", "_sealed", "_snapshots", "_staged", "_unflushed", "_unflushed_paths",
-        "_unsealed", "end_offset", "epochs", "failed", "notes", "partition", "path", "producers", "start_offset",
-        "topic", "written_end",
+        "_unsealed", "end_offset", "epochs", "failed", "notes", "on_fenced", "partition", "path", "producers",
+        "start_offset", "topic", "written_end",
     )
 
     def __init__(
@@ -117,6 +121,7 @@ class Appender:
         """Sentences for the node's log. The owner may read and clear them."""
         self.failed: DiskFault | None = None
         """The fault that has fenced the log, if it is."""
+        self.on_fenced: Callable[[Self], object] | None = None
         self.producers: ProducerStates = found.producers
         self.epochs: LeaderEpochs = found.epochs
         self.start_offset = found.start_offset
@@ -132,7 +137,7 @@ class Appender:
         self._staged: list[memoryview] = []
         self._sealed: list[_Sealed] = []
         self._mark: _Mark | None = None
-        self._aborted_now: list[tuple[Segment, AbortedTransaction]] = []
+        self._aborted_now: dict[Segment, list[AbortedTransaction]] = {}
         self._epochs_before: tuple[list[tuple[int, int]], bool] | None = None
         self._last_epoch = self.epochs.latest
         self._unsealed: list[Segment] = []
@@ -276,7 +281,7 @@ class Appender:
         if header.is_control:
             completed = apply_marker(self.producers, batch, last)
             if completed is not None and completed.aborted:
-                self._aborted_now.append((self._active, aborted_entry(self.producers, completed)))
+                self._aborted_now.setdefault(self._active, []).append(aborted_entry(self.producers, completed))
             return
         numbers = (header.producer_id, header.producer_epoch, header.base_sequence, header.last_offset_delta)
         self.producers.record(*numbers, last, timestamp, header.is_transactional)
@@ -342,6 +347,8 @@ class Appender:
                 self._write_to(sealed.segment, sealed.staged)
             if self._staged:
                 self._write_to(segment, self._staged)
+            if self._aborted_now:
+                self._write_aborted()
         except DiskFault:
             self._take_back()
             raise
@@ -350,7 +357,7 @@ class Appender:
         self._staged = []
         self._mark = self._epochs_before = None
         self._history.hint(self.written_end, segment, segment.size)
-        if self._sealed or self._aborted_now:
+        if self._sealed:
             self._write_side_files()
 
     def _write_to(self, segment: Segment, staged: list[memoryview]) -> None:
@@ -365,6 +372,34 @@ class Appender:
         else:
             self._unflushed_paths |= {file.path}
             self._has_closed_files = True
+
+    def _write_aborted(self) -> None:
+        """Append this round's entries to the transaction indexes: all of them, or none. Raises DiskFault."""
+        sizes: list[tuple[File, int]] = []
+        try:
+            for segment, entries in self._aborted_now.items():
+                file = self._disk.open(segment.path(".txnindex"), create=True)
+                sizes.append((file, file.size()))
+                self._flush_too(file.path)
+                aborted_transactions.append(file, entries)
+        except DiskFault:
+            self._undo_aborted(sizes)
+            raise
+        for segment, entries in self._aborted_now.items():
+            if segment.aborted is not None:
+                for entry in entries:
+                    segment.aborted.add(entry)
+        self._aborted_now = {}
+
+    def _undo_aborted(self, sizes: list[tuple[File, int]]) -> None:
+        try:
+            for file, size in sizes:
+                if not size:
+                    self._disk.remove(file.path)
+                elif file.size() != size:
+                    file.truncate(size)
+        except DiskFault as fault:
+            self.fence(fault)
 
     def discard_staged(self) -> None:
         """Forget what was staged and not written, as if it had never been offered."""
@@ -409,12 +444,15 @@ class Appender:
             self._epochs_before = None
             self._last_epoch = self.epochs.latest
         self.producers.rollback()
-        self._staged, self._sealed, self._aborted_now = [], [], []
+        self._staged, self._sealed, self._aborted_now = [], [], {}
         self._mark = None
 
     def fence(self, fault: DiskFault) -> None:
         """The disk cannot be trusted with this log any more (a flush failed): appends answer KAFKA_STORAGE_ERROR."""
-        self.failed = self.failed or fault
+        if self.failed is None:
+            self.failed = fault
+            if self.on_fenced is not None:
+                self.on_fenced(self)
 
     # ---- rolling ----
 
@@ -479,10 +517,7 @@ class Appender:
 
     def _write_side_files(self) -> None:
         """Write the small files of this round. On a full disk they are postponed; the log does not depend on them."""
-        aborted, self._aborted_now = self._aborted_now, []
         rolled, self._sealed = self._sealed, []
-        for segment, entry in aborted:
-            self._write_aborted(segment, entry)
         self._unsealed += [sealed.segment for sealed in rolled]
         self._seal()
         for sealed in rolled:
@@ -490,17 +525,6 @@ class Appender:
                 self._snapshots.write(sealed.end_offset, sealed.producers, durable=False)
             except DiskFault as fault:
                 self.notes.append(f"{fault.message}; without this producer snapshot, log recovery will take longer")
-
-    def _write_aborted(self, segment: Segment, entry: AbortedTransaction) -> None:
-        """Without its entry an aborted transaction would be read as committed: the log does depend on this file."""
-        path = segment.path(".txnindex")
-        if segment.aborted is not None:
-            segment.aborted.add(entry)
-        try:
-            aborted_transactions.append(self._disk, path, [entry])
-        except DiskFault as fault:
-            self.fence(fault)
-        self._flush_too(path)
 
     def _flush_too(self, *paths: str) -> None:
         """Small files that may be new: the next flush makes them durable, and their names."""

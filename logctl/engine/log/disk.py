@@ -16,8 +16,8 @@ import errno
 import fcntl
 import os
 import re
-import resource
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from functools import cache
 from typing import Any, Protocol
 
@@ -28,7 +28,7 @@ Buffer = bytes | bytearray | memoryview
 
 _BUFFERS_PER_CALL = 1000  # the kernel takes 1,024 at once
 _READ_BYTES = 64 << 10
-_USUAL_DESCRIPTORS = 1024
+_NOT_WRITABLE = (errno.EROFS, errno.EPERM, errno.EACCES)
 
 
 class DiskFault(LogctlError):
@@ -44,6 +44,16 @@ class DiskFault(LogctlError):
     def is_full(self) -> bool:
         return self.code in (errno.ENOSPC, errno.EDQUOT)
 
+    @property
+    def lacks_descriptors(self) -> bool:
+        return self.code in (errno.EMFILE, errno.ENFILE)
+
+    @property
+    def is_refusal(self) -> bool:
+        """Whether the kernel has declined the operation for a reason outside the disk: what is stored is intact, and
+        the operation can succeed once the operator has removed the cause."""
+        return self.is_full or self.lacks_descriptors or self.code in _NOT_WRITABLE
+
 
 _HINTS = {
     errno.ENOSPC: "Free up space on the file system, or shorten the retention of the topics stored there",
@@ -51,7 +61,9 @@ _HINTS = {
     errno.EIO: "The disk reports I/O errors: check the kernel log, and copy the disk's files while they can be read",
     errno.EACCES: "Give the user that runs the node read and write access to the node's log directories",
     errno.EROFS: "The file system is mounted read-only, often after an error: look at the kernel's messages",
+    errno.EPERM: "Check that the log directory and its files are not immutable (lsattr)",
     errno.EMFILE: "Raise the limit of open files (ulimit -n)",
+    errno.ENFILE: "Raise the machine's limit of open files (fs.file-max)",
 }
 
 
@@ -66,6 +78,10 @@ class File(Protocol):
         """Write all of it, or raise; after a DiskFault any prefix may have been written."""
 
     def sync(self) -> None: ...
+    def drop_cache(self) -> None:
+        """Make later reads come from the disk. After a failed flush the kernel still shows the pages that it could not
+        write, and a second flush succeeds without writing them."""
+
     def truncate(self, length: int) -> None: ...
     def size(self) -> int: ...
     def fileno(self) -> int: ...
@@ -157,7 +173,13 @@ class RealFile:
         try:
             fsync(self._fd, data_only=True)
         except OSError as error:
+            self.drop_cache()
             raise _fault("Flushing", self.path, error) from None
+
+    def drop_cache(self) -> None:
+        if hasattr(os, "posix_fadvise"):
+            with suppress(OSError):
+                os.posix_fadvise(self._fd, 0, 0, os.POSIX_FADV_DONTNEED)
 
     def truncate(self, length: int) -> None:
         try:
@@ -183,6 +205,29 @@ class RealFile:
         self.close()
 
 
+class _ReadOnlyFile(RealFile):
+    """A file that could be opened only for reading. Each change first tries to open the file for writing."""
+
+    __slots__ = ()
+
+    def pwritev(self, buffers: Sequence[Buffer], position: int) -> None:
+        self._open_for_writing()
+        super().pwritev(buffers, position)
+
+    def truncate(self, length: int) -> None:
+        self._open_for_writing()
+        super().truncate(length)
+
+    def _open_for_writing(self) -> None:
+        if fcntl.fcntl(self._fd, fcntl.F_GETFL) & os.O_RDWR:
+            return
+        try:
+            writable = RealFile(os.open(self.path, os.O_RDWR | os.O_CLOEXEC), self.path)
+            os.dup2(writable.fileno(), self._fd, inheritable=False)
+        except OSError as error:
+            raise _fault("Writing to", self.path, error) from None
+
+
 class RealDisk:
     """The file systems of this machine."""
 
@@ -190,6 +235,9 @@ class RealDisk:
         try:
             return RealFile(os.open(path, os.O_RDWR | os.O_CLOEXEC | (os.O_CREAT if create else 0), 0o644), path)
         except OSError as error:
+            if error.errno in _NOT_WRITABLE and not create:
+                with suppress(OSError):
+                    return _ReadOnlyFile(os.open(path, os.O_RDONLY | os.O_CLOEXEC), path)
             raise _fault("Opening", path, error) from None
 
     def mkdirs(self, path: str) -> None:
@@ -296,12 +344,6 @@ class RealDisk:
         except OSError as error:
             raise _fault("Locking", path, error) from None
         return file
-
-
-def descriptor_limit(disk: Disk) -> int:
-    """How many files the process may have open."""
-    limit = resource.getrlimit(resource.RLIMIT_NOFILE)[0] if isinstance(disk, RealDisk) else _USUAL_DESCRIPTORS
-    return limit if limit > 0 else _USUAL_DESCRIPTORS
 
 
 def sync_volume(disk: Disk, path: str) -> bool:

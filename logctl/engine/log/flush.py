@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import errno
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 
 from logctl.engine.log.disk import Disk, DiskFault, File
 
 
-@dataclass(slots=True, frozen=True)
+@dataclass(slots=True)
 class Flush:
     """`end_offset` is durable once `run` has returned. It holds its files open, whatever happens to the log meanwhile.
 
@@ -18,6 +19,8 @@ class Flush:
     `recovery_point`: up to where the index files are durable then, too. `secured_base`: see `Log.prepare_removal`.
     `has_closed_files`: `paths` includes segments that were closed after a write, for lack of descriptors. The kernel
     may not remember their write errors, which `Volume.sync` reports.
+    `is_replacement_postponed`: set by `run` when the disk has refused the replacement, for example because it is full.
+    The batches are durable all the same, but the recovery point must stay.
     """
 
     disk: Disk
@@ -30,6 +33,7 @@ class Flush:
     cut_count: int
     secured_base: int = -1
     has_closed_files: bool = False
+    is_replacement_postponed: bool = False
 
     def write(self) -> None:
         """Write what is not written yet, and leave syncing to the next sync of the whole volume (`Volume.sync`)."""
@@ -49,7 +53,20 @@ class Flush:
 
     def _replace(self, *, durable: bool = True) -> None:
         assert self.replacement is not None
-        self.disk.write_file(*self.replacement, durable)
+        try:
+            self.disk.write_file(*self.replacement, durable)
+        except DiskFault as fault:
+            if not fault.is_refusal:
+                raise
+            self.is_replacement_postponed = True
+
+    def drop_cache(self) -> None:
+        """The flush has failed: make recovery read from the disk what the flush has covered (`File.drop_cache`)."""
+        for file in self.files.values():
+            file.drop_cache()
+        for path in self.paths:
+            with suppress(DiskFault):
+                self.disk.open(path).drop_cache()
 
     def _unless_gone(self, directory: str, act: Callable[[], None]) -> None:
         """A log whose topic is deleted, or that moved to another disk, meanwhile: its directory has another name."""

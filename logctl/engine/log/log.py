@@ -227,6 +227,9 @@ class Log(RetainedLog):
         if self.failed is not None or flush.cut_count != self.cut_count:
             return
         self.flushed_end = max(self.flushed_end, flush.end_offset)
+        if flush.is_replacement_postponed:
+            self.epochs.dirty = True
+            return
         self._secured_base = flush.secured_base
         self._has_saved_epochs |= flush.replacement is not None
         self._recovery_point = max(self._recovery_point, min(flush.recovery_point, self.flushed_end))

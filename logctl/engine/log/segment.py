@@ -23,7 +23,8 @@ from typing import Final
 
 from logctl.engine.log import index
 from logctl.engine.log.checkpoints import set_aside
-from logctl.engine.log.disk import Disk, File, RealFile, descriptor_limit
+from logctl.engine.log.descriptors import DescriptorBudget
+from logctl.engine.log.disk import Disk, File, RealDisk, RealFile
 from logctl.engine.log.scan import Scanner
 from logctl.engine.log.transaction_index import LoadedIndex
 from logctl.wire.errors import WireError
@@ -37,14 +38,13 @@ _SEARCHED_AT_ONCE_BYTES: Final = 1 << 20
 
 
 class OpenFiles:
-    """The open files of a node's logs, at most `limit` at rest: by default a quarter of the process's limit. Files in
-    use elsewhere stay open until they are not."""
+    """The open files of a node's logs, at most `limit` at rest: by default a quarter of the process's limit, and
+    fewer while descriptors are scarce (`descriptors.py`). Files in use elsewhere stay open until they are not."""
 
     def __init__(self, disk: Disk, limit: int | None = None) -> None:
         self.disk = disk
-        descriptors = descriptor_limit(disk)
-        self._limit = limit or descriptors // 4
-        self._scarce_from = descriptors // 2
+        self._budget = DescriptorBudget.of_process() if isinstance(disk, RealDisk) else DescriptorBudget()
+        self._limit = limit or self._budget.limit // 4
         self._files: dict[Segment, File] = {}
         """By segment, because a later log may have the same paths."""
 
@@ -53,15 +53,18 @@ class OpenFiles:
         file = self._files.pop(segment, None)
         if file is None:
             file = self.disk.open(segment.path(".log"), not segment.exists)
-            if len(self._files) >= self._limit:
+            is_scarce = isinstance(file, RealFile) and file.fileno() >= self._budget.cached_files_end
+            limit = min(self._limit, self._budget.reserve // 2 + 1) if is_scarce else self._limit
+            while len(self._files) >= limit:
                 del self._files[next(iter(self._files))]
         self._files[segment] = file
         return file
 
     def may_hold(self, file: File) -> bool:
-        """Whether a file may stay open beyond `limit`, for a flush or a response. The kernel assigns the lowest free
-        descriptor, so a high one shows that few are left."""
-        return len(self._files) < self._limit or not isinstance(file, RealFile) or file.fileno() < self._scarce_from
+        """Whether a file may stay open beyond `limit`, for a flush or a response."""
+        if not isinstance(file, RealFile) or file.fileno() < self._budget.limit // 2:
+            return True
+        return len(self._files) < self._limit and file.fileno() < self._budget.held_files_end
 
     def forget(self, segment: Segment) -> None:
         """Its file is renamed or removed, or not needed any more."""

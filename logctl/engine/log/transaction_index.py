@@ -14,7 +14,7 @@ from bisect import bisect_left
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
-from logctl.engine.log.disk import Disk
+from logctl.engine.log.disk import Disk, File
 
 _ENTRY: Final = struct.Struct(">hqqqq")
 
@@ -70,12 +70,10 @@ def _whole_entries(disk: Disk, path: str) -> bytes:
     return data[: len(data) // _ENTRY.size * _ENTRY.size]
 
 
-def append(disk: Disk, path: str, entries: list[AbortedTransaction]) -> None:
-    """Raises DiskFault."""
-    file = disk.open(path, create=True)
+def append(file: File, entries: list[AbortedTransaction]) -> None:
+    """Write entries behind the last whole entry of the file. Raises DiskFault."""
     whole = file.size() // _ENTRY.size * _ENTRY.size
     file.pwritev([b"".join(_ENTRY.pack(0, *entry) for entry in entries)], whole)
-    file.close()
 
 
 def load(disk: Disk, path: str) -> list[AbortedTransaction]:

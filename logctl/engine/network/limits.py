@@ -15,6 +15,7 @@ from ipaddress import ip_address
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from logctl.engine.log.descriptors import DescriptorBudget
 from logctl.engine.network.host_names import resolve
 
 if TYPE_CHECKING:
@@ -58,6 +59,8 @@ class Limits(NamedTuple):
     """`connections.max.idle.ms`; below 0 a connection may be idle for ever."""
     send_queue_max_bytes: int = 4 * MIB
     """Answers a peer has not taken; above it nothing more is read from that peer."""
+    descriptors: DescriptorBudget | None = None
+    """Connections are refused before the logs run short of descriptors."""
 
 
 def limits_of(settings: Settings) -> Limits:
@@ -78,6 +81,7 @@ def limits_of(settings: Settings) -> Limits:
         creation_rates=_by_listener(settings, rate) | of_broker,
         counted_apart=frozenset([*apart, settings.inter_broker_name] if settings.listeners[1:] else apart),
         idle_ms=settings.integer("connections.max.idle.ms"),
+        descriptors=DescriptorBudget.of_process(),
     )
 
 
@@ -117,10 +121,16 @@ class ConnectionQuotas:
         ahead_ms = max(self._paid_until_ms.get(name, 0) - now_ms for name in (listener, self._pool(listener)))
         return ahead_ms - 999 if 999 < ahead_ms <= 2000 else 0  # further ahead: the clock was set back
 
-    def admit(self, host: str, now_ms: int, listener: str = CLIENTS) -> str | None:
+    def admit(self, host: str, now_ms: int, listener: str = CLIENTS, descriptor: int = 0) -> str | None:
         """None and the connection counts as open, or the reason why it may not come in."""
         own = ip_address(host).is_loopback
         limits, pool = self.limits, self._pool(listener)
+        budget = limits.descriptors
+        if budget is not None and descriptor >= (budget.clients_end if pool == CLIENTS else budget.nodes_end):
+            return (
+                f"{descriptor} of {budget.limit} file descriptors are in use, and the logs need the rest. Close idle "
+                "clients, or raise the node's limit of open files (ulimit -Hn, LimitNOFILE)"
+            )
         if self._open[pool] >= limits.connections_max + (limits.reserved_for_own_machine if own else 0):
             return f"{self._open[pool]} connections are open (max.connections)"
         if self._open[listener] >= limits.connections_of_listener_max.get(listener, math.inf):

@@ -19,7 +19,6 @@ requests that arrived meanwhile.
 
 from __future__ import annotations
 
-import errno
 import socket
 import traceback
 from collections.abc import Callable, Mapping, Sequence
@@ -29,17 +28,16 @@ from typing import TYPE_CHECKING, Any, Final
 from logctl.engine.broker.request import Peer, Request
 from logctl.engine.broker.request_codec import said, server_error
 from logctl.engine.metrics import Metrics
+from logctl.engine.network.acceptor import Acceptor
 from logctl.engine.network.buffers import Arena, Buffers
 from logctl.engine.network.connection import Connection
 from logctl.engine.network.event_loop import asyncio
 from logctl.engine.network.keepalive import KEEPALIVE
 from logctl.engine.network.limits import ConnectionQuotas, Limits
-from logctl.engine.network.listening import listening_sockets
 from logctl.engine.network.poller import TickLoop
 from logctl.engine.network.throttling import RefusedConnections, count_time
 from logctl.engine.process.log_rate_limit import LogRateLimit
 from logctl.engine.storage.flusher import Flushed, Flusher
-from logctl.errors import UsageError
 from logctl.wire.schema import Message
 
 if TYPE_CHECKING:
@@ -51,10 +49,8 @@ if TYPE_CHECKING:
     from logctl.engine.log.disk import DiskFault
     from logctl.engine.log.log import Log
 
-_ACCEPTED_PER_TURN: Final = 64
 _WRITTEN_AT_ONCE_BYTES: Final = 512 << 10
 _SWEEP_S: Final = 1.0
-_OUT_OF_DESCRIPTORS: Final = (errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM)
 
 
 class Server:
@@ -94,8 +90,8 @@ class Server:
         self._refused = RefusedConnections()
         self.counted_ns = 0
         """The work that is counted in a quota of time."""
-        self._listening: list[socket.socket] = []
-        self._held: list[tuple[socket.socket, str]] = []
+        self._acceptor: Acceptor
+        self._client_listeners: list[ListenerAddress] = []
         self._controller_listeners: frozenset[str] = frozenset()
         self._is_clustered = False
         self._accepted = 0
@@ -134,22 +130,14 @@ class Server:
         listeners wait until `admit_clients`. Raises UsageError when an address cannot be had; nothing is open then.
         """
         self.loop = loop
-        opened: list[tuple[str, str, int]] = []
+        self._acceptor = Acceptor(loop, self._admit, self._pause_ms, self.log_event)
         self._is_clustered = controllers is not None
         self._controller_listeners = frozenset(listener.name for listener in controllers or ())
-        try:
-            for listener in (*listeners, *(controllers or ())):
-                opened.append((listener.name, listener.host, self._listen(listener)))
-        except OSError as problem:
-            self._stop_listening()
-            address = f"{listener.host}:{listener.port}"
-            hint = f"check that this user may open the port of listener {listener.name}, and "
-            hint += "that its host is an address of this machine"
-            if problem.errno == errno.EADDRINUSE and any(port == listener.port for _, _, port in opened):
-                hint = f"give listener {listener.name} another port: two listeners of this node have the same port"
-            elif problem.errno == errno.EADDRINUSE:
-                hint = f"stop the program that uses port {listener.port}, or give listener {listener.name} another port"
-            raise UsageError(f"cannot listen on {address}: {problem.strerror or problem}", hint) from None
+        opened = self._acceptor.listen([*listeners, *(controllers or ())])
+        self._client_listeners = opened[: len(listeners)]
+        self._acceptor.accept_on(self._controller_listeners)
+        if not self._is_clustered:
+            self.admit_clients()
         self._flusher = Flusher(loop.call_soon_threadsafe, self._flush_done, self.metrics.flush_times)
         self._metadata_flusher = Flusher(loop.call_soon_threadsafe, self._note_flushed)
         self._sweeper = loop.call_later(_SWEEP_S, self._sweep_again)
@@ -157,12 +145,12 @@ class Server:
         if isinstance(loop, TickLoop):
             loop.at_end_of_turn(self._end_due_tick)
             self._turn_ends_tick = True
-        return opened
+        return [(one.name, one.host, one.port) for one in opened]
 
     async def stop(self, patience_ms: int = 10_000) -> None:
         """Accept nothing more, answer what was asked, flush, close. Peers that don't take their answers are cut off."""
         self.stopping = True
-        self._stop_listening()
+        self._acceptor.close()
         for connection in self.connections.values():
             connection.pause()
         self.tick_soon()
@@ -190,63 +178,19 @@ class Server:
 
     # Listening.
 
-    def _listen(self, listener: ListenerAddress) -> int:
-        for sock in listening_sockets(listener.host, listener.port):
-            self._listening.append(sock)
-            if self._is_clustered and listener.name not in self._controller_listeners:
-                self._held.append((sock, listener.name))
-            else:
-                self.loop.add_reader(sock, self._accept, sock, listener.name)
-        return int(self._listening[-1].getsockname()[1])
-
     def admit_clients(self) -> None:
         """Serve the listeners for clients, too."""
-        held, self._held = self._held, []
-        for sock, name in held:
-            self.loop.add_reader(sock, self._accept, sock, name)
+        self._acceptor.accept_on(one.name for one in self._client_listeners)
 
-    def _stop_listening(self) -> None:
-        for sock in self._listening:
-            self.loop.remove_reader(sock)
-            sock.close()
-        self._listening, self._held = [], []
-
-    def _accept(self, listening: socket.socket, listener: str) -> None:
+    def _pause_ms(self, listener: str) -> float:
         self.now_ms = self.clock()
-        for _ in range(_ACCEPTED_PER_TURN):
-            if pause_ms := self._quotas.pause_ms(listener, self.now_ms):
-                self._pause_accepting(listening, listener, pause_ms)
-                return
-            try:
-                sock, address = listening.accept()
-            except BlockingIOError:
-                return
-            except OSError as problem:
-                if problem.errno in _OUT_OF_DESCRIPTORS:
-                    self._on_accept_error(listening, listener, problem)
-                return
-            self._admit(sock, address[0], address[1], listener)
+        return self._quotas.pause_ms(listener, self.now_ms)
 
-    def _on_accept_error(self, listening: socket.socket, listener: str, problem: OSError) -> None:
-        """Out of descriptors: leave the peers in the backlog for a second instead of spinning."""
-        self.log_event(
-            "limits", f"Cannot accept connections: {problem.strerror}. Raise the limit of open files (ulimit -n)"
-        )
-        self._pause_accepting(listening, listener, 1000)
-
-    def _pause_accepting(self, listening: socket.socket, listener: str, pause_ms: float) -> None:
-        self.loop.remove_reader(listening)
-        self.loop.call_later(pause_ms / 1000, self._listen_again, listening, listener)
-
-    def _listen_again(self, listening: socket.socket, listener: str) -> None:
-        if listening in self._listening:
-            self.loop.add_reader(listening, self._accept, listening, listener)
-
-    def _admit(self, sock: socket.socket, host: str, port: int, listener: str) -> None:
+    def _admit(self, sock: socket.socket, host: str, port: int, listener: str, descriptor: int = 0) -> None:
         at_controller = listener in self._controller_listeners
         if not at_controller and self._refused.refuses(self, sock, host):
             return
-        refusal = self._quotas.admit(host, self.now_ms, listener)
+        refusal = self._quotas.admit(host, self.now_ms, listener, descriptor)
         if refusal is not None:
             self.metrics.connections_refused += 1
             self.log_event("limits", f"Refused a connection from {host}:{port}: {refusal}")

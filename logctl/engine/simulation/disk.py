@@ -7,17 +7,19 @@ until the directory is synced. `crash` decides by the seed which pending changes
 - of each file's writes any may be lost, whole or in sectors, also when later ones survive (holes read as zeros);
 - of the changes of names a prefix survives, as with a journal.
 
-`kill` ends the process only: what it wrote stays. `fail` injects errors of the operating system, `capacity_bytes` fills
-the disk, with a short write just before it is full. `end_after` ends the process, or the power, during a later change.
+`kill` ends the process only: what it wrote stays. `fail` injects one error of the operating system, `accident` errors
+that last, and `capacity_bytes` fills the disk, with a short write just before it is full. `end_after` ends the process,
+or the power, during a later change.
 """
 
 from __future__ import annotations
 
 import errno
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from random import Random
-from typing import Any
+from typing import Any, NamedTuple
 
 from logctl.engine.log.disk import Buffer, DiskFault, File
 
@@ -108,6 +110,16 @@ class _Failure:
     after: int
 
 
+class Accident(NamedTuple):
+    """Each of these operations on such a path fails with this probability. Beside those of `SimulatedDisk.fail`:
+    `create` (a file or directory), and `descriptor` (whatever needs a descriptor)."""
+
+    code: int
+    operations: frozenset[str]
+    path_part: str = ""
+    probability: float = 1.0
+
+
 class SimulatedDisk:
     """One disk, and the processes' view of it. `now_ms` is the time that files are marked with."""
 
@@ -116,6 +128,7 @@ class SimulatedDisk:
         self.capacity_bytes = capacity_bytes
         self.now_ms = 0
         self.sync_count = 0
+        self.accident: Accident | None = None
         self._names: dict[str, _Inode] = {}
         self._safe_names: dict[str, _Inode] = {}
         self._pending_names: list[_NameChange | _Rename] = []
@@ -133,6 +146,16 @@ class SimulatedDisk:
     def heal(self) -> None:
         """Cancel the injected failures that have not happened."""
         self._failures.clear()
+        self.accident = None
+
+    @contextmanager
+    def inspected(self) -> Iterator[None]:
+        """Suspend the accident while an invariant reads the disk."""
+        accident, self.accident = self.accident, None
+        try:
+            yield
+        finally:
+            self.accident = accident
 
     def end_after(self, changes: int, *, power: bool) -> None:
         """After that many more changes to the disk the process ends, or the power fails."""
@@ -211,6 +234,10 @@ class SimulatedDisk:
         """Raise the failure injected for this operation, if it is due."""
         if operation in _CHANGES:
             self._count_down()
+        accident = self.accident
+        is_hit = accident is not None and operation in accident.operations and accident.path_part in path
+        if accident is not None and is_hit and self.random.random() < accident.probability:
+            raise DiskFault(operation.capitalize(), path, accident.code)
         for failure in self._failures:
             if failure.operation == operation and failure.path_part in path:
                 if failure.after:
@@ -232,10 +259,12 @@ class SimulatedDisk:
 
     def open(self, path: str, create: bool = False) -> File:
         self.check("open", path)
+        self.check("descriptor", path)
         inode = self._names.get(path)
         if inode is None:
             if not create:
                 raise DiskFault("Opening", path, errno.ENOENT)
+            self.check("create", path)
             inode = _Inode(modified_ms=self.now_ms)
             self._change_name(path, inode)
         return SimulatedFile(self, path, inode)
@@ -243,9 +272,11 @@ class SimulatedDisk:
     def mkdirs(self, path: str) -> None:
         for directory in [*_parents(path), path]:
             if directory not in self._names:
+                self.check("create", directory)
                 self._change_name(directory, _DIRECTORY)
 
     def listdir(self, path: str) -> list[str]:
+        self.check("descriptor", path)
         prefix = path + "/"
         return sorted(name[len(prefix) :] for name in self._names if _parent(name) == path)
 
@@ -279,6 +310,7 @@ class SimulatedDisk:
         return size, min(self.room(), size)
 
     def read_file(self, path: str) -> bytes:
+        self.check("descriptor", path)
         self.check("read", path)
         return bytes(self._inode(path).seen)
 
@@ -293,6 +325,7 @@ class SimulatedDisk:
             self.sync_dir(_parent(path))
 
     def sync_dir(self, path: str) -> None:
+        self.check("descriptor", path)
         self.check("sync", path)
         left: list[_NameChange | _Rename] = []
         for change in self._pending_names:
@@ -361,6 +394,9 @@ class SimulatedFile:
         self._disk.check("sync", self.path)
         self._disk.sync_count += 1
         self._inode.sync()
+
+    def drop_cache(self) -> None:
+        """Nothing is dropped: a failed `sync` leaves its writes pending."""
 
     def truncate(self, length: int) -> None:
         self._disk.check("truncate", self.path)

@@ -3,6 +3,7 @@
 While a round runs, the following ticks gather for the next one, so on a slower disk more appends share a flush. The
 thread uses only the files that it is given; results are reported on the loop's thread. A failed flush is never
 repeated: after a failed fsync the kernel may have dropped the pages, and a second, successful one would prove nothing.
+For the same reason the pages are dropped from the cache, so that recovery finds only what the disk has.
 
 Each sync of a file makes the device flush its cache. When a round has very many logs, or segments that could not be
 kept open, the whole file system is synced once instead.
@@ -73,6 +74,7 @@ class Flusher:
                 outcome = [one for several in _by_directory(work).items() for one in self._flush_many(*several)]
             else:
                 outcome = [Flushed(log, flush, _flush(flush)) for log, flush in work]
+            _drop_cache_of_failed(outcome)
             if self._times is not None:
                 self._times.observe(perf_counter() - begun_s)
             self._post(self._report, outcome)
@@ -95,6 +97,12 @@ class Flusher:
     def _report(self, outcome: list[Flushed]) -> None:
         self.busy = False
         self._done(outcome)
+
+
+def _drop_cache_of_failed(outcome: list[Flushed]) -> None:
+    for _, flush, fault in outcome:
+        if fault is not None:
+            flush.drop_cache()
 
 
 def _needs_volume_sync(work: Work) -> bool:

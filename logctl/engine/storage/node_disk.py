@@ -13,6 +13,7 @@ from queue import Queue
 from threading import Thread
 from typing import Final
 
+from logctl.engine.log.descriptors import DescriptorBudget
 from logctl.engine.log.disk import RealDisk
 
 _WAITING_MAX: Final = 256
@@ -21,7 +22,7 @@ _WAITING_MAX: Final = 256
 
 class NodeDisk(RealDisk):
     def __init__(self) -> None:
-        self._removed: Queue[int | None] = Queue(_WAITING_MAX)
+        self._removed: Queue[int | None] = Queue(min(_WAITING_MAX, DescriptorBudget.of_process().reserve // 4 + 1))
         self._closer = Thread(target=self._close_removed, name="remove", daemon=True)
         self._closer.start()
 
