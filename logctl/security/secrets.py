@@ -18,6 +18,11 @@ def looks_secret(name: str) -> bool:
     return _SECRET.search(name) is not None
 
 
+def fits_mask(text: str, masked: str, part: str = ".*") -> bool:
+    """Whether `masked` is the text with '(not shown)' in place of some parts, which match the expression `part`."""
+    return re.fullmatch(part.join(map(re.escape, masked.split(HIDDEN))), text, re.DOTALL) is not None
+
+
 class Secret:
     """A password or a key. str(), repr() and formatting give '(not shown)'; `json` and `pickle` refuse it, so that it
     reaches neither a terminal nor a file unless somebody says `reveal()`."""

@@ -160,6 +160,32 @@ def test_a_connector_s_secret_is_given_by_reference_and_never_shown(logctl, work
     assert worker.configs == {"sink": {key: value for key, value in stored.items() if key != "topics"}}
 
 
+def test_any_masked_setting_of_a_connector_takes_a_reference_and_survives_an_export(logctl, worker, tmp_path):
+    secrets = {"HEADERS": "Api-Key:SECRET-1", "HOOK": "https://hooks.invalid/a/SECRET-2", "TENANT": "SECRET-3"}
+    given = {"http.headers": "env:HEADERS", "hook": "env:HOOK", "tenant.name": "env:TENANT", "tags": "env:prod"}
+    document = {"name": "sink", "state": "stopped", "config": {"connector.class": "Sink", "topics": "a", **given}}
+    flags = "--connect", worker.url, "-X", "logctl.connector.mask=tenant.*", "-X", "logctl.connector.show=tags"
+
+    def run(*words, stdin=""):
+        done = logctl(*words, *flags, stdin=stdin, env={"XDG_STATE_HOME": str(tmp_path), **secrets})
+        written = [path.read_text() for path in tmp_path.rglob("*") if path.is_file()]
+        assert (done.code, "SECRET" in "".join([done.out, done.err, *written])) == (0, False), done.err
+        return done.out
+
+    run("connector", "apply", "-", "--dry-run", "-o", "json", stdin=json.dumps(document))
+    run("connector", "apply", "-", stdin=json.dumps(document))
+    stored = dict(worker.configs["sink"])
+    assert [stored[name] for name in given] == [*secrets.values(), "env:prod"]
+    exported = run("connector", "export")
+    assert "tags: env:prod" in exported
+    masked_less = exported.replace("hooks.invalid/(not shown)", "hooks.invalid/a/(not shown)")
+    for text in (exported, masked_less, json.dumps(document)):
+        run("connector", "apply", "-", "--dry-run", "--exit-code", stdin=text)
+    run("connector", "set", "sink", "topics=b")
+    run("audit", "undo", "last", "-y")
+    assert worker.configs == {"sink": stored}
+
+
 def test_an_export_has_no_scope_for_a_service_that_is_unknown_or_down(logctl, topic):
     plain = logctl("state", "export")
     down = logctl("state", "export", "--registry", f"http://127.0.0.1:{free_port()}")

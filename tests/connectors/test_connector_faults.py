@@ -122,7 +122,7 @@ def test_offsets_that_a_refused_request_has_moved_are_reported_and_restored(work
 def test_apply_reads_the_sources_of_secrets_and_warns_of_other_sources(worker, tmp_path, monkeypatch):
     (tmp_path / "pin").write_text("1234")
     (tmp_path / "pin").chmod(0o600)
-    given = {"db.password": "env:MYPW", "pin": f"file:{tmp_path}/pin", "user": "env:ME", "dir": "file:///in"}
+    given = {"db.password": "env:MYPW", "pin": f"file:{tmp_path}/pin", "database.user": "env:ME", "dir": "file:///in"}
     document = json.dumps(worker.config | given).encode()
     refused = worker.logctl("connector apply -", document)
     assert (refused.code, "MYPW" in refused.err, "pin" in worker.config) == (2, True, False)

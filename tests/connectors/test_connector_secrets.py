@@ -4,8 +4,14 @@ from __future__ import annotations
 
 import pytest
 
-from logctl.admin.connectors.masking import masked_text, masked_value, secrets_in
-from logctl.admin.connectors.plugins import passwords_from
+from logctl.admin.changes.registry import find
+from logctl.admin.changes.state_check import agrees
+from logctl.admin.connectors.masked_texts import masked_text
+from logctl.admin.connectors.masking import DEFAULT_RULES, MaskingRules, masked_value, secrets_in
+from logctl.admin.connectors.plugins import rules_from
+from logctl.tui.forms.fields import mask_secrets
+from logctl.tui.forms.generic_form import GenericForm
+from logctl.tui.forms.tasks import ChangeTask
 
 
 @pytest.mark.parametrize(
@@ -35,8 +41,8 @@ def test_a_name_can_make_the_whole_value_secret(name):
 @pytest.mark.parametrize("secret", ["hunter2", "12345", "p@ss/w=rd"])
 def test_a_secret_inside_a_value_is_masked_there_and_in_traces(template, secret):
     value, masked = template.format(secret), template.format("(not shown)")
-    assert masked_value("connection", value) == masked
-    assert masked_text(masked) == masked
+    assert secret not in masked_value("connection", value)
+    assert masked_text(value) == masked_text(masked) == masked
     assert masked_text(f"refused: {secret}.", secrets_in({"connection": value})) == "refused: (not shown)."
 
 
@@ -47,7 +53,15 @@ def test_a_secret_inside_a_value_is_masked_there_and_in_traces(template, secret)
         ("database.password", ""),
         ("url", "jdbc:postgresql://db/shop?password=${env:DB}"),
         ("url", "postgresql://ann:${env:DB}@db/shop"),
-        ("url", "https://api:8443/users/ann@example.org"),
+        ("url", "postgresql://ann:${file:/etc/db:password}@db/shop"),
+        ("url", "jdbc:postgresql://db:5432,[::1]:5433/shop?user=ann&ssl=true&connectTimeout=5"),
+        ("schema.registry.url", "https://registry:8081/"),
+        ("topics", "orders, refunds"),
+        ("topics.regex", r"shop\.(a|b).*"),
+        ("table.name.format", "kafka_${topic}"),
+        ("file", "/var/lib/in.txt"),
+        ("poll.interval.ms", "5000"),
+        ("anything", "true"),
         ("key.converter", "org.apache.kafka.connect.storage.StringConverter"),
         ("primary.key.mode", "record_key"),
     ],
@@ -63,10 +77,83 @@ def test_a_short_secret_is_not_masked_inside_other_words():
 
 def test_the_types_of_transformations_and_converters_count():
     config = {"connector.class": "Sink", "transforms.seal.type": "Seal", "value.converter": "Sealed"}
-    passwords = passwords_from(config, {"Sink": ["pin"], "Seal": ["cipher"], "Sealed": ["salt"]})
-    assert passwords.names == {"pin", "transforms.seal.cipher", "value.converter.salt"}
+    rules = rules_from(config, {"Sink": ["pin"], "Seal": ["cipher"], "Sealed": ["salt"]}, DEFAULT_RULES)
+    assert rules.passwords == {"pin", "transforms.seal.cipher", "value.converter.salt"}
 
 
 def test_without_the_types_every_setting_of_the_plugin_is_masked():
-    passwords = passwords_from({"connector.class": "Sink"}, {"Sink": None})
-    assert [masked_value(name, "x", passwords) for name in ("topics", "pin")] == ["x", "(not shown)"]
+    rules = rules_from({"connector.class": "Sink"}, {"Sink": None}, DEFAULT_RULES)
+    assert [masked_value(name, "x", rules) for name in ("topics", "mode")] == ["x", "(not shown)"]
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "masked"),
+    [
+        ("a.headers", "Authorization: Token SECRET1", "*"),
+        ("a.headers", "Content-Type:application/json,DD-API-KEY:SECRET1", "*"),
+        ("a.headers", "Cookie: session=SECRET1", "*"),
+        ("ssl.key.pem", "-----BEGIN PRIVATE KEY-----\nSECRET1", "*"),
+        ("saslAuthKey", "SECRET1", "*"),
+        ("oauth2.client.key", "SECRET1", "*"),
+        ("gcs.private_key_base64", "SECRET1==", "*"),
+        ("project", "SECRET1a2b3c4d5e6f", "*"),
+        ("batch.size", "SECRET1", "*"),
+        ("host", "ann:SECRET1@db", "*"),
+        ("url", "jdbc:sqlserver://db;user=u;password=one SECRET1;encrypt=true", "jdbc:sqlserver://db;*"),
+        ("url", "jdbc:postgresql://db/shop?password=ab;SECRET1", "jdbc:postgresql://db/shop?*"),
+        ("url", "jdbc:sqlserver://db;password=a@SECRET1", "*"),
+        ("url", "redis://SECRET1/x@cache:6379", "*"),
+        ("url", "redis://SECRET1@cache:6379", "redis://*@cache:6379"),
+        ("webhookUrl", "https://hooks.invalid/services/T0/SECRET1", "https://hooks.invalid/*"),
+        ("url", "https://api.invalid?code=SECRET1", "https://api.invalid?*"),
+    ],
+)
+def test_what_is_not_known_to_be_harmless_is_masked_in_the_value_and_in_traces(name, value, masked):
+    masked = masked.replace("*", "(not shown)")
+    assert masked_value(name, value) == masked_value(name, masked) == masked
+    secret = next(word for word in ("SECRET1a2b3c4d5e6f", "SECRET1") if word in value)
+    assert "SECRET" not in masked_text(f"{value} was refused\nbad key {secret}", secrets_in({name: value}))
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "Authorization: ApiKey SECRET",
+        "Ocp-Apim-Subscription-Key:SECRET",
+        "jdbc:sqlserver://db;password=one SECRET;encrypt=true",
+        "jdbc:postgresql://db/shop?password=ab;SECRET",
+        "https://SECRET@host/x",
+        "-----BEGIN RSA PRIVATE KEY-----\nab\nSECRET\n-----END RSA PRIVATE KEY-----",
+    ],
+)
+def test_the_value_of_a_config_provider_is_masked_in_a_trace_by_its_form(text):
+    assert "SECRET" not in masked_text(f"Exception: {text}\n\tat a.B")
+    assert masked_text(f"Exception: {text}\n\tat a.B").endswith("at a.B")
+
+
+def test_short_values_and_common_words_of_unknown_settings_stay_in_a_trace():
+    secrets = secrets_in({"copies": "1", "query": "select id from orders", "url": "https://vault/x"})
+    trace = "no rows from orders at vault (Task.java:1)"
+    assert masked_text(trace, secrets) == trace
+
+
+def test_a_context_names_secret_and_harmless_settings_but_cannot_show_a_password():
+    rules = MaskingRules(frozenset(["pin"]), masked=("tenant.*",), shown=("*",))
+    shown = [name for name in ("tenant.name", "pin", "db.password", "query") if masked_value(name, "x", rules) == "x"]
+    assert shown == ["query"]
+
+
+@pytest.mark.parametrize("journalled", ["https://ann:(not shown)@vault/a", "https://token@vault/a"])
+def test_the_state_in_a_plan_that_masked_less_agrees_with_the_present_state(journalled):
+    seen = {"config": {"url": masked_value("url", "https://ann:s3cr3t@vault/a")}}
+    assert agrees(seen, {"config": {"url": journalled}})
+    assert not agrees(seen, {"config": {"url": journalled.replace("vault", "other")}})
+
+
+def test_the_dashboards_form_shows_only_harmless_settings():
+    form = GenericForm(ChangeTask(find("connector", "set")), {})
+    typed = ("tasks.max=4", "headers=Api-Key:SECRET", "url=https://SECRET")
+    [field] = [field for field in form.fields({}) if field.name == "settings"]
+    assert mask_secrets(" ".join(typed), field.is_secret_pair) == f"tasks.max=4 headers={'•' * 14} url={'•' * 14}"
+    request = form.request({"connector": "sink", "settings": typed, "unset": (), "pattern": False})
+    assert request.task.command_line(request.arguments).endswith("sink tasks.max=4 headers=prompt: url=prompt:")

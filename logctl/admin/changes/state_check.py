@@ -15,6 +15,7 @@ from logctl.admin.changes.operation import RESTORE_THROTTLES, Change, Plan, Step
 from logctl.admin.changes.snapshot import Resource, Snapshot, State
 from logctl.client.configs import HIDDEN, Entity
 from logctl.errors import StalePlan, UsageError
+from logctl.security.secrets import fits_mask
 
 MISSING: Final = "(not there)"
 _ENDED_BY_ITSELF: Final = {
@@ -72,6 +73,8 @@ def agrees(seen: State, wanted: State, types: Types = MappingProxyType({})) -> b
 def _same(key: str, found: Any, value: Any, types: Types) -> bool:
     if isinstance(found, str) and isinstance(value, str) and key in types:
         return found == HIDDEN or same_value(key, types[key], found, value)
+    if isinstance(found, str) and isinstance(value, str) and HIDDEN in found:
+        return fits_mask(value, found)  # the plan may be of a version that masked less of the value
     return found in (value, HIDDEN)
 
 

@@ -13,7 +13,7 @@ from logctl.admin.connectors import loggers, offsets
 from logctl.admin.connectors.masking import revealed, secrets_in
 from logctl.admin.connectors.observers import CONNECTOR, ObservedConnector
 from logctl.admin.connectors.operations import VERBS
-from logctl.admin.connectors.plugins import passwords_of, validate
+from logctl.admin.connectors.plugins import masking_rules, validate
 from logctl.admin.connectors.rest import ConnectApi, NotFound, connector_path
 from logctl.admin.connectors.settling import Expectation, settled, summary
 from logctl.admin.connectors.status import (
@@ -71,14 +71,14 @@ def _create(api: ConnectApi, arguments: Arguments) -> Result:
     name, state, config = arguments["name"], arguments["state"], _config({}, arguments)
     body = {"name": name, "config": config, **({} if state == RUNNING else {"initial_state": state.upper()})}
     with suppress(DeadlineExceeded):  # the response was lost: the connector's state decides
-        api.send("POST", "/connectors", body, secrets_in(config, passwords_of(api, config)))
+        api.send("POST", "/connectors", body, secrets_in(config, masking_rules(api, config)))
     return _result("created", settled(api, Expectation(name, state, None, lambda seen: seen.config == config)))
 
 
 def _update(api: ConnectApi, arguments: Arguments) -> Result:
     before = _existing(api, arguments["name"])
     config = _config(before.config, arguments)
-    secrets = before.secrets | secrets_in(config, passwords_of(api, config))
+    secrets = before.secrets | secrets_in(config, masking_rules(api, config))
     with suppress(DeadlineExceeded):
         api.send("PUT", connector_path(before.name, "/config"), config, secrets)
     expected = Expectation(before.name, None, before, lambda seen: seen.config == config)

@@ -1,117 +1,147 @@
-"""Secrets in the settings of a connector, and in messages and stack traces that quote them.
+"""Masks the settings of a connector: a value is shown only if it is known to be harmless.
 
-A value is secret as a whole when its plugin declares the type PASSWORD, or when its name suggests that. In other values
-the passwords of URLs, connection strings, JAAS lines and headers are masked. A reference to a config provider
-(`${file:PATH:KEY}`) is no secret.
+Harmless are a reference to a config provider (`${file:PATH:KEY}`), `true` and `false`, a number under the name of a
+quantity, and a list of plain words under a name such as `topics` or `snapshot.mode`. Of a URL, the scheme, the hosts, a
+database's name and harmless parameters are shown. A plugin's type PASSWORD and a name that suggests a secret overrule
+these forms, and a context can name further settings of either kind.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Container, Iterable, Mapping
-from typing import Final
-from urllib.parse import unquote
+from collections.abc import Iterable, Mapping
+from fnmatch import fnmatchcase
+from typing import Final, NamedTuple
 
+from logctl.admin.connectors.masked_texts import REFERENCE, embedded_secrets, parts_of
 from logctl.security.secrets import HIDDEN, Secret, looks_secret
 
+_NEVER_SECRET: Final = ("name", "connector.class", "tasks.max", "topics", "topics.regex", "transforms", "predicates")
 _SECRET_NAME: Final = re.compile(
     r"(^|[._-])(pwd|pass|authorization|user\.info|keyfile|(access|account|private|license|sas|auth)[._-]?key)$"
     r"|(auth|access|session|refresh|bearer|sas)token$"
 )
-_REFERENCE: Final = re.compile(r"\$\{[^{}:]+:[^{}]+\}")
-_WORDS: Final = (
-    r"passw(?:or)?d|passphrase|pwd|secret|token|\bsig|signature|(?:api|access|account|private|secret)[._-]?key"
-)
-_QUOTED: Final = r"""\\"[^"]*\\"|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'"""
-_EMBEDDED: Final = tuple(
-    re.compile(pattern, re.IGNORECASE)
-    for pattern in (
-        r"://[^\s:/@]*:(?!\d+(?:[/;,?\s]|$))([^\s]+)@",
-        r"://[^\s:/@]*:([^\s/@;?]+)@",
-        r"jdbc:oracle:\w+:[^\s/@]+/([^\s]+)@",
-        rf"(?:{_WORDS})\s*=\s*({re.escape(HIDDEN)}|{_QUOTED}|\$?\{{[^}}]*\}}|[^\s&;]+)",
-        rf"""(?:{_WORDS})["']\s*:\s*({_QUOTED})""",
-        r"(?:authorization|x-api-key|x-auth-token)[\"']?\s*[:=]\s*[\"']?(?:(?:basic|bearer) +)?+"
-        r"(?!\(not )([^\s,|\"']+)",
+_QUANTITIES: Final = """
+attempts backoff bytes capacity count days delay factor hours interval length level limit max millis min minutes ms
+partitions port records requests retries rows s scale sec seconds secs size tasks threads threshold timeout version
+"""
+_PLAIN_SETTINGS: Final = """
+acks action behavior blacklist bucket catalog charset class classes codec collection collections column columns
+compatibility converter database databases dataset db dbname delimiter dialect dir directory encoding engine exclude
+field fields file filename format handling host hostname hosts include index keyspace level locale location mapping
+mechanism method mode name namespace partitioner pattern policy precision predicate predicates prefix project protocol
+queue regex region renames replacement reset schema schemas separator servers sslmode strategy suffix table tables
+timezone tolerance topic topics transforms type types unit version whitelist
+application.id client.id group.id server.id exclude.list include.list connection.user connection.username database.user
+"""
+_HARMLESS_FORMS: Final = tuple(
+    (tuple(f".{ending}" for ending in endings.split()), re.compile(form))
+    for endings, form in (
+        (_QUANTITIES, r"-?[0-9.]+ ?[A-Za-z]{0,7}"),
+        (_PLAIN_SETTINGS, r"""(?!.*://)(?:, +|[^\s=@;"'])+"""),
     )
 )
-_UNMISTAKABLE_LENGTH: Final = 12
-"""A shorter secret is masked only as a word of its own: 'postgres' is also a part of class names."""
+"""How the names of harmless settings end, and the form of their values."""
+_RANDOM: Final = re.compile(r"(?=[A-Za-z]*[0-9]+[A-Za-z]+[0-9])[A-Za-z0-9]{16}")
+"""Letters and digits as they alternate in a generated key."""
+_HOST: Final = rf"(?:{REFERENCE.pattern}|[\w.-]|\[[0-9a-fA-F:]+\])+(?::(?:[0-9]{{1,5}}|{REFERENCE.pattern}))?"
+_URL: Final = re.compile(
+    rf"(?P<scheme>(?:jdbc:)?[a-z][a-z0-9+.-]*://)(?:(?P<user>(?:(?>{REFERENCE.pattern}|[^/?#;]))*)@)?(?P<hosts>(?>{_HOST})(?:,(?>{_HOST}))*)"
+    rf"(?P<path>/(?:{REFERENCE.pattern}|[^?;@])*+)?(?:(?P<mark>[?;])(?P<parameters>[^@]*))?"
+)
+_DATABASE_SCHEMES: Final = ("jdbc:", "postgres", "mysql", "mongodb", "redis")
+_TRACED_LENGTH_MIN: Final = 4
+"""A shorter value of a setting that is merely unknown is not masked in texts: '1' is also a line number."""
 
 
-def is_secret_name(name: str, passwords: Container[str] = ()) -> bool:
-    """`passwords`: the settings that the connector's plugins declare as PASSWORD."""
-    lowered = name.lower()
-    return name in passwords or looks_secret(lowered) or _SECRET_NAME.search(lowered) is not None
+class MaskingRules(NamedTuple):
+    """`passwords`: the settings that the connector's plugins declare as PASSWORD. `are_types_unknown`: the worker
+    withholds the types, so nearly every setting is masked. `masked`, `shown`: the context's shell patterns of names."""
+
+    passwords: frozenset[str] = frozenset()
+    are_types_unknown: bool = False
+    masked: tuple[str, ...] = ()
+    shown: tuple[str, ...] = ()
+
+    def joined(self, other: MaskingRules) -> MaskingRules:
+        are_unknown = self.are_types_unknown or other.are_types_unknown
+        return self._replace(passwords=self.passwords | other.passwords, are_types_unknown=are_unknown)
+
+    def is_secret(self, name: str) -> bool:
+        """Whether the setting is known to hold a secret, which is more than not being known as harmless."""
+        if name in self.passwords or _matches(name, self.masked):
+            return True
+        return looks_secret(name.lower()) or _SECRET_NAME.search(name.lower()) is not None
 
 
-def masked_value(name: str, value: str, passwords: Container[str] = ()) -> str:
-    if not value or _REFERENCE.fullmatch(value):
+DEFAULT_RULES: Final = MaskingRules()
+
+
+def is_harmless(name: str, value: str, rules: MaskingRules = DEFAULT_RULES) -> bool:
+    """Whether the value is shown whole. A URL is not harmless in this sense: `masked_value` judges its parts."""
+    if not value or REFERENCE.fullmatch(value):
+        return True
+    if _is_masked_whole(name, rules):
+        return False
+    if name in _NEVER_SECRET or value.lower() in ("true", "false") or _matches(name, rules.shown):
+        return True
+    words = "." + re.sub(r"[_-]|(?<=[a-z])(?=[A-Z])", ".", name).lower()
+    is_plain = any(words.endswith(endings) and form.fullmatch(value.strip()) for endings, form in _HARMLESS_FORMS)
+    return is_plain and not _RANDOM.search(value)
+
+
+def masked_value(name: str, value: str, rules: MaskingRules = DEFAULT_RULES) -> str:
+    if is_harmless(name, value, rules):
         return value
-    return HIDDEN if is_secret_name(name, passwords) else masked_text(value)
+    url = None if _is_masked_whole(name, rules) else _URL.fullmatch(value)
+    return HIDDEN if url is None or _RANDOM.search(url["hosts"]) else _masked_url(url)
 
 
-def has_clear_secret(name: str, value: str, passwords: Container[str] = ()) -> bool:
-    """Text around a mask or around a reference to a config provider is a secret only in the form of a password."""
-    if HIDDEN in value or _REFERENCE.search(value):
-        return masked_text(value) != value
-    return masked_value(name, value, passwords) != value
+def masked_config(config: Mapping[str, str], rules: MaskingRules) -> dict[str, str]:
+    return {name: masked_value(name, value, rules) for name, value in config.items()}
 
 
-def masked_config(config: Mapping[str, str], passwords: Container[str] = ()) -> dict[str, str]:
-    return {name: masked_value(name, value, passwords) for name, value in config.items()}
-
-
-def guarded(name: str, value: str, passwords: Container[str]) -> str | Secret:
+def guarded(name: str, value: str, rules: MaskingRules) -> str | Secret:
     """The value for the arguments of a step: a Secret if any part of it is masked, so that no plan stores it."""
-    return value if masked_value(name, value, passwords) == value else Secret(value)
+    return value if masked_value(name, value, rules) == value else Secret(value)
 
 
 def revealed(value: str | Secret) -> str:
     return value.reveal() if isinstance(value, Secret) else value
 
 
-def secrets_in(config: Mapping[str, str], passwords: Container[str] = ()) -> frozenset[Secret]:
-    """The secret values, and the secret parts of all values."""
+def secrets_in(config: Mapping[str, str], rules: MaskingRules = DEFAULT_RULES) -> frozenset[Secret]:
+    """What to mask in a text that may quote these settings: the masked values, and the parts of them."""
     found: set[str] = set()
     for name, value in config.items():
-        if masked_value(name, value, passwords) == HIDDEN:
-            found.update((value, value.strip(), value.partition(":")[2] if name.endswith("user.info") else ""))
-        found.update(_unquoted(match[1]) for pattern in _EMBEDDED for match in pattern.finditer(value))
-    found.update([unquote(text) for text in found])
-    return frozenset(Secret(text) for text in found if text and text != HIDDEN and not _REFERENCE.fullmatch(text))
+        masked = masked_value(name, value, rules)
+        if masked == value:
+            continue
+        whole = {value, value.strip()} if masked == HIDDEN else set()
+        parts = (part for part in parts_of(value) if part not in masked)
+        found.update(embedded_secrets(value), whole if rules.is_secret(name) else ())
+        found.update(text for text in (*whole, *parts) if len(text) >= _TRACED_LENGTH_MIN)
+    return frozenset(Secret(text) for text in found if text and text != HIDDEN)
 
 
-def masked_text(text: str, secrets: Iterable[Secret] = ()) -> str:
-    """The text without these secrets, and without anything that has the form of an embedded password."""
-    known = sorted((secret.reveal() for secret in secrets), key=len, reverse=True)
-    if known:
-        text = re.sub("|".join([re.escape(HIDDEN), *map(_as_pattern, known)]), HIDDEN, text)
-    for pattern in _EMBEDDED:
-        text = pattern.sub(_masked_match, text)
-    return text
+def _matches(name: str, patterns: Iterable[str]) -> bool:
+    return any(fnmatchcase(name, pattern) for pattern in patterns)
 
 
-def unmistakable(secrets: Iterable[Secret]) -> list[Secret]:
-    """The secrets that no name equals by chance."""
-    return [secret for secret in secrets if len(secret.reveal()) >= _UNMISTAKABLE_LENGTH]
+def _is_masked_whole(name: str, rules: MaskingRules) -> bool:
+    return rules.is_secret(name) or (rules.are_types_unknown and name not in _NEVER_SECRET)
 
 
-def _as_pattern(secret: str) -> str:
-    escaped = re.escape(secret)
-    return escaped if len(secret) >= _UNMISTAKABLE_LENGTH else rf"(?<![A-Za-z0-9]){escaped}(?![A-Za-z0-9])"
-
-
-def _masked_match(match: re.Match[str]) -> str:
-    secret = _unquoted(match[1])
-    if not secret or _REFERENCE.fullmatch(secret):
-        return match[0]
-    start, end = (position - match.start() for position in match.span(1))
-    return match[0][:start] + match[1].replace(secret, HIDDEN, 1) + match[0][end:]
-
-
-def _unquoted(text: str) -> str:
-    for opening, closing in (('\\"', '\\"'), ('"', '"'), ("'", "'"), ("{", "}")):
-        if len(text) >= 2 * len(opening) and text.startswith(opening) and text.endswith(closing):
-            return text[len(opening) : -len(closing)]
-    return text
+def _masked_url(url: re.Match[str]) -> str:
+    """The parameters are masked together, because a password may contain their separator."""
+    user, path, parameters = url["user"], (url["path"] or "")[1:], url["parameters"] or ""
+    is_database = url["scheme"].startswith(_DATABASE_SCHEMES)
+    pairs = (pair.partition("=") for pair in re.split("[&;]", parameters) if pair)
+    are_harmless = all(value and is_harmless(re.sub("^user$", "database.user", key), value) for key, _, value in pairs)
+    text = url["scheme"]
+    if user is not None:
+        text += f"{user if REFERENCE.fullmatch(user.partition(':')[2] or user) else HIDDEN}@"
+    text += url["hosts"]
+    if url["path"]:
+        text += f"/{path if is_harmless('database' if is_database else '', path) else HIDDEN}"
+    return text + (url["mark"] or "") + (parameters if are_harmless else HIDDEN)

@@ -43,9 +43,11 @@ def observe_names(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) 
 def observe_plugins(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
     api = ConnectApi(cluster, deadline)
     states: dict[str, State] = {}
+    masked, shown = api.context_rules.masked, api.context_rules.shown
     for name in names:
         passwords = password_names(api, name)
-        states[name] = {"passwords": passwords, "settings": [] if passwords is None else [*definitions_of(api, name)]}
+        settings = [] if passwords is None else [*definitions_of(api, name)]
+        states[name] = {"passwords": passwords, "settings": settings, "masked": [*masked], "shown": [*shown]}
     return ObservedStates(states, {})
 
 

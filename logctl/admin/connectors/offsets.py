@@ -10,7 +10,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
-from logctl.admin.connectors.masking import masked_text, unmistakable
+from logctl.admin.connectors.masked_texts import masked_text, unmistakable
 from logctl.admin.connectors.observers import CONNECTOR, existing_in
 from logctl.admin.connectors.rest import ConnectApi, NotFound, connector_path
 from logctl.admin.connectors.sink_offsets import abridged, check_sink_offsets

@@ -13,13 +13,13 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, Wants
 from logctl.admin.connectors.definitions import ConnectorDefinition
-from logctl.admin.connectors.masking import guarded, masked_config, masked_value
+from logctl.admin.connectors.masking import DEFAULT_RULES, MaskingRules, guarded, masked_config, masked_value
 from logctl.admin.connectors.observers import CONNECTOR, NAMES, PLUGIN, connector_in, existing_in
-from logctl.admin.connectors.plugins import CLASS, Passwords, passwords_from, plugins_in
+from logctl.admin.connectors.plugins import CLASS, plugins_in, rules_from
 from logctl.admin.connectors.status import PAUSED, RUNNING, STOPPED, Connector
 from logctl.admin.listings.cells import counted
 from logctl.errors import OperationFailed, UsageError
-from logctl.security.secrets import HIDDEN, Secret
+from logctl.security.secrets import HIDDEN, Secret, fits_mask
 
 VERBS: Final = {RUNNING: "resume", PAUSED: "pause", STOPPED: "stop"}
 _NAMED_MAX: Final = 4
@@ -188,15 +188,16 @@ def _applied(definition: ConnectorDefinition, snapshot: Snapshot) -> Plan:
     name, present = definition.name, connector_in(snapshot, definition.name)
     plugins = {plugin: state or {} for (kind, plugin), state in snapshot.states.items() if kind == PLUGIN}
     by_plugin = {plugin: state.get("passwords") for plugin, state in plugins.items()}
-    passwords = passwords_from(definition.config, by_plugin).joined(present.passwords if present else Passwords())
+    plugin = plugins.get(definition.config[CLASS].strip(), {})
+    of_context = MaskingRules(masked=tuple(plugin.get("masked", ())), shown=tuple(plugin.get("shown", ())))
+    rules = rules_from(definition.config, by_plugin, of_context).joined(present.rules if present else DEFAULT_RULES)
     config = _unmasked(definition, present)
-    known = plugins.get(config[CLASS].strip(), {}).get("settings", ())
     if present is None:
-        part = _created(name, config, passwords, definition.state or definition.initial_state or RUNNING)
+        part = _created(name, config, rules, definition.state or definition.initial_state or RUNNING)
     else:
-        part = _updated(present, config, passwords, definition.state)
+        part = _updated(present, config, rules, definition.state)
     added = [key for key in config if present is None or key not in present.settings]
-    return part._replace(warnings=(*part.warnings, *_misspelt(name, added, known)))
+    return part._replace(warnings=(*part.warnings, *_misspelt(name, added, plugin.get("settings", ()))))
 
 
 def _unmasked(definition: ConnectorDefinition, present: Connector | None) -> dict[str, str]:
@@ -204,13 +205,18 @@ def _unmasked(definition: ConnectorDefinition, present: Connector | None) -> dic
     config = {**definition.config, "name": definition.name}
     clear, masked = (present.config, present.masked) if present else ({}, {})
     for key, value in config.items():
-        if HIDDEN in value and masked.get(key) != value:
+        if HIDDEN in value and not (key in clear and _stands_for(value, clear[key], masked[key])):
             raise UsageError(
                 f"connector {definition.name}: setting {key} contains the literal text {HIDDEN!r} instead of a secret",
                 f"replace {HIDDEN!r} in connector setting {key} with the secret, or with a config provider "
                 "reference such as ${env:NAME}",
             )
     return {key: clear[key] if HIDDEN in value else value for key, value in sorted(config.items())}
+
+
+def _stands_for(given: str, clear: str, masked: str) -> bool:
+    """A file that was exported under other rules has masks in other places, each for one password."""
+    return given in (masked, HIDDEN) or fits_mask(clear, given, "[^&;]+")
 
 
 def _misspelt(name: str, keys: Iterable[str], known: Sequence[str]) -> list[str]:
@@ -223,8 +229,8 @@ def _misspelt(name: str, keys: Iterable[str], known: Sequence[str]) -> list[str]
     ]
 
 
-def _creation(name: str, config: Mapping[str, str], passwords: Passwords, state: str) -> Undo:
-    arguments = {"name": name, "state": state, **_differences({}, config, passwords)}
+def _creation(name: str, config: Mapping[str, str], rules: MaskingRules, state: str) -> Undo:
+    arguments = {"name": name, "state": state, **_differences({}, config, rules)}
     return Undo("connector.create", f"create connector {name}{'' if state == RUNNING else f', {state}'}", arguments)
 
 
@@ -232,34 +238,34 @@ def _deletion(name: str) -> Undo:
     return Undo("connector.delete", f"delete connector {name}; its offsets are kept", {"name": name}, Risk.DESTRUCTIVE)
 
 
-def _created(name: str, config: Mapping[str, str], passwords: Passwords, state: str) -> Plan:
-    change = Change(Resource(CONNECTOR, name), None, {"config": masked_config(config, passwords)})
-    return Plan("", (change,), (_step(name, _creation(name, config, passwords, state), _deletion(name)),))
+def _created(name: str, config: Mapping[str, str], rules: MaskingRules, state: str) -> Plan:
+    change = Change(Resource(CONNECTOR, name), None, {"config": masked_config(config, rules)})
+    return Plan("", (change,), (_step(name, _creation(name, config, rules, state), _deletion(name)),))
 
 
 def _deleted(connector: Connector) -> Plan:
     name = connector.name
-    creation = _creation(name, connector.config, connector.passwords, connector.target_state)
+    creation = _creation(name, connector.config, connector.rules, connector.target_state)
     change = Change(Resource(CONNECTOR, name), {"config": connector.masked}, None)
     return Plan("", (change,), (_step(name, _deletion(name), creation),))
 
 
-def _updated(present: Connector, config: Mapping[str, str], passwords: Passwords, state: str | None) -> Plan:
+def _updated(present: Connector, config: Mapping[str, str], rules: MaskingRules, state: str | None) -> Plan:
     name, old = present.name, present.config
     keys = _changed_keys(old, config)
     before: dict[str, Any] = {}
     after: dict[str, Any] = {}
     steps = []
     if keys:
-        for side, masked in ((before, masked_config(old, passwords)), (after, masked_config(config, passwords))):
+        for side, masked in ((before, masked_config(old, rules)), (after, masked_config(config, rules))):
             side["config"] = {key: masked.get(key) for key in keys}
         risk = Risk.SAFE if present.target_state == STOPPED else Risk.DISRUPTIVE
         named = ", ".join(keys) if len(keys) <= _NAMED_MAX else counted(len(keys), "setting")
         act, undo = (
             Undo("connector.update", f"{verb} {named} of connector {name}", {"name": name, **differences}, risk)
             for verb, differences in (
-                ("change", _differences(old, config, passwords)),
-                ("restore", _differences(config, old, passwords)),
+                ("change", _differences(old, config, rules)),
+                ("restore", _differences(config, old, rules)),
             )
         )
         steps.append(_step(name, act, undo))
@@ -276,18 +282,18 @@ def _changed_keys(old: Mapping[str, str], new: Mapping[str, str]) -> list[str]:
     return sorted(key for key in {*old, *new} if old.get(key) != new.get(key))
 
 
-def _differences(old: Mapping[str, str], new: Mapping[str, str], passwords: Passwords) -> dict[str, Any]:
+def _differences(old: Mapping[str, str], new: Mapping[str, str], rules: MaskingRules) -> dict[str, Any]:
     """Arguments of a step: the settings to `set` and `unset`, and the `diff` for the preview."""
     keys = _changed_keys(old, new)
     return {
-        "set": {key: guarded(key, new[key], passwords) for key in keys if key in new},
+        "set": {key: guarded(key, new[key], rules) for key in keys if key in new},
         "unset": [key for key in keys if key not in new],
-        "diff": [_diff_line(key, old.get(key), new.get(key), passwords) for key in keys],
+        "diff": [_diff_line(key, old.get(key), new.get(key), rules) for key in keys],
     }
 
 
-def _diff_line(key: str, old: str | None, new: str | None, passwords: Passwords) -> str:
-    was, now = masked_value(key, old or "", passwords), masked_value(key, new or "", passwords)
+def _diff_line(key: str, old: str | None, new: str | None, rules: MaskingRules) -> str:
+    was, now = masked_value(key, old or "", rules), masked_value(key, new or "", rules)
     if old is None or new is None:
         return f"+ {key}: {now}" if old is None else f"- {key}: {was}"
     return f"~ {key}: {was} -> {now}" if was != now else f"~ {key}: {now} (the secret in this setting changes)"

@@ -4,40 +4,22 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass
 from typing import Any, Final
 from weakref import WeakKeyDictionary
 
-from logctl.admin.connectors.masking import masked_text, secrets_in
+from logctl.admin.connectors.masked_texts import masked_text
+from logctl.admin.connectors.masking import MaskingRules, secrets_in
 from logctl.admin.connectors.rest import ConnectApi, NotFound, segment
 from logctl.client.names import near_names
 from logctl.errors import AccessDenied, OperationFailed
 
 CLASS: Final = "connector.class"
 _NESTED_PLUGIN: Final = re.compile(r"((?:key|value|header)\.converter)|((?:transforms|predicates)\..+)\.type")
-_NEVER_SECRET: Final = frozenset(("name", CLASS, "tasks.max", "topics", "topics.regex", "transforms", "predicates"))
 
 Definitions = Mapping[str, Mapping[str, Any]]
 """The name of a setting -> its type, default, importance and documentation."""
 _known: WeakKeyDictionary[object, dict[str, Definitions]] = WeakKeyDictionary()
 """By client, so for as long as its session lasts."""
-
-
-@dataclass(frozen=True)
-class Passwords:
-    """The settings of type PASSWORD. Where the worker withholds the types, nearly every setting counts as one."""
-
-    names: frozenset[str] = frozenset()
-    are_unknown: bool = False
-
-    def __contains__(self, name: object) -> bool:
-        return name in self.names or (self.are_unknown and name not in _NEVER_SECRET)
-
-    def joined(self, other: Passwords) -> Passwords:
-        return Passwords(self.names | other.names, self.are_unknown or other.are_unknown)
-
-
-NO_PASSWORDS: Final = Passwords()
 
 
 def list_plugins(api: ConnectApi, *, connectors_only: bool = False) -> list[dict[str, Any]]:
@@ -81,15 +63,18 @@ def password_names(api: ConnectApi, plugin: str) -> list[str] | None:
         return None
 
 
-def passwords_from(config: Mapping[str, str], by_plugin: Mapping[str, list[str] | None]) -> Passwords:
+def rules_from(
+    config: Mapping[str, str], by_plugin: Mapping[str, list[str] | None], of_context: MaskingRules
+) -> MaskingRules:
+    """The context's rules, with the passwords of the plugins that the settings name."""
     found = {prefix: by_plugin.get(plugin, []) for prefix, plugin in plugins_in(config).items()}
-    return Passwords(
-        frozenset(prefix + name for prefix, names in found.items() for name in names or ()), None in found.values()
-    )
+    passwords = frozenset(prefix + name for prefix, names in found.items() for name in names or ())
+    return of_context._replace(passwords=passwords, are_types_unknown=None in found.values())
 
 
-def passwords_of(api: ConnectApi, config: Mapping[str, str]) -> Passwords:
-    return passwords_from(config, {plugin: password_names(api, plugin) for plugin in plugins_in(config).values()})
+def masking_rules(api: ConnectApi, config: Mapping[str, str]) -> MaskingRules:
+    by_plugin = {plugin: password_names(api, plugin) for plugin in plugins_in(config).values()}
+    return rules_from(config, by_plugin, api.context_rules)
 
 
 def unknown_plugin(api: ConnectApi, plugin: str) -> OperationFailed | None:
@@ -106,7 +91,7 @@ def unknown_plugin(api: ConnectApi, plugin: str) -> OperationFailed | None:
 
 def validate(api: ConnectApi, config: Mapping[str, str]) -> None:
     """Have the worker check a connector's settings. Raises OperationFailed that names each invalid setting."""
-    secrets = secrets_in(config, passwords_of(api, config))
+    secrets = secrets_in(config, masking_rules(api, config))
     try:
         results = _validation(api, config)
     except OperationFailed as error:
@@ -124,5 +109,5 @@ def validate(api: ConnectApi, config: Mapping[str, str]) -> None:
 
 def _validation(api: ConnectApi, config: Mapping[str, str]) -> list[Any]:
     path = f"/connector-plugins/{segment(config[CLASS].strip())}/config/validate"
-    secrets = secrets_in(config, passwords_of(api, config)) if "name" in config else ()
+    secrets = secrets_in(config, masking_rules(api, config)) if "name" in config else ()
     return list(api.send("PUT", path, config, secrets, repeatable=True)["configs"])

@@ -14,7 +14,8 @@ from logctl.admin.connectors.listing import (
     PluginSetting,
     connector_item,
 )
-from logctl.admin.connectors.masking import masked_config, masked_text, masked_value
+from logctl.admin.connectors.masked_texts import masked_text
+from logctl.admin.connectors.masking import masked_config
 from logctl.admin.connectors.plugins import definitions_of, unknown_plugin
 from logctl.admin.connectors.rest import ConnectApi, connector_path
 from logctl.admin.connectors.sink_lag import group_of, sink_lags
@@ -53,8 +54,9 @@ def _task_settings(api: ConnectApi, connector: Connector) -> list[ConnectorSetti
     rows: list[ConnectorSetting] = []
     secrets = connector.secrets
     for task in api.find(connector_path(connector.name, "/tasks"), list) or ():
-        config = {name: masked_text(str(value), secrets) for name, value in task["config"].items() if value is not None}
-        rows += _settings(masked_config(config, connector.passwords), task["id"]["task"])
+        config = {name: str(value) for name, value in task["config"].items() if value is not None}
+        masked = {name: masked_text(value, secrets) for name, value in masked_config(config, connector.rules).items()}
+        rows += _settings(masked, task["id"]["task"])
     return rows
 
 
@@ -81,7 +83,7 @@ def plugin_settings(api: ConnectApi, plugin: str, search: str) -> list[PluginSet
             "name": name,
             "type": str(entry.get("type")).lower(),
             "required": bool(entry.get("required")),
-            "default": entry.get("default_value") and masked_value(name, entry["default_value"]),
+            "default": entry.get("default_value") and masked_text(entry["default_value"]),
             "importance": str(entry.get("importance")).lower(),
             "documentation": " ".join((entry.get("documentation") or "").split()),
         }

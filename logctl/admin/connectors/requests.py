@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, NamedTuple
 from logctl.admin.changes.snapshot import observe
 from logctl.admin.connectors.actions import check_settings
 from logctl.admin.connectors.definitions import ConnectorDefinition, read_definitions
-from logctl.admin.connectors.masking import revealed
+from logctl.admin.connectors.masking import DEFAULT_RULES, revealed
 from logctl.admin.connectors.offsets import ChangeOffsets, check_offsets, parse_offsets
 from logctl.admin.connectors.operations import ApplyConnectors, DeleteConnectors, RestartConnectors, SetConnectorState
-from logctl.admin.connectors.plugins import CLASS, NO_PASSWORDS, passwords_of
+from logctl.admin.connectors.plugins import CLASS, masking_rules
 from logctl.admin.connectors.rest import ConnectApi
 from logctl.admin.connectors.secret_settings import refuse_clear_secrets, settings_to_read, with_secrets
 from logctl.admin.connectors.status import connector_names, matches, read_connector, unknown_connector
@@ -97,7 +97,7 @@ class PatchSettings(NamedTuple):
             )
         if "name" in (*self.settings, *self.unset) or CLASS in self.unset:
             raise UsageError(f"a connector's name cannot be changed, and its setting {CLASS} cannot be unset")
-        refuse_clear_secrets(self.settings, NO_PASSWORDS)
+        refuse_clear_secrets(self.settings, DEFAULT_RULES)
 
     def resolve(self, session: Session) -> ApplyConnectors:
         api = ConnectApi(session.cluster, session.deadline)
@@ -111,9 +111,9 @@ class PatchSettings(NamedTuple):
             if (present := read_connector(api, name)) is None:
                 raise unknown_connector(name, existing)
             kept = {key: value for key, value in present.config.items() if key not in self.unset}
-            passwords = passwords_of(api, kept | _revealed(given))
-            refuse_clear_secrets(given, passwords)
-            for key in settings_to_read(session, name, given, passwords):
+            rules = masking_rules(api, kept | _revealed(given))
+            refuse_clear_secrets(given, rules)
+            for key in settings_to_read(session, name, given, rules):
                 given[key] = resolve(revealed(given[key]), key, session.ask)
                 session.deadline.renew()
             definitions.append(ConnectorDefinition(name, kept | _revealed(given)))

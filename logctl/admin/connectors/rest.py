@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import quote, unquote
 
-from logctl.admin.connectors.masking import masked_text
+from logctl.admin.connectors.masked_texts import masked_text
+from logctl.admin.connectors.masking import MaskingRules
+from logctl.admin.contexts.record_settings import listed_words
 from logctl.admin.contexts.service_kinds import CONNECT
 from logctl.admin.contexts.services import service_of
 from logctl.client.deadline import Backoff, Deadline
@@ -39,6 +42,14 @@ class ConnectApi:
         self.cluster = cluster
         self.deadline = deadline
         self.service = service_of(cluster, CONNECT, deadline)
+
+    @cached_property
+    def context_rules(self) -> MaskingRules:
+        """The settings of connectors that the session's properties name as secret or as harmless."""
+        if (origin := self.cluster.opened_with) is None:
+            return MaskingRules()
+        masked, shown = (listed_words(*origin, f"logctl.connector.{verb}") for verb in ("mask", "show"))
+        return MaskingRules(masked=masked, shown=shown)
 
     def get(self, path: str, expected: type = dict) -> Any:
         """The document, which must be of the `expected` type. Raises as `send`."""

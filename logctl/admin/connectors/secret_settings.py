@@ -5,19 +5,24 @@ The worker resolves `${...}` itself. Files, state files and `connector set` foll
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from logctl.admin.connectors.definitions import ConnectorDefinition
-from logctl.admin.connectors.masking import has_clear_secret, is_secret_name
-from logctl.admin.connectors.plugins import Passwords, passwords_of
+from logctl.admin.connectors.masked_texts import REFERENCE, masked_text
+from logctl.admin.connectors.masking import MaskingRules, is_harmless
+from logctl.admin.connectors.plugins import masking_rules
 from logctl.admin.connectors.rest import ConnectApi
 from logctl.errors import UsageError
 from logctl.security.secret_sources import WAYS, is_reference, resolve
-from logctl.security.secrets import Secret
+from logctl.security.secrets import HIDDEN, Secret
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
+
+_EVIDENT_SOURCE: Final = re.compile(r"env:[A-Z_][A-Z0-9_]*|keyring:.+/.+")
+"""Unlike the tag `env:prod`, or the URL `file:/data`."""
 
 
 class CommandLineValue(str):
@@ -28,16 +33,16 @@ def names_source(value: str | Secret) -> bool:
     return isinstance(value, str) and is_reference(value) and not value.startswith("${")
 
 
-def settings_to_read(session: Session, name: str, given: Mapping[str, str | Secret], passwords: Passwords) -> list[str]:
-    """The settings whose source is to be read. Warns of other values that look like a source; `file:` begins many
-    ordinary URLs."""
+def settings_to_read(session: Session, name: str, given: Mapping[str, str | Secret], rules: MaskingRules) -> list[str]:
+    """The settings whose source is to be read. Warns of other values that look like a source."""
     found = []
     for key, value in given.items():
         if not names_source(value):
             continue
-        if value == "prompt:" or is_secret_name(key, passwords.names):
+        is_evident = _EVIDENT_SOURCE.fullmatch(str(value)) and not is_harmless(key, str(value), rules)
+        if value == "prompt:" or rules.is_secret(key) or is_evident:
             found.append(key)
-        elif key in passwords or not str(value).startswith("file:"):
+        elif rules.are_types_unknown or not str(value).startswith("file:"):
             session.cluster.warn_operator(
                 f"connector {name}: {key} is not a known secret setting, so its value is sent to the worker as literal "
                 "text; to load the value from elsewhere, use a config provider of the worker, such as ${env:NAME}"
@@ -56,8 +61,8 @@ def with_secrets(
     config = dict(definition.config)
     if not any(map(names_source, config.values())):
         return config
-    passwords = passwords_of(ConnectApi(session.cluster, session.deadline), config)
-    for key in settings_to_read(session, definition.name, config, passwords):
+    rules = masking_rules(ConnectApi(session.cluster, session.deadline), config)
+    for key in settings_to_read(session, definition.name, config, rules):
         try:
             config[key] = resolve(config[key], f"{key} of connector {definition.name}", session.ask).reveal()
         except UsageError as error:
@@ -72,13 +77,14 @@ def with_secrets(
     return config
 
 
-def refuse_clear_secrets(given: Mapping[str, str | Secret], passwords: Passwords) -> None:
-    """Raises UsageError for a secret in a value from the command line."""
+def refuse_clear_secrets(given: Mapping[str, str | Secret], rules: MaskingRules) -> None:
+    """Raises UsageError for an evident secret in a value from the command line."""
     for key, value in given.items():
         if not isinstance(value, CommandLineValue) or names_source(value):
             continue
-        if has_clear_secret(key, value, passwords.names):
-            ways = WAYS if is_secret_name(key, passwords.names) else "prompt:"
+        is_literal = bool(value) and HIDDEN not in value and not REFERENCE.search(value)
+        if (is_literal and rules.is_secret(key)) or masked_text(value) != value:
+            ways = WAYS if rules.is_secret(key) else "env:NAME or prompt:"
             raise UsageError(
                 f"{key}: a secret on the command line can be read by other users of this machine",
                 f"give the value as {ways}, or in a file with `logctl connector apply`",

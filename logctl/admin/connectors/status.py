@@ -7,8 +7,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from fnmatch import fnmatchcase
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.connectors.masking import guarded, masked_config, masked_text, revealed, secrets_in
-from logctl.admin.connectors.plugins import CLASS, NO_PASSWORDS, Passwords, passwords_of
+from logctl.admin.connectors.masked_texts import masked_text
+from logctl.admin.connectors.masking import DEFAULT_RULES, MaskingRules, guarded, masked_config, revealed, secrets_in
+from logctl.admin.connectors.plugins import CLASS, masking_rules
 from logctl.admin.connectors.rest import ConnectApi, NotFound, connector_path, is_addressable
 from logctl.client.names import is_pattern, near_names
 from logctl.security.secrets import Secret
@@ -44,12 +45,12 @@ class Instance(NamedTuple):
 
 
 class Connector(NamedTuple):
-    """`settings` that hold a secret are a Secret. `task_count`: the tasks that are configured."""
+    """`settings` that are masked are a Secret. `task_count`: the tasks that are configured."""
 
     name: str
     type: str
     settings: Mapping[str, str | Secret]
-    passwords: Passwords = NO_PASSWORDS
+    rules: MaskingRules = DEFAULT_RULES
     instance: Instance = Instance(None, UNASSIGNED)
     tasks: tuple[Instance, ...] = ()
     task_count: int = 0
@@ -61,11 +62,11 @@ class Connector(NamedTuple):
 
     @property
     def masked(self) -> dict[str, str]:
-        return masked_config(self.config, self.passwords)
+        return masked_config(self.config, self.rules)
 
     @property
     def secrets(self) -> frozenset[Secret]:
-        return secrets_in(self.config, self.passwords)
+        return secrets_in(self.config, self.rules)
 
     @property
     def plugin(self) -> str:
@@ -165,8 +166,8 @@ def _connector(
     api: ConnectApi, info: Mapping[str, Any], status: Mapping[str, Any], more_secrets: Iterable[Secret] = ()
 ) -> Connector:
     config = {name: str(value) for name, value in (info.get("config") or {}).items() if value is not None}
-    passwords = passwords_of(api, config)
-    secrets = secrets_in(config, passwords).union(more_secrets)
+    rules = masking_rules(api, config)
+    secrets = secrets_in(config, rules).union(more_secrets)
 
     def instance(entry: Mapping[str, Any]) -> Instance:
         state = str(entry.get("state", UNASSIGNED)).lower()
@@ -176,8 +177,8 @@ def _connector(
     return Connector(
         info["name"],
         str(info.get("type") or status.get("type") or "unknown"),
-        {name: guarded(name, value, passwords) for name, value in sorted(config.items())},
-        passwords,
+        {name: guarded(name, value, rules) for name, value in sorted(config.items())},
+        rules,
         instance(status.get("connector") or {}),
         tuple(map(instance, sorted(status.get("tasks") or (), key=lambda entry: entry["id"]))),
         len(info.get("tasks") or ()),

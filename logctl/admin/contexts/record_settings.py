@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from logctl.admin.contexts.properties import from_file, from_flags
+from logctl.admin.contexts.properties import Given, from_file, from_flags
 from logctl.admin.contexts.property_names import ALIASES
 from logctl.admin.contexts.target import Approach, ClusterTarget, of_context
 from logctl.security.secret_sources import expanded
@@ -28,14 +28,18 @@ class RecordSettings(NamedTuple):
 def record_settings(target: ClusterTarget, approach: Approach) -> RecordSettings:
     """Of the context in force, the file of --command-config and the flags, later ones over earlier ones. Raises
     UsageError."""
+    values = {ALIASES.get(one.name, one.name): one.value for one in _given(target, approach)}
+    masks = listed_words(target, approach, "logctl.mask")
+    return RecordSettings(masks, expanded(values.get(_SCHEMA_FILE, ""), _SCHEMA_FILE))
+
+
+def listed_words(target: ClusterTarget, approach: Approach, name: str) -> tuple[str, ...]:
+    """The words of a property whose values in context, file and flags add up. Raises UsageError."""
+    values = (expanded(one.value, name) for one in _given(target, approach) if one.name == name)
+    return tuple(dict.fromkeys(word for value in values for word in value.split()))
+
+
+def _given(target: ClusterTarget, approach: Approach) -> list[Given]:
     given = of_context(approach.context)[0] if approach.context is not None else []
     given += from_file(target.command_config)[0] if target.command_config else []
-    given += from_flags(target.properties)
-    masks: dict[str, None] = {}
-    values: dict[str, str] = {}
-    for one in given:
-        if one.name == "logctl.mask":
-            masks.update(dict.fromkeys(expanded(one.value, one.name).split()))
-        else:
-            values[ALIASES.get(one.name, one.name)] = one.value
-    return RecordSettings(tuple(masks), expanded(values.get(_SCHEMA_FILE, ""), _SCHEMA_FILE))
+    return [*given, *from_flags(target.properties)]

@@ -88,6 +88,7 @@ def run_command(
       logctl connect run --detach --port 8084
       logctl connect run -C prod -c group.id=billing --systemd-unit
     """
+    from logctl.admin.connectors.masked_texts import embedded_secrets
     from logctl.admin.contexts.java_properties import java_properties
     from logctl.cli.local.engine import jars_of
     from logctl.services.connect.plugins import plugins_home
@@ -96,22 +97,15 @@ def run_command(
     from logctl.services.connect.worker import WorkerSetup, run_worker
 
     _check_jvm_options(heap, log_level, kafka_version, kafka_home)
-    given = with_listener(read_settings(config, settings or (), call.ask, warn, _embedded_secrets), host, port)
+    given = with_listener(read_settings(config, settings or (), call.ask, warn, embedded_secrets), host, port)
     check_listeners(given, insecure=insecure)
     bootstrap = ",".join(map(str, call.approach.addresses))
     check_bootstrap(given, bootstrap)
     security, home = java_properties(call.target, call.approach, call.ask), plugins_home(plugins)
     jars = jars_of(kafka_version or KAFKA_VERSION, kafka_home)
-    secrets = {secret for value in given.values() for secret in _embedded_secrets(value)}
+    secrets = {secret for value in given.values() for secret in embedded_secrets(value)}
     setup = WorkerSetup(given, bootstrap, security, jars, home, heap, log_level, secrets)
     return lambda service: run_worker(service, setup)
-
-
-def _embedded_secrets(value: str) -> set[str]:
-    """The passwords inside a URL or a connection string."""
-    from logctl.admin.connectors.masking import secrets_in
-
-    return {secret.reveal() for secret in secrets_in({"": value})}
 
 
 def _check_jvm_options(heap: str, log_level: str, kafka_version: str | None, kafka_home: Path | None) -> None:

@@ -35,7 +35,7 @@ class TextControl(InertInput):
     """`names` complete the last word on request. The field never shows more than its value."""
 
     def __init__(self, field: FormField, value: Any) -> None:
-        mask = mask_secrets if field.kind is FieldKind.PAIRS else str
+        mask = (lambda text: mask_secrets(text, field.is_secret_pair)) if field.kind is FieldKind.PAIRS else str
         is_secret = field.kind is FieldKind.SECRET
         super().__init__(field.text_of(value), mask, placeholder=neutral(field.placeholder), password=is_secret)
         self.select_on_focus = field.is_selected

@@ -7,7 +7,7 @@ quotation marks, so a field is harmless to show and still names the exact resour
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from enum import Enum, auto
 from typing import Any, Final, NamedTuple
 
@@ -29,6 +29,13 @@ COMMA_BEFORE_USER: Final = r",(?=User:|$)"
 
 _SECRET_PAIR: Final = re.compile(r"""([^\s='"]+)=((?:'[^']*'?|"[^"]*"?|\S)*)""")
 _QUOTED_PAIR: Final = re.compile(r"""(?<!\S)['"]([^\s='"]+)=([^'"]*)""")
+
+SecretTest = Callable[[str, str], bool]
+"""(name, value): whether a pair is masked."""
+
+
+def has_secret_name(name: str, value: str) -> bool:
+    return looks_secret(name)
 
 
 class FieldKind(Enum):
@@ -66,6 +73,7 @@ class FormField(NamedTuple):
     is_hidden: bool = False
     is_extra: bool = False
     is_selected: bool = False
+    is_secret_pair: SecretTest = has_secret_name
 
     @property
     def is_list(self) -> bool:
@@ -139,20 +147,22 @@ def text_or_none(given: Any) -> str | None:
     return None if given is None else given.reveal() if isinstance(given, Secret) else str(given)
 
 
-def pairs_of(texts: Sequence[str], form: str = "NAME=VALUE") -> dict[str, str | Secret]:
+def pairs_of(
+    texts: Sequence[str], form: str = "NAME=VALUE", is_secret: SecretTest = has_secret_name
+) -> dict[str, str | Secret]:
     """The argument of a PAIRS field. A typed secret stays out of the shell command and the journal. Raises
     UsageError."""
     return {
-        name: Secret(value) if value and looks_secret(name) and not is_reference(value) else value
+        name: Secret(value) if value and is_secret(name, value) and not is_reference(value) else value
         for name, value in named_values(texts, "", form).items()
     }
 
 
-def mask_secrets(text: str) -> str:
+def mask_secrets(text: str, is_secret: SecretTest = has_secret_name) -> str:
     """The text of a PAIRS field with a dot for each character of a secret."""
 
     def masked(found: re.Match[str]) -> str:
-        if not looks_secret(found[1]) or is_reference(found[2]):
+        if not is_secret(found[1], found[2].strip("'\"")) or is_reference(found[2]):
             return found[0]
         return found[0][: found.start(2) - found.start()] + "•" * len(found[2])
 

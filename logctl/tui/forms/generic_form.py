@@ -18,6 +18,8 @@ from logctl.tui.forms.fields import (
     FieldProblem,
     FieldValues,
     FormField,
+    SecretTest,
+    has_secret_name,
     pairs_of,
     text_or_none,
     texts_of,
@@ -133,7 +135,8 @@ class GenericForm(FormModel):
             return [field._replace(kind=FieldKind.CHOICE, options=optional | {name: name for name in named})]
         field = field._replace(names=self._names(argument))
         if argument.type is dict:
-            return [field._replace(kind=FieldKind.PAIRS, help=f"{field.help} Separate pairs with spaces.")]
+            field = field._replace(kind=FieldKind.PAIRS, help=f"{field.help} Separate pairs with spaces.")
+            return [field._replace(is_secret_pair=self._is_secret_pair)]
         if argument.type is tuple:
             comma = _comma(argument, field.names)
             separators = "spaces" if comma == LAST_COMMA else "commas or spaces"
@@ -146,11 +149,20 @@ class GenericForm(FormModel):
         word = re.split(r"\W", argument.about.value)[0]
         return _NAMES_BY_VALUE.get(word) or _NAMES_BY_ARGUMENT.get(argument.name, "")
 
+    def _is_secret_pair(self, name: str, value: str) -> bool:
+        """A connector's setting is typed unseen unless it is harmless. So is a URL: its token looks like a host until
+        the '@' is typed."""
+        if self._task.name != "connector set":
+            return has_secret_name(name, value)
+        from logctl.admin.connectors.masking import is_harmless
+
+        return not is_harmless(name, value)
+
     def fields(self, values: FieldValues) -> Sequence[FormField]:
         return self._fields
 
     def request(self, values: FieldValues) -> FormRequest:
-        arguments = {argument.name: _argument(argument, values[argument.name]) for argument in self._task.fields}
+        arguments = {one.name: _argument(one, values[one.name], self._is_secret_pair) for one in self._task.fields}
         return FormRequest(self._task, {name: value for name, value in arguments.items() if value is not None})
 
     def check(self, values: FieldValues) -> None:
@@ -208,7 +220,7 @@ def _value(argument: ChangeArgument, given: Any) -> Any:
     return texts_of(given) if argument.type in (tuple, dict) else text_or_none(given)
 
 
-def _argument(argument: ChangeArgument, value: Any) -> Any:
+def _argument(argument: ChangeArgument, value: Any, is_secret_pair: SecretTest = has_secret_name) -> Any:
     """The argument of a field's value; None where it is not given. Raises UsageError."""
     if argument.type is bool:
         return value if argument.required or value != bool(argument.default) else None
@@ -216,4 +228,4 @@ def _argument(argument: ChangeArgument, value: Any) -> Any:
         return None
     if argument.is_secret or (_is_password(argument) and not is_reference(value)):
         return Secret(value)
-    return pairs_of(value, argument.about.value) if argument.type is dict else value
+    return pairs_of(value, argument.about.value, is_secret_pair) if argument.type is dict else value
