@@ -121,3 +121,19 @@ def test_an_acl_for_one_host_is_shown_when_no_host_is_named() -> None:
         "access depends on the client's host: allowed from 10.0.0.1, otherwise denied",
         (only_there,),
     )
+
+
+@pytest.mark.parametrize(("parses_hosts", "allowed"), [(True, False), (False, True), (None, None)])
+@pytest.mark.parametrize(("denied", "client"), [("10.0.0.0/8", "10.0.0.1"), ("::1", "0:0:0:0:0:0:0:1")])
+def test_a_host_that_needs_parsing_counts_only_where_the_brokers_parse_hosts(
+    denied: str, client: str, parses_hosts: bool | None, allowed: bool | None
+) -> None:
+    rules = [rule("allow read orders"), rule("deny read orders", denied)]
+    answer = explain(rules, READ._replace(host=client), AuthorizerSettings(parses_hosts=parses_hosts))
+    assert answer.allowed is allowed
+
+
+def test_a_range_that_matches_no_client_still_closes_its_resource() -> None:
+    settings = AuthorizerSettings(allow_without_acl=True, parses_hosts=False)
+    answer = explain([rule("allow read orders", "10.0.0.0/8")], READ._replace(host="10.0.0.1"), settings)
+    assert answer.allowed is False

@@ -15,7 +15,16 @@ from contextlib import closing, contextmanager
 
 import pytest
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
-from confluent_kafka.admin import AdminClient, ConfigResource, ConfigSource
+from confluent_kafka.admin import (
+    AclBinding,
+    AclOperation,
+    AclPermissionType,
+    AdminClient,
+    ConfigResource,
+    ConfigSource,
+    ResourcePatternType,
+    ResourceType,
+)
 from support.apache import skip_without
 from support.clients.librdkafka import SILENCE
 from support.command_runner import CommandResult, run_command
@@ -115,6 +124,40 @@ def test_an_acl_shuts_out_other_users_until_it_is_revoked(kafka: Kafka) -> None:
     wait_until(lambda: kafka.produce("private", 1) == {KafkaError.TOPIC_AUTHORIZATION_FAILED}, "the refusal")
     kafka("acl revoke --principal User:alice --topic private -y")
     wait_until(lambda: kafka.produce("private", 1) == {None}, "an acknowledgement")
+
+
+RANGE = "--deny-principal User:ANONYMOUS --deny-host 127.0.0.0/8 --operation write --topic vault"
+
+
+def test_an_acl_for_a_range_is_refused_with_all_other_acls_of_its_command(kafka: Kafka) -> None:
+    allow = "{principal: 'User:*', resource_type: topic, resource_name: ranged, operation: all}"
+    acls = f"acls: [{allow}, {allow[:-1]}, permission: deny, host: 127.0.0.0/8}}]"
+    ranged = RANGE.replace("vault", "ranged")
+    for line, document in (
+        (f"acl grant {ranged} --principal User:ann -y", ""),
+        ("acl import - -y", acls),
+        ("state apply - -y", f"owner: ops\n{acls}"),
+        (f"apache kafka-acls --add {ranged}", ""),
+    ):
+        done = kafka(line, 1, document.encode())
+        assert "4.4-IV1" in done.out + done.err
+    assert "ranged" not in kafka("acl list").out
+
+
+def test_a_stored_range_has_no_effect_and_the_commands_say_so(kafka: Kafka) -> None:
+    kafka("topic create vault --replica-assignment 1")
+    kafka("acl grant --principal User:ANONYMOUS --operation all --topic vault -y")
+    admin, resource = AdminClient(kafka.settings), (ResourceType.TOPIC, "vault", ResourcePatternType.LITERAL)
+    denial = AclBinding(*resource, "User:ANONYMOUS", "127.0.0.0/8", AclOperation.WRITE, AclPermissionType.DENY)
+    admin.create_acls([denial])[denial].result()
+    wait_until(lambda: "127.0.0.0/8" in kafka("acl list").out, "the ACL")
+    assert kafka.produce("vault", 1) == {None}
+    explained = kafka("acl explain --principal User:ANONYMOUS --operation write --topic vault --host 127.0.0.1").out
+    assert (": allowed" in explained, "no effect" in explained) == (True, True)
+    kafka(f"acl revoke {RANGE} -y")
+    undone = kafka("audit undo last -y")
+    assert "no effect" in undone.out + undone.err
+    wait_until(lambda: "127.0.0.0/8" in kafka("acl list").out, "the restored ACL")
 
 
 def test_a_group_reads_lags_and_is_reset(kafka: Kafka) -> None:

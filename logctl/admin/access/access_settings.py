@@ -16,10 +16,12 @@ ALLOW_WITHOUT_ACL: Final = "allow.everyone.if.no.acl.found"
 
 
 class AuthorizerSettings(NamedTuple):
-    """What counts besides ACLs; None where it is not known."""
+    """What counts besides ACLs; None where it is not known. `parses_hosts`: the brokers match ranges, and do not
+    compare the host of an ACL as text."""
 
     super_users: frozenset[str] | None = frozenset()
     allow_without_acl: bool | None = False
+    parses_hosts: bool | None = True
 
 
 def read_settings(cluster: Cluster, deadline: Deadline) -> AuthorizerSettings:

@@ -24,12 +24,14 @@ from logctl.admin.access.acl_rules import (
     code_of,
     word_of,
 )
+from logctl.client.acl_hosts import needs_parsing
 from logctl.errors import UsageError
 from logctl.security.acl import need_of
 from logctl.security.acl_index import AclIndex, AclQuestion
 from logctl.wire.access_control import AccessControlEntry, AclOperation, AclPermission, AclResource
 from logctl.wire.addresses import includes, java_spelling
 
+_NO_CLIENT: Final = "no client"
 _API_KEYS: Final = {("create", "topic"): 19, ("delete", "topic"): 20}
 """Requests for which a right on the cluster can stand in for the right on the resource."""
 _ARGUMENTS: Final = {
@@ -97,8 +99,28 @@ def cases_of(
 def explain(rules: Iterable[Rule], case: AccessCase, settings: AuthorizerSettings) -> Explanation:
     """Pure: what the brokers decide, and why."""
     rules = [rule for rule in rules if _concerns(rule, case)]
+    parsed = _explain_hosts(rules, case, settings)
+    if settings.parses_hosts:
+        return parsed
+    # An ACL that matches no client still counts as an ACL of its resource.
+    as_text = [rule._replace(host=_NO_CLIENT) if needs_parsing(rule.host) else rule for rule in rules]
+    compared = _explain_hosts(as_text, case, settings)
+    unmatched = ", ".join(f"'{rule}'" for rule in parsed.rules if needs_parsing(rule.host))
+    if not unmatched:
+        return compared
+    if settings.parses_hosts is False:
+        reason = f"{compared.reason}; no effect, because the brokers compare an ACL's host as text: {unmatched}"
+        return compared._replace(reason=reason)
+    if compared.allowed == parsed.allowed:
+        return parsed
+    reason = f"access depends on whether the brokers match the host of {unmatched}; `logctl acl explain` asks them"
+    return Explanation(case, None, reason, parsed.rules, ())
+
+
+def _explain_hosts(rules: Sequence[Rule], case: AccessCase, settings: AuthorizerSettings) -> Explanation:
+    """The answer for all hosts that the case covers."""
     general = _explain_request(rules, case, settings)
-    hosts = {rule.host for rule in rules if rule.principal in (case.principal, ANYONE)} - {ANYWHERE}
+    hosts = {rule.host for rule in rules if rule.principal in (case.principal, ANYONE)} - {ANYWHERE, _NO_CLIENT}
     narrower = [case._replace(host=host) for host in sorted(hosts) if not case.host or includes(case.host, host)]
     by_host = [_explain_request(rules, narrow, settings) for narrow in narrower]
     exceptions = [answer for answer in by_host if answer.allowed != general.allowed]

@@ -13,18 +13,23 @@ from logctl.admin.access.acl_rules import Filter, Rule, code_of, ineffective, ru
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
 from logctl.admin.wording import counted
+from logctl.client.acl_hosts import RANGES_SINCE, is_range, range_support
 from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
 from logctl.client.names import or_near
 from logctl.client.routing import Cluster, refusal
-from logctl.errors import LogctlError, UsageError
+from logctl.errors import LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
 
 EVERY: Final = Resource("acl", "*")
 """Looking at it shows every rule: {'rules': [{'principal': ..., ...}]}."""
+RANGES: Final = Resource("acl", "ranges")
+"""Looking at it shows the cluster's `RangeSupport` as a mapping."""
 
 _ANY: Final = 1
 _AT_ONCE: Final = 500
+_RESTORES: Final = "restores"
+"""In the arguments of an undo: the cluster had these rules, so they are stored again even if they had no effect."""
 _NO_AUTHORIZER: Final = "the brokers run without authorizer.class.name, so all access is allowed"
 
 
@@ -73,6 +78,8 @@ def observe_acls(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -
     rules = _all_rules(cluster, deadline)
     states: dict[str, State] = {str(rule): _state(rule) for rule in rules}
     states[EVERY.name] = {"rules": [rule._asdict() for rule in rules]}
+    if RANGES.name in names:
+        states[RANGES.name] = range_support(cluster, deadline)._asdict()
     return ObservedStates({name: states[name] for name in names if name in states}, {})
 
 
@@ -80,6 +87,12 @@ def rules_seen(snapshot: Snapshot) -> list[Rule]:
     """All rules of a snapshot that looked at EVERY."""
     state = snapshot.states.get(EVERY)
     return [] if state is None else [rule_from(fields) for fields in state["rules"]]
+
+
+def restored_rules(plan: Plan) -> list[Rule]:
+    """The rules that the steps of an undo add."""
+    granted = [step for step in plan.steps if step.action == "acl.grant"]
+    return [rule_from(fields) for step in granted for fields in step.arguments["rules"]]
 
 
 # -- changing them -----------------------------------------------------------------------------------------------------
@@ -98,18 +111,42 @@ class Grant(NamedTuple):
             rule.check()
 
     def wants(self) -> Wants:
-        return Wants(looks=(EVERY,))
+        return Wants(looks=(EVERY, *range_looks(self.rules)))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         present = set(rules_seen(snapshot))
         wanted = dict.fromkeys(self.rules)
         missing = [rule for rule in wanted if rule not in present]
+        if (support := snapshot.states.get(RANGES)) is not None and not support["accepted"]:
+            _refuse_ranges(missing)
         notes = tuple(f"the ACL '{rule}' already exists" for rule in wanted if rule in present)
         changes = tuple(Change(_resource(rule), None, _state(rule)) for rule in missing)
         doubts = (f"the ACL '{rule}' may have no effect: {reason}" for rule in missing if (reason := ineffective(rule)))
-        warnings = (*doubts, *_lockouts(missing, present))
+        warnings = (*doubts, *unmatched_ranges(wanted, snapshot), *_lockouts(missing, present))
         plan = Plan(f"add {_count(missing or self.rules)}", changes, (), notes, warnings, snapshot.cluster_id)
         return plan._replace(steps=(granting(missing),), wants=_looks(missing)) if missing else plan
+
+
+def range_looks(rules: Iterable[Rule]) -> tuple[Resource, ...]:
+    """RANGES if the host of any rule is a range; otherwise the brokers need not be asked."""
+    return (RANGES,) if any(is_range(rule.host) for rule in rules) else ()
+
+
+def unmatched_ranges(rules: Iterable[Rule], snapshot: Snapshot) -> list[str]:
+    """A warning for each rule with a range that the brokers store, but do not match."""
+    support = snapshot.states.get(RANGES)
+    unmatched = [] if support is None or support["matched"] else [rule for rule in rules if is_range(rule.host)]
+    return [f"the ACL '{rule}' has no effect: brokers before Apache Kafka 4.4 match no ranges" for rule in unmatched]
+
+
+def _refuse_ranges(rules: Iterable[Rule]) -> None:
+    """Refuse all rules if any has a range: the others alone could allow what a range was meant to deny."""
+    if ranged := [rule for rule in rules if is_range(rule.host)]:
+        raise OperationFailed(
+            f"cannot add the ACL '{ranged[0]}': a range of addresses needs a KRaft cluster with metadata.version "
+            f"{RANGES_SINCE} or later",
+            "name each address in an ACL of its own, or raise metadata.version; `logctl cluster features` shows it",
+        )
 
 
 class Revoke(NamedTuple):
@@ -169,7 +206,7 @@ def revoking(rules: Sequence[Rule], cluster_id: str | None) -> Plan:
     """The plan that removes exactly these rules, which were seen."""
     changes = tuple(Change(_resource(rule), _state(rule), None) for rule in rules)
     arguments = {"rules": [rule._asdict() for rule in rules]}
-    undo = Undo("acl.grant", f"add {_count(rules)} again", arguments, _risk(rules, "deny"))
+    undo = Undo("acl.grant", f"add {_count(rules)} again", {**arguments, _RESTORES: True}, _risk(rules, "deny"))
     step = Step("acl.revoke", f"remove {_rules_text(rules)}", arguments, Risk.DISRUPTIVE, _resources(rules), undo)
     return Plan(f"remove {_count(rules)}", changes, (step,), (), (), cluster_id, _looks(rules))
 
@@ -218,8 +255,8 @@ def _resources(rules: Iterable[Rule]) -> tuple[Resource, ...]:
     return tuple(_resource(rule) for rule in rules)
 
 
-def _looks(rules: Iterable[Rule]) -> Wants:
-    return Wants(looks=_resources(rules))
+def _looks(rules: Sequence[Rule]) -> Wants:
+    return Wants(looks=(*_resources(rules), *range_looks(rules)))
 
 
 # -- the actions of the steps ------------------------------------------------------------------------------------------
@@ -228,7 +265,10 @@ Outcomes = dict[Resource, LogctlError | None]
 
 
 def grant(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
-    """Add rules by CreateAcls; Kafka cannot rehearse it."""
+    """Add rules by CreateAcls; Kafka cannot rehearse it. Ranges are checked again, for a plan that was saved."""
+    rules = [rule_from(fields) for fields in arguments["rules"]]
+    if range_looks(rules) and not arguments.get(_RESTORES) and not range_support(cluster, deadline).accepted:
+        _refuse_ranges(rules)
     return {} if dry else _by_parts(arguments, lambda rules: _create(cluster, rules, deadline))
 
 

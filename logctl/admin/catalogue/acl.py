@@ -89,12 +89,15 @@ def explain_(session: Session, **wanted: Any) -> View:
     from logctl.admin.access.acl_explanations import cases_of, explain
     from logctl.admin.access.acl_rules import Filter
     from logctl.admin.access.acls import list_rules
+    from logctl.client.acl_hosts import needs_parsing, range_support
 
     resources = resources_of(**{name: wanted[name] for name in _RESOURCES})
     cases = cases_of(wanted["principal"], wanted["host"], operations_of(wanted["operation"]), resources)
     session.cluster.refresh(session.deadline)
     rules = list_rules(session.cluster, Filter(), session.deadline)
     settings = read_settings(session.cluster, session.deadline)
+    if any(needs_parsing(rule.host) for rule in rules):
+        settings = settings._replace(parses_hosts=range_support(session.cluster, session.deadline).matched)
     items = [explained_item(explain(rules, case, settings)) for case in cases]
     return EXPLAINED.view(items, cluster_id=session.cluster.cluster_id)
 
@@ -116,7 +119,11 @@ def acl_filter(wanted: Mapping[str, Any], pattern: str) -> Filter:
 # -- changes -----------------------------------------------------------------------------------------------------------
 
 
-@change(risk=Risk.DISRUPTIVE, example={"principal": ["User:alice"], "operation": ["read"], "topic": ["orders"]})
+@change(
+    risk=Risk.DISRUPTIVE,
+    example={"principal": ["User:alice"], "operation": ["read"], "topic": ["orders"]},
+    restricted_by=("host", "deny_host"),
+)
 def grant(
     *,
     principal: Allowed = (),

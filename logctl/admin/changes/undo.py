@@ -57,6 +57,10 @@ class TakeBack(NamedTuple):
             plan.cluster_id if plan.wants.needs_no_broker else snapshot.cluster_id,
             plan.wants,
         )
+        if any(one.resource.kind == "acl" for one in changes):
+            from logctl.admin.access.acls import restored_rules, unmatched_ranges
+
+            undo = undo._replace(warnings=(*undo.warnings, *unmatched_ranges(restored_rules(undo), snapshot)))
         return without_lower_retention(undo, snapshot) if any(one.resource.kind == "tier" for one in changes) else undo
 
     def _to_take_back(self, plan: Plan, sent: list[int], snapshot: Snapshot) -> set[Resource]:

@@ -93,6 +93,7 @@ class ApplyState(NamedTuple):
         for kind, every in (("acls", acls.EVERY), ("quotas", quotas.EVERY), ("users", users.EVERY)):
             if self.declared.of(kind) or self.declared.scoped(kind):
                 looks.append(every)
+        looks += acls.range_looks(_declared_rules(self.declared))
         if self.declared.of("users"):
             looks.append(users.LOGIN_SETTINGS)
         if self.services is not None:
@@ -317,11 +318,16 @@ def _unknown_settings(wanted: DeclaredTopic, where: str, known: Iterable[str]) -
 # -- ACLs --------------------------------------------------------------------------------------------------------------
 
 
+def _declared_rules(declared: Declared) -> list[Rule]:
+    return [item.wanted for item in declared.items if isinstance(item.wanted, Rule)]
+
+
 def _acls(declared: Declared, snapshot: Snapshot) -> KindPlan:
     part = _part()
-    wanted = [item.wanted for item in declared.items if isinstance(item.wanted, Rule)]
+    wanted = _declared_rules(declared)
     if wanted:
-        part.given.append(acls.Grant(tuple(wanted)).plan(snapshot))
+        part.given.append(grant := acls.Grant(tuple(wanted)).plan(snapshot))
+        part.warnings.extend(() if grant.steps else grant.warnings)
     extra = [
         rule
         for rule in acls.rules_seen(snapshot)

@@ -93,7 +93,7 @@ def _explain(dashboard: Dashboard, items: Sequence[Item]) -> None:
     for operation in operations:
         where = "" if host == ANYWHERE else host
         case = AccessCase(chosen["principal"], where, operation, kind, chosen["resource_name"])
-        lines += explained_lines(explained_item(explain(rules, case, AuthorizerSettings(None, None))))
+        lines += explained_lines(explained_item(explain(rules, case, AuthorizerSettings(None, None, None))))
     dashboard.show("Access", lines)
 
 
