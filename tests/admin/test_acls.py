@@ -187,13 +187,13 @@ def test_a_wildcard_in_a_name_is_no_pattern_unless_the_name_is_meant_literally()
 
 def test_hosts_go_with_the_principals_of_their_kind() -> None:
     principals = PrincipalsAndHosts(("User:a",), ("User:b",), ("10.0.0.1",), ())
-    rules = rules_for(principals, [("topic", "t")], [])
+    rules = rules_for(principals, [("topic", "t")], ["all"])
     assert [(one.permission, one.principal, one.host, one.operation) for one in rules] == [
         ("allow", "User:a", "10.0.0.1", "all"),
         ("deny", "User:b", "*", "all"),
     ]
-    [anyone] = rules_for(PrincipalsAndHosts(denied_hosts=("10.0.0.9",)), [("topic", "t")], [])
-    assert (anyone.permission, anyone.principal, anyone.host) == ("deny", "User:*", "10.0.0.9")
+    assert rules_for(PrincipalsAndHosts(denied_hosts=("10.0.0.9",)), [("topic", "t")], ["all"]) == []
+    assert rules_for(principals, [("topic", "t")], []) == []
 
 
 # -- plans -------------------------------------------------------------------------------------------------------------

@@ -109,3 +109,8 @@ def test_a_client_named_like_the_default_is_exported_as_itself(node: ScramNode, 
     file.write_text(node.logctl("quota", "export").out)
     assert node.logctl("quota", "import", str(file), "-y").code == 0
     assert node.logctl("quota", "export").out == file.read_text()
+
+
+def test_an_empty_value_is_not_taken_for_a_missing_option(node: ScramNode) -> None:
+    done = node.logctl("acl", "revoke", "--topic", "s", "--permission", "", "-y")
+    assert (done.code, "`permission`" in done.err) == (2, True)

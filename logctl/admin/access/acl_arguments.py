@@ -22,11 +22,23 @@ Names = Sequence[str]
 
 def principals_of(principal: Names, deny_principal: Names, host: Names, deny_host: Names) -> PrincipalsAndHosts:
     """The principals and hosts that rules are for, spelt as brokers compare them. Raises UsageError for none, for
-    patterns and for host names."""
+    patterns, for host names and for a host without a principal of its permission."""
     principals = [tuple(name.strip() for name in names) for names in (principal, deny_principal)]
     hosts = [tuple(java_spelling(name.strip()) for name in names) for names in (host, deny_host)]
     found = PrincipalsAndHosts(*principals, *hosts)
     check_literal(found.allowed + found.denied, found.allowed_hosts + found.denied_hosts)
+    if found.allowed_hosts and not found.allowed:
+        hint = "to deny only from that host, use --deny-host" if found.denied else "add --principal User:NAME"
+        raise UsageError(
+            "--host restricts the ACLs that allow, but no --principal to allow was named",
+            f"{hint}; to allow every user, write --principal 'User:*'",
+        )
+    if found.denied_hosts and not found.denied:
+        hint = "to allow only from that host, use --host" if found.allowed else "add --deny-principal User:NAME"
+        raise UsageError(
+            "--deny-host restricts the ACLs that deny, but no --deny-principal was named",
+            f"{hint}; to deny every user, write --deny-principal 'User:*'",
+        )
     if not list(found.each()):
         raise UsageError("no principal was named", "add --principal User:NAME; 'User:*' matches every user")
     return found

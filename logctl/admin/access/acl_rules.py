@@ -240,12 +240,12 @@ class PrincipalsAndHosts(NamedTuple):
     denied_hosts: tuple[str, ...] = ()
 
     def each(self) -> Iterable[tuple[str, str, str]]:
-        """(permission, principal, host). A host without a principal of its kind means anyone from there."""
+        """(permission, principal, host)."""
         for permission, principals, hosts in (
             ("allow", self.allowed, self.allowed_hosts),
             ("deny", self.denied, self.denied_hosts),
         ):
-            for principal in principals or ((ANYONE,) if hosts else ()):
+            for principal in principals:
                 for host in hosts or (ANYWHERE,):
                     yield permission, principal, host
 
@@ -258,7 +258,7 @@ def rules_for(
 ) -> list[Rule]:
     """Every principal, every resource (type and name), every operation. The cluster is always meant literally.
     White space around a name is dropped."""
-    wanted = list(operations) or ["all"]
+    wanted = list(operations)
     return [
         Rule(
             principal, host, kind, name.strip(), "literal" if kind == "cluster" else pattern_type, operation, permission

@@ -160,7 +160,11 @@ def grant(
     return Grant(tuple(rules_for(principals, resources, operations_of(operation), spelt)))
 
 
-@change(risk=Risk.DISRUPTIVE, example={"principal": ["User:alice"], "topic": ["orders"]})
+@change(
+    risk=Risk.DISRUPTIVE,
+    example={"principal": ["User:alice"], "topic": ["orders"]},
+    restricted_by=(("principal", "deny_principal"), ("host", "deny_host"), "operation", _RESOURCES, "permission"),
+)
 def revoke(
     *,
     principal: Annotated[
@@ -205,7 +209,12 @@ def revoke(
     return Revoke(filter_of(principals, [*host, *deny_host], operation, resources, spelt, kind))
 
 
-@change(verb="preset producer", risk=Risk.DISRUPTIVE, example={"principal": ["User:alice"], "topic": ["orders"]})
+@change(
+    verb="preset producer",
+    risk=Risk.DISRUPTIVE,
+    example={"principal": ["User:alice"], "topic": ["orders"]},
+    restricted_by=("host", "deny_host"),
+)
 def preset_producer(
     *,
     principal: Allowed = (),
@@ -236,6 +245,7 @@ def preset_producer(
     verb="preset consumer",
     risk=Risk.DISRUPTIVE,
     example={"principal": ["User:bob"], "topic": ["orders"], "group": ["billing"]},
+    restricted_by=("host", "deny_host"),
 )
 def preset_consumer(
     *,

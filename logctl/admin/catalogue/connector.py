@@ -237,7 +237,7 @@ def _set_state(names: tuple[str, ...], patterns: tuple[str, ...], state: str) ->
     return Selected(SetConnectorState(names, state), patterns)
 
 
-@change(risk=Risk.DISRUPTIVE, example={"failed": True})
+@change(risk=Risk.DISRUPTIVE, example={"failed": True}, restricted_by=(("connectors", "matching"), "task"))
 def restart(
     connectors: Names = (),
     *,

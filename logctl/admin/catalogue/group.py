@@ -376,7 +376,11 @@ def reset(
     return ResetRequest(ChosenGroups(groups, matching, all_groups), target, topics, from_file, wait, remove_members)
 
 
-@change(risk=Risk.DISRUPTIVE, example={"source": "billing", "target": "billing-canary"})
+@change(
+    risk=Risk.DISRUPTIVE,
+    example={"source": "billing", "target": "billing-canary"},
+    restricted_by=(("topic", "topics_matching"),),
+)
 def clone_offsets(
     source: Annotated[
         str,

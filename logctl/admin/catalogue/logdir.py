@@ -88,7 +88,11 @@ def _replicas(session: Session, brokers: list[int], topics: list[str]) -> tuple[
 # -- changes -----------------------------------------------------------------------------------------------------------
 
 
-@change(risk=Risk.DISRUPTIVE, example={"partitions": ["orders:0"], "broker": 1, "to": "/data/2", "throttle": "50MiB"})
+@change(
+    risk=Risk.DISRUPTIVE,
+    example={"partitions": ["orders:0"], "broker": 1, "to": "/data/2", "throttle": "50MiB"},
+    restricted_by=("partitions",),
+)
 def move(
     partitions: Places = (),
     *,

@@ -148,7 +148,7 @@ def verify(
 # -- changes -----------------------------------------------------------------------------------------------------------
 
 
-@change(risk=Risk.DESTRUCTIVE, example={"mirror": "old"})
+@change(risk=Risk.DESTRUCTIVE, example={"mirror": "old"}, restricted_by=("mirror",))
 def failover(
     mirror: _Mirror = None,
     *,

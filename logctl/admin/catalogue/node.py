@@ -297,7 +297,7 @@ def restart(
     return RollingRestart(target, rolling, before)
 
 
-@change(risk=Risk.DISRUPTIVE, example={"to": "apache"})
+@change(risk=Risk.DISRUPTIVE, example={"to": "apache"}, restricted_by=("nodes",))
 def switch_engine(
     nodes: Annotated[
         tuple[str, ...],
@@ -459,7 +459,7 @@ def diff(
     return view._replace(outcome="differs" if exit_code and view.items and not view.errors else "ok")
 
 
-@change(risk=Risk.DISRUPTIVE, example={"nodes": ["kafka-1"]})
+@change(risk=Risk.DISRUPTIVE, example={"nodes": ["kafka-1"]}, restricted_by=("nodes",))
 def renew_certificates(
     nodes: Machines = (),
     *,

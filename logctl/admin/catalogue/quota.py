@@ -104,6 +104,7 @@ def _found(session: Session, entity: Mapping[str, Any]) -> list[Quota]:
 @change(
     risk=Risk.DISRUPTIVE,
     example={"limits": {"producer_byte_rate": "10MiB", "consumer_byte_rate": "20MiB"}, "user": "alice"},
+    restricted_by=("user", "client"),
 )
 def set_(
     limits: Annotated[
@@ -132,7 +133,7 @@ def set_(
     return ChangeQuota(subject, {key: parse_limit(key, text) for key, text in limits.items()})
 
 
-@change(example={"limits": ["producer_byte_rate"], "user": "alice"})
+@change(example={"limits": ["producer_byte_rate"], "user": "alice"}, restricted_by=("user", "client"))
 def unset(
     limits: Annotated[tuple[str, ...], Argument("The quota limits to remove, such as producer_byte_rate.", "LIMIT")],
     *,

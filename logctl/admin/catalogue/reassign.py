@@ -241,7 +241,7 @@ def _brokers(texts: tuple[str, ...], option: str) -> tuple[int, ...]:
     return tuple(_number(part, option) for text in texts for part in text.split(","))
 
 
-@change(risk=Risk.DISRUPTIVE, example={})
+@change(risk=Risk.DISRUPTIVE, example={}, restricted_by=("partitions",))
 def cancel(partitions: Places = (), *, allow: Allow = ()) -> Operation:
     """Cancel running reassignments, and remove the throttles that logctl set for them.
 

@@ -229,7 +229,7 @@ def register(
     return RegisterFile(subject, file, file_format, parse_references(reference or {}), normalize)
 
 
-@change(risk=Risk.DESTRUCTIVE, example={"subjects": ["orders-value"], "version": 1})
+@change(risk=Risk.DESTRUCTIVE, example={"subjects": ["orders-value"], "version": 1}, restricted_by=("version",))
 def delete(
     subjects: _Subjects,
     *,

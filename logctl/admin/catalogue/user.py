@@ -63,7 +63,7 @@ def list_(
 # -- changes -----------------------------------------------------------------------------------------------------------
 
 
-@change(example={"name": "alice", "password": "env:ALICE_PASSWORD"})
+@change(example={"name": "alice", "password": "env:ALICE_PASSWORD"}, restricted_by=("mechanism",))
 def create(
     name: Name,
     *,
@@ -85,7 +85,11 @@ def create(
     return UserRequest(name, password, mechanism and mechanism.upper(), rounds, is_new=True)
 
 
-@change(risk=Risk.DISRUPTIVE, example={"name": "alice", "password": "file:/run/secrets/alice"})
+@change(
+    risk=Risk.DISRUPTIVE,
+    example={"name": "alice", "password": "file:/run/secrets/alice"},
+    restricted_by=("mechanism",),
+)
 def alter(
     name: Name,
     *,
@@ -106,7 +110,7 @@ def alter(
     return UserRequest(name, password, mechanism and mechanism.upper(), rounds)
 
 
-@change(risk=Risk.DESTRUCTIVE, example={"name": "alice"})
+@change(risk=Risk.DESTRUCTIVE, example={"name": "alice"}, restricted_by=("mechanism",))
 def delete(
     name: Name,
     *,

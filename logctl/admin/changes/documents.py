@@ -62,8 +62,11 @@ class Value:
             found[name] = Value(one, self.file, f"{self.path}.{name}" if self.path else name)
         return found
 
-    def fields(self, known: Iterable[str], required: Iterable[str] = ()) -> dict[str, Value]:
-        """Fields that must be among `known`; of those that may be left out, null is the same as left out."""
+    def fields(
+        self, known: Iterable[str], required: Iterable[str] = (), restricting: Iterable[str] = ()
+    ) -> dict[str, Value]:
+        """Fields that must be among `known`. Of those that may be left out, null is the same as left out, except for
+        the `restricting` fields, whose absence widens the entry: an unset variable of a template leaves null."""
         found, names = self.pairs(), list(known)
         for name, one in found.items():
             if name not in names:
@@ -73,6 +76,9 @@ class Value:
         for name in required:
             if name not in found:
                 raise self.wrong(f"{name} is missing")
+        for name in restricting:
+            if name in found and found[name].is_null:
+                raise found[name].wrong("a value is missing", f"give {name} a value, or remove the field")
         return {name: one for name, one in found.items() if not one.is_null or name in required}
 
     def each(self) -> list[Value]:

@@ -42,6 +42,7 @@ if TYPE_CHECKING:
 
     Build = Callable[..., Operation | Unresolved]
 
+Restrictions = tuple[str | tuple[str, ...], ...]
 _Entry = TypeVar("_Entry", bound="CatalogueEntry")
 
 _CATALOGUE: Final = "logctl.admin.catalogue"
@@ -119,12 +120,35 @@ class CatalogueEntry:
 
 
 class RegisteredChange(CatalogueEntry):
-    """One change. `risk` is the most that it can cost; a plan may cost less. `example`: arguments by name."""
+    """One change. `risk` is the most that it can cost; a plan may cost less. `example`: arguments by name.
+    `restricted_by`: the optional arguments without which the change applies to more; of the arguments in an inner
+    tuple, any one restricts the change."""
 
-    def __init__(self, build: Build, risk: Risk, example: Mapping[str, Any], **naming: Any) -> None:
+    def __init__(
+        self, build: Build, risk: Risk, example: Mapping[str, Any], restricted_by: Restrictions, **naming: Any
+    ) -> None:
         super().__init__(build, **naming)
         self.risk = risk
         self.example = example
+        self.restricted_by = [(names,) if isinstance(names, str) else names for names in restricted_by]
+
+    def refuse_empty(self, written: Mapping[str, Any]) -> None:
+        """Raises UsageError for an argument that was written without a value, as an unset variable leaves it: an empty
+        text, or a restriction that is null or an empty list. Such an argument must not count as left out."""
+        for field in self.fields:
+            value = written.get(field.name)
+            if field.type is str and not field.required and value == "":
+                raise UsageError(
+                    f"the argument `{field.name}` of `{self.name}` is empty",
+                    "give the argument a value, or leave the argument out",
+                )
+        for names in self.restricted_by:
+            given = {name: written[name] for name in names if name in written}
+            if given and all(value is False or value in (None, (), []) for value in given.values()):
+                raise UsageError(
+                    f"the argument `{min(given)}` of `{self.name}` is empty, so it would not restrict the change",
+                    "give the argument a value or skip the step with `when`; for no restriction, omit the argument",
+                )
 
     def operation(self, arguments: Mapping[str, Any]) -> Operation | Unresolved:
         """The operation for arguments by name. Raises UsageError."""
@@ -139,9 +163,12 @@ def change(
     verb: str = "",
     aliases: tuple[str, ...] = (),
     replaced_by: str = "",
+    restricted_by: Restrictions = (),
 ) -> Callable[[Build], RegisteredChange]:
     """Register a function of a catalogue module as a change."""
-    return lambda build: RegisteredChange(build, risk, example, verb=verb, aliases=aliases, replaced_by=replaced_by)
+    return lambda build: RegisteredChange(
+        build, risk, example, restricted_by, verb=verb, aliases=aliases, replaced_by=replaced_by
+    )
 
 
 def nouns() -> tuple[str, ...]:
@@ -186,6 +213,13 @@ def find(noun: str, verb: str) -> RegisteredChange:
             _near("subcommand", verb, found),
         )
     return found[verb]
+
+
+def written_operation(noun: str, verb: str, arguments: Mapping[str, Any]) -> Operation | Unresolved:
+    """The operation for exactly the arguments that a file contains. Raises UsageError."""
+    found = find(noun, verb)
+    found.refuse_empty(arguments)
+    return found.operation(arguments)
 
 
 def changes() -> Iterator[RegisteredChange]:

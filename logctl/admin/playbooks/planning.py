@@ -16,7 +16,7 @@ from logctl.admin.changes.executor import raise_refusal
 from logctl.admin.changes.history import read_history
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import Operation, Plan, Step, Unresolved
-from logctl.admin.changes.registry import find
+from logctl.admin.changes.registry import find, written_operation
 from logctl.admin.changes.risk import Risk
 from logctl.admin.changes.snapshot import Snapshot, Wants, observe
 from logctl.admin.configs.losses import inherited
@@ -267,7 +267,7 @@ class PlaybookPlanner:
     def _change(
         self, step: PlaybookStep, act: ChangeAct, key: str, title: str, variables: PlaybookVariables
     ) -> PlannedStep:
-        operation = find(act.noun, act.verb).operation(variables.filled(act.arguments, self._session))
+        operation = written_operation(act.noun, act.verb, variables.filled(act.arguments, self._session))
         operation.check()
         behind = self._unforeseen
         try:

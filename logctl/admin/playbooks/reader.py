@@ -210,6 +210,10 @@ class _Reader:
                     f"`{change.name}` needs the argument `{one.name}`: {one.about.help}",
                     f"`logctl {change.name} --help` lists the arguments",
                 )
+        try:
+            change.refuse_empty(arguments)
+        except UsageError as error:
+            given.refuse(error.message, error.hint)
         return ChangeAct(noun, change.verb, arguments)
 
     def check(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> Act:

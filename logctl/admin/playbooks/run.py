@@ -27,7 +27,7 @@ from logctl.admin.changes.guard import name_of
 from logctl.admin.changes.history import DONE, read_history
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import Plan
-from logctl.admin.changes.registry import find
+from logctl.admin.changes.registry import written_operation
 from logctl.admin.changes.risk import Risk
 from logctl.admin.changes.undo import TakeBack
 from logctl.admin.contexts.services import overriding_urls
@@ -396,7 +396,7 @@ class PlaybookRun:
         if run is None:
             arguments = variables.filled(act.arguments, session)
             origin = Origin(self._front.command, part_of=f"{self._writes.run_id}:{key}")
-            run = plan_change(session, find(act.noun, act.verb).operation(arguments), origin)
+            run = plan_change(session, written_operation(act.noun, act.verb, arguments), origin)
         return (yield from self._carry_out(run, key))
 
     def _carry_out(self, run: ChangeRun, key: str) -> Events:

@@ -260,7 +260,7 @@ def _scope(value: Value) -> OwnerScope:
 def _rule_pattern(value: Value) -> RulePattern:
     if not value.is_mapping:
         return RulePattern(value.text())
-    fields = value.fields(RulePattern._fields)
+    fields = value.fields(RulePattern._fields, restricting=RulePattern._fields)
     if not fields:
         raise value.wrong("the ACL pattern is empty", "write '*' in `scope.acls` to match every ACL")
     return RulePattern(**{name: one.text() for name, one in fields.items()})
@@ -289,7 +289,8 @@ def _setting(name: str, value: Value) -> str:
 
 
 def _rules(value: Value) -> list[Rule]:
-    fields = value.fields((*Rule._fields, "name"), required=("principal", "resource_type", "operation"))
+    required = ("principal", "resource_type", "operation")
+    fields = value.fields((*Rule._fields, "name"), required, restricting=("host", "permission"))
     kind = _word(fields["resource_type"], "resource type")
     if kind != "cluster" and "resource_name" not in fields:
         raise value.wrong("resource_name is missing", "set the ACL's resource_name to a name, or to '*' for any name")
@@ -325,7 +326,7 @@ def _word(value: Value, what: str) -> str:
 
 
 def _quotas(value: Value) -> list[DeclaredQuota]:
-    fields = value.fields(("user", "client_id", "ip", "limits"), required=("limits",))
+    fields = value.fields(("user", "client_id", "ip", "limits"), ("limits",), restricting=("user", "client_id"))
     named = {"user": "user", "client_id": "client-id", "ip": "ip"}
     subject = Subject(in_order((kind, _entity_name(fields[name])) for name, kind in named.items() if name in fields))
     limits: dict[str, float] = {}
@@ -347,8 +348,10 @@ def _entity_name(value: Value) -> str | None:
 
 
 def _users(value: Value) -> list[DeclaredUser]:
-    fields = value.fields(DeclaredUser._fields, required=("name",))
+    fields = value.fields(DeclaredUser._fields, required=("name",), restricting=("mechanisms",))
     mechanisms = tuple(one.upper() for one in fields["mechanisms"].texts()) if "mechanisms" in fields else ()
+    if "mechanisms" in fields and not mechanisms:
+        raise fields["mechanisms"].wrong("the list is empty", "name a mechanism, or remove the field")
     iterations = fields["iterations"].whole(1) if "iterations" in fields else users.DEFAULT_ITERATIONS
     password = fields["password"].text() if "password" in fields else None
     user = DeclaredUser(fields["name"].text(), mechanisms, password, iterations)

@@ -67,6 +67,15 @@ _SERVICE_USERS: Final = {
     "flink_url": ("sql", "query"),
 }
 """The flag of a service -> the nouns and commands that have it."""
+_NAMING_CLUSTER: Final = {
+    "bootstrap": "--bootstrap-server",
+    "context": "--context",
+    "command_config": "--command-config",
+    "mirror_target": "--to",
+    "registry_url": "--registry",
+    "connect_url": "--connect",
+    "flink_url": "--flink",
+}
 _BROKER_OPTIONAL: Final = ("schema", "connector")
 _STORE_LISTINGS: Final = ("tier list", "tier restore")
 """Without a topic these read only an object store."""
@@ -333,6 +342,9 @@ def target_of(common: dict[str, Any], data: Path | str | None = None) -> Cluster
 
     from logctl.admin.contexts.session import ClusterTarget
 
+    for name, flag in _NAMING_CLUSTER.items():
+        if common.get(name) == "":  # an unset variable must not select the default cluster
+            raise UsageError(f"the value of {flag} is empty", f"give {flag} a value, or leave {flag} out")
     if common.get("mirror_target") is not None:
         common = _with_mirror_target(common)
     bootstrap = common["bootstrap"]

@@ -124,6 +124,7 @@ def _completed(view: View, listing: Listing, session: Session) -> View:
 def _change_command(change: RegisteredChange, shell_flags: ShellFlags | None) -> Command:
     def build(session: Session, **given: Any) -> Operation | Unresolved:
         arguments = {field.name: _value(field, given) for field in change.fields}
+        change.refuse_empty({name: value for name, value in arguments.items() if not _is_absent(value)})
         meant = arguments if shell_flags is None else shell_flags(arguments, **given)
         return change.operation(meant) if isinstance(meant, dict) else meant
 
