@@ -22,6 +22,7 @@ from logctl.engine.quorum import raft
 from logctl.engine.quorum.election_state import ElectionState
 from logctl.engine.quorum.messages import NO_NODE, Vote
 from logctl.engine.quorum.raft import RaftNode
+from logctl.engine.simulation.machine_clock import MachineClock
 
 
 def drops_its_vote_at_restart(patch: pytest.MonkeyPatch) -> None:
@@ -163,6 +164,17 @@ def never_fences(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(Sessions, "ended", lambda self, image, now_ms: [])
 
 
+def runs_timers_on_the_wall_clock(patch: pytest.MonkeyPatch) -> None:
+    genuine = MachineClock.step
+
+    def step(self: MachineClock, by_ms: int) -> None:
+        genuine(self, by_ms)
+        self._origin_ms += by_ms
+        self.wall.ahead_ms -= by_ms
+
+    patch.setattr(MachineClock, "step", step)
+
+
 QUORUM: dict[Plant, int] = {
     answers_before_the_commit: 0,
     fetches_before_it_has_flushed: 0,
@@ -173,6 +185,7 @@ QUORUM: dict[Plant, int] = {
     grants_votes_to_shorter_logs: 3,
     truncates_below_the_commit: 0,
     does_not_flush_votes: 0,
+    runs_timers_on_the_wall_clock: 2,
 }
 """Each with the seed from which on it is looked for."""
 

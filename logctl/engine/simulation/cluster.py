@@ -33,7 +33,8 @@ from logctl.engine.simulation.cluster_invariants import ClusterInvariants
 from logctl.engine.simulation.coordinator_invariants import CoordinatorInvariants
 from logctl.engine.simulation.disk import ProcessEnds
 from logctl.engine.simulation.faults import CLIENTS, EVENTS, FaultInjector
-from logctl.engine.simulation.machine import START_MS, Machine
+from logctl.engine.simulation.machine import Machine
+from logctl.engine.simulation.machine_clock import START_MS
 from logctl.engine.simulation.members import SimulatedMember
 from logctl.engine.simulation.network import ClientEnd, OutgoingEnd, ServerEnd
 from logctl.engine.simulation.node import SimulatedNode

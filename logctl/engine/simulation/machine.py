@@ -17,6 +17,7 @@ from logctl.engine.log.disk import DiskFault
 from logctl.engine.network.event_loop import asyncio
 from logctl.engine.simulation.client_ledger import ClientLedger, InvariantViolation, ensure
 from logctl.engine.simulation.disk import ProcessEnds, SimulatedDisk
+from logctl.engine.simulation.machine_clock import START_MS, MachineClock
 from logctl.engine.simulation.node import BETWEEN_NODES, SimulatedNode, describe_change
 from logctl.engine.simulation.remote_storage import SimulatedBucket
 from logctl.engine.simulation.simulated_peers import Dial
@@ -24,7 +25,6 @@ from logctl.engine.simulation.trace import Trace
 from logctl.engine.storage.meta_properties import DEFAULT_FEATURES, format_directories
 from logctl.errors import LogctlError
 
-START_MS: Final = 1_700_000_000_000
 CLUSTER: Final = "aaaaaaaaaaaaaaaaaaaaaa"
 _FLUSH_S: Final = 0.003
 _OWN_FAULT: Final = "fault of the node"
@@ -35,6 +35,8 @@ _TRACED: Final = ("stands", "leads", "resigns", "fenced", "snapshot", "not follo
 class MachineContext(Protocol):
     """What a machine needs of the simulated cluster."""
 
+    seed: int
+    recovering: bool
     trace: Trace
     ledger: ClientLedger
     settings: Mapping[str, str]
@@ -68,6 +70,8 @@ class Machine:
         self.disk = SimulatedDisk(Random(random.random()))
         self._pace = 1 + random.choice((0.0, 0.0, 0.001, 0.02)) * random.choice((-1, 1))
         self._skew_ms = random.choice((0, 0, 30, 5000)) * random.choice((-1, 1))
+        self.clock = MachineClock(world.loop, world.seed, node_id, self._pace, self._skew_ms)
+        self.clock.step_at_random(lambda: world.recovering, self._note)
         self._settings = self._choose_settings(voters)
         self._live: dict[str, Any] = {}
         self._compared = False
@@ -134,10 +138,6 @@ class Machine:
         """Whether a fault may be injected."""
         return self.node is not None and not self.node.stopping
 
-    def now_ms(self) -> int:
-        """The wall clock here."""
-        return START_MS + self._skew_ms + int(self._world.loop.time() * 1000 * self._pace)
-
     def _note(self, what: str, details: str = "") -> None:
         self._world.trace.note(self.name, what, details)
 
@@ -149,7 +149,7 @@ class Machine:
         self.starts += 1
         self._world.trace.starts += 1
         self._compared = self.suspended = False
-        self.disk.now_ms = self.now_ms()
+        self.disk.now_ms = self.clock.wall_ms()
         self._note("starts")
         try:
             self.node = SimulatedNode(
@@ -158,7 +158,7 @@ class Machine:
                 self.disk,
                 self._settings,
                 new_uuid=self._world.new_uuid,
-                clock=self.now_ms,
+                clock=self.clock,
                 log_event=self._log_event,
                 pace=self._pace,
                 dial=self._dial,

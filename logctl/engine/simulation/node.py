@@ -24,10 +24,12 @@ from logctl.engine.config.settings import ListenerAddress, Settings
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.log.flush import Flush
 from logctl.engine.log.log import Log
+from logctl.engine.network.acceptor import Acceptor
 from logctl.engine.network.event_loop import asyncio
 from logctl.engine.network.limits import Limits
 from logctl.engine.network.server import Server
 from logctl.engine.simulation.disk import SimulatedDisk
+from logctl.engine.simulation.machine_clock import MachineClock
 from logctl.engine.simulation.network import Cable, ClientEnd, OutgoingEnd, ServerEnd, SocketEnd
 from logctl.engine.simulation.remote_storage import SimulatedBucket, SimulatedJobs
 from logctl.engine.simulation.simulated_peers import Dial, SimulatedPeers, endpoint_of
@@ -180,7 +182,7 @@ class SimulatedServer(Server):
     def begin(self, loop: ProcessLoop, random: Random, between_nodes: frozenset[str] = frozenset()) -> None:
         self._controller_listeners, self._is_clustered = between_nodes, bool(between_nodes)
         self.loop = cast(asyncio.AbstractEventLoop, loop)
-        self._clock_ahead_ms = self.clock() - int(loop.time() * 1000)
+        self._acceptor = Acceptor(self.loop, self._admit, self._pause_ms, self.log_event)
         self._flusher = SimulatedFlusher(loop, random, self._flush_done)
         self._metadata_flusher = SimulatedFlusher(loop, random, self._note_flushed)
         self._sweeper = loop.call_later(_SWEEP_S, self._sweep_again)
@@ -207,7 +209,7 @@ class SimulatedNode:
         settings: Settings,
         *,
         new_uuid: Callable[[], bytes],
-        clock: Callable[[], int],
+        clock: MachineClock,
         log_event: Callable[[str, str], None],
         pace: float = 1.0,
         dial: Dial = _no_other_node,
@@ -232,10 +234,11 @@ class SimulatedNode:
             identities,
             log_event=log_event,
             new_uuid=new_uuid,
-            clock=clock,
+            clock=clock.now_ms,
+            wall=clock.wall,
             jitter=random.randrange,
         )
-        self.server = SimulatedServer(self.parts.broker, Limits(), log_event, clock=clock)
+        self.server = SimulatedServer(self.parts.broker, Limits(), log_event, clock=clock.now_ms)
         self.server.begin(self._process, random, frozenset((BETWEEN_NODES,) if self.parts.is_clustered else ()))
         self._peers = self._connect_peers(dial, log_event)
         jobs = bucket and SimulatedJobs(bucket, settings.node_id, self._process, random, self.server.on_peer_response)

@@ -84,8 +84,8 @@ class StorageSimulation(SimulatedCluster):
         if machine.node is None:
             return
         machine.may_forget_producers |= machine.faulty
-        machine.disk.now_ms = machine.now_ms()
-        self.ledger.now_ms = max(each.now_ms() for each in self.machines.values())
+        machine.disk.now_ms = machine.clock.wall_ms()
+        self.ledger.now_ms = max(self.ledger.now_ms, *(each.clock.wall_ms() for each in self.machines.values()))
         replicas = machine.node.broker.replicas
         for replica in replicas:
             if replica.awake and not replica.fenced and not replica.topic.startswith("__"):

@@ -50,7 +50,7 @@ class CommittedRecords:
 
 
 class StorageLedger(ClientLedger):
-    """`now_ms`: the time on the machine whose clock is furthest ahead."""
+    """`now_ms`: the latest time that the wall clock of any machine has shown."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -150,7 +150,7 @@ class CleanerInvariant:
         if machine.node is None or not machine.serves or machine.suspended or machine.faulty:
             return
         broker = machine.node.broker
-        due = next((replica for replica in broker.replicas if _is_due(broker, replica, machine.now_ms())), None)
+        due = next((replica for replica in broker.replicas if _is_due(broker, replica, machine.clock.now_ms())), None)
         if due is None or broker.cleaner.task is not None:
             return
         state = due.log.segments[-1], broker.cleaner.last.get(due)
@@ -169,7 +169,8 @@ def _is_due(broker: Any, replica: Replica, now_ms: int) -> bool:
     if found is None:
         return False
     active, config = replica.log.segments[-1], replica.log.config
-    must_roll = active.size > 0 and 0 <= active.earliest_timestamp() < now_ms - config.max_compaction_lag_ms
+    overdue_ms = broker.wall.at(now_ms) - config.max_compaction_lag_ms
+    must_roll = active.size > 0 and 0 <= active.earliest_timestamp() < overdue_ms
     return must_roll or bool(found.is_due(config.min_cleanable_dirty_ratio))
 
 

@@ -36,6 +36,7 @@ COMMIT: Final = "commit"
 ABORT: Final = "abort"
 _ANSWER: Final = "the response to EndTxn"
 _OFFSETS: Final = "an OffsetFetch response that contains the group offset written by this transaction"
+_FASTEST_PACE: Final = 1.02
 _LATE_REQUEST_MS: Final = 10_000
 """A request without a response may still be handled for so long, by a node that was suspended."""
 
@@ -47,7 +48,7 @@ class ProducerEpoch(NamedTuple):
 
 @dataclass(slots=True, eq=False)
 class ExpectedTransaction:
-    """`requested` and `outcome` are COMMIT, ABORT or empty. `began_ms` is the time of the slowest clock."""
+    """`requested` and `outcome` are COMMIT, ABORT or empty. `began_ms` is the true time."""
 
     number: int
     transactional_id: str
@@ -74,11 +75,14 @@ class ExpectedTransaction:
 
 
 class TransactionLedger(StorageLedger):
-    """`earliest_ms`: the time on the machine whose clock is furthest behind."""
+    """Times are true times, not those of a machine's clock."""
 
     def __init__(self) -> None:
         super().__init__()
-        self.earliest_ms = 0
+        self._time_ms = 0
+        self._clock_errors_ms = 0, 0
+        """The furthest that any wall clock has been behind, and ahead."""
+        self._restarts = self._restarted_ms = 0
         self.transactions: dict[int, ExpectedTransaction] = {}
         self.last_committed: dict[str, int] = {}
         """By group, the number of the newest transaction that is known to be committed."""
@@ -98,6 +102,13 @@ class TransactionLedger(StorageLedger):
         """By transactional id, the latest time at which InitProducerId may have been handled."""
         self._successors: dict[tuple[str, int], ExpectedTransaction] = {}
 
+    def note_time(self, time_ms: int, wall_times_ms: list[int], restarts: int) -> None:
+        """The true time, what the machines' wall clocks show, and how many processes have ended."""
+        errors_ms = [*self._clock_errors_ms, *(wall_ms - time_ms for wall_ms in wall_times_ms)]
+        self._time_ms, self._clock_errors_ms = time_ms, (min(errors_ms), max(errors_ms))
+        if restarts != self._restarts:
+            self._restarts, self._restarted_ms = restarts, time_ms
+
     # Noted by clients.
 
     def initializing(self, transactional_id: str) -> None:
@@ -107,7 +118,7 @@ class TransactionLedger(StorageLedger):
     def initialized(self, transactional_id: str, *, is_certain: bool) -> None:
         """The client has stopped sending InitProducerId. `is_certain`: every attempt was answered."""
         self._initializing[transactional_id] -= 1
-        until_ms = self.earliest_ms + (0 if is_certain else _LATE_REQUEST_MS)
+        until_ms = self._time_ms + (0 if is_certain else _LATE_REQUEST_MS)
         self._initialized_ms[transactional_id] = max(until_ms, self._initialized_ms.get(transactional_id, 0))
 
     def granted(self, instance: str, producer: ProducerEpoch) -> None:
@@ -118,9 +129,7 @@ class TransactionLedger(StorageLedger):
 
     def begin(self, transactional_id: str, producer: ProducerEpoch, timeout_ms: int) -> ExpectedTransaction:
         number = len(self.transactions) + 1
-        self.transactions[number] = ExpectedTransaction(
-            number, transactional_id, producer, self.earliest_ms, timeout_ms
-        )
+        self.transactions[number] = ExpectedTransaction(number, transactional_id, producer, self._time_ms, timeout_ms)
         return self.transactions[number]
 
     def writing(self, transaction: ExpectedTransaction, numbers: list[int]) -> None:
@@ -235,7 +244,10 @@ class TransactionLedger(StorageLedger):
     def _may_be_aborted(self, transaction: ExpectedTransaction) -> bool:
         name, began_ms = transaction.transactional_id, transaction.began_ms
         may_be_fenced = self._initializing[name] > 0 or self._initialized_ms[name] > began_ms
-        return may_be_fenced or self.now_ms - began_ms >= transaction.timeout_ms
+        age_ms = (self._time_ms - began_ms + 2) * _FASTEST_PACE
+        if self._restarted_ms >= began_ms:  # a restarted coordinator has only the stored start time
+            age_ms += self._clock_errors_ms[1] - self._clock_errors_ms[0]
+        return may_be_fenced or age_ms >= transaction.timeout_ms
 
     def _check_commit(self, transaction: ExpectedTransaction) -> None:
         ensure(

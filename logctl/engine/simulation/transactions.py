@@ -58,7 +58,7 @@ class TransactionSimulation(StorageSimulation):
         ]
 
     def node_ticked(self, machine: Machine) -> None:
-        self.ledger.earliest_ms = min(each.now_ms() for each in self.machines.values())
+        self.ledger.note_time(self.now_ms(), [each.clock.wall_ms() for each in self.machines.values()], self.ends)
         super().node_ticked(machine)
 
     def commit_in_progress(self) -> None:

@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import errno
 from collections.abc import Callable
+from functools import partial
 from random import Random
 from typing import Any, Final
 
@@ -32,6 +33,7 @@ from logctl.engine.simulation.clients import (
 )
 from logctl.engine.simulation.clock import VirtualLoop
 from logctl.engine.simulation.disk import ProcessEnds, SimulatedDisk
+from logctl.engine.simulation.machine_clock import START_MS, MachineClock
 from logctl.engine.simulation.network import ClientEnd
 from logctl.engine.simulation.node import SimulatedNode, describe_change
 from logctl.engine.simulation.session import SimulatedSession
@@ -39,7 +41,6 @@ from logctl.engine.simulation.trace import Trace
 from logctl.engine.storage.meta_properties import format_directories
 from logctl.errors import LogctlError
 
-START_MS: Final = 1_700_000_000_000
 NODE: Final = 1
 CLUSTER: Final = "aaaaaaaaaaaaaaaaaaaaaa"
 _TURN_S: Final = (0.004, 0.06)
@@ -76,6 +77,8 @@ class SimulatedNodeWorld:
         self.node: SimulatedNode | None = None
         self.problem: BaseException | None = None
         self.recovering = False
+        self.clock = MachineClock(self.loop, seed, NODE)
+        self.clock.step_at_random(lambda: self.recovering, partial(self.trace.note, "world"))
         self._ids = Random(self.random.random())
         self._values = 0
         self._faulty = False
@@ -240,7 +243,7 @@ class SimulatedNodeWorld:
     def start(self) -> None:
         """Start a process on what the disk has kept."""
         self.trace.starts += 1
-        self.disk.now_ms = self.now_ms()
+        self.disk.now_ms = self.clock.wall_ms()
         self.trace.note("node", "starts")
         try:
             self.node = SimulatedNode(
@@ -249,7 +252,7 @@ class SimulatedNodeWorld:
                 self.disk,
                 self._settings,
                 new_uuid=self._new_uuid,
-                clock=self.now_ms,
+                clock=self.clock,
                 log_event=self._log_event,
             )
             self._compare(self.node)
