@@ -12,7 +12,7 @@ from support.logs import append, batch, compact, offsets, real_log, stored
 from logctl.engine.log.config import LogConfig
 from logctl.engine.log.disk import RealDisk
 from logctl.engine.log.log import Log
-from logctl.engine.log.scrub import look_over
+from logctl.engine.log.scrub import Scrub, ScrubPlan, SegmentFindings
 from logctl.wire.records import BatchHeader, iter_batches
 
 DISK = RealDisk()
@@ -57,7 +57,8 @@ def every_third(header: BatchHeader) -> bool:
 
 
 def suspected(folder: Path, cleanup: str = "delete") -> bool:
-    return any(look_over(DISK, str(folder), compacts=cleanup == "compact", end_offset=END))
+    steps = Scrub(ScrubPlan(DISK, str(folder), cleanup == "compact", 4096, END)).steps()
+    return any(step.suspicions for step in steps if isinstance(step, SegmentFindings))
 
 
 def all_offsets(folder: Path) -> list[int]:

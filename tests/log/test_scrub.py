@@ -10,7 +10,7 @@ import pytest
 from logctl.engine.log.config import LogConfig
 from logctl.engine.log.disk import RealDisk
 from logctl.engine.log.log import CLIENT, Log
-from logctl.engine.log.scrub import Suspicion, look_over
+from logctl.engine.log.scrub import Scrub, ScrubPlan, SegmentFindings, Suspicion
 from logctl.wire.records import NewRecord, build_batch
 
 DISK = RealDisk()
@@ -36,7 +36,8 @@ def folder(tmp_path: Path) -> Path:
 
 
 def suspicions(folder: Path, *, compacts: bool = False, end_offset: int = 10) -> list[Suspicion]:
-    return [one for one in look_over(DISK, str(folder), compacts=compacts, end_offset=end_offset) if one is not None]
+    steps = Scrub(ScrubPlan(DISK, str(folder), compacts, 4096, end_offset)).steps()
+    return [suspicion for step in steps if isinstance(step, SegmentFindings) for suspicion in step.suspicions]
 
 
 def segment(folder: Path, base: int) -> Path:

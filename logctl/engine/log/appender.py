@@ -386,9 +386,7 @@ class Appender:
             self._undo_aborted(sizes)
             raise
         for segment, entries in self._aborted_now.items():
-            if segment.aborted is not None:
-                for entry in entries:
-                    segment.aborted.add(entry)
+            segment.add_aborted(entries)
         self._aborted_now = {}
 
     def _undo_aborted(self, sizes: list[tuple[File, int]]) -> None:

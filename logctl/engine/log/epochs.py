@@ -15,6 +15,9 @@ from logctl.engine.log.checkpoints import format_lines, parse_lines
 FILE_NAME = "leader-epoch-checkpoint"
 UNDEFINED = -1
 
+EpochRange = tuple[int, int, int]
+"""A leader epoch, and the first and last offset of batches that carry it."""
+
 
 class LeaderEpochs:
     """(epoch, start offset) in rising order of both. `dirty`: changed since `encode` was last written durably."""
@@ -75,6 +78,14 @@ class LeaderEpochs:
         """The epoch that `offset` was written in; UNDEFINED before the first entry."""
         found = bisect_right(self.entries, offset, key=lambda entry: entry[1]) - 1
         return self.entries[found][0] if found >= 0 else UNDEFINED
+
+    def agrees_with(self, ranges: Iterable[EpochRange], start_offset: int) -> bool:
+        """Whether these batches have the epochs that the entries say, from `start_offset` on."""
+        return all(
+            self.at(max(first, start_offset)) == epoch == self.at(last)
+            for epoch, first, last in ranges
+            if epoch != UNDEFINED and last >= start_offset
+        )
 
     def end_offset_for(self, epoch: int, end_offset: int) -> tuple[int, int]:
         """(largest known epoch not above `epoch`, where it ended), (-1, -1) when nothing can be said.

@@ -130,12 +130,12 @@ class GrowingIndex:
         return b"".join(map(TIME_ENTRY.pack, self.times[first:], self.time_offsets[first:]))
 
 
-def load(disk: Disk, path: str, time_path: str) -> GrowingIndex | None:
+def load(disk: Disk, path: str, time_path: str, *, may_be_untimed: bool = False) -> GrowingIndex | None:
     """The indexes as the files hold them; None when one is missing or cannot be an index.
 
     A time index without entries beside an offset index with some is taken for a lost one: of batches that carry no
     timestamps it would be right, but these are rare and the cost is reading one segment, after which
-    `GrowingIndex.adopt_untimed_files` accepts the files.
+    `GrowingIndex.adopt_untimed_files` accepts the files. `may_be_untimed`: the caller reads the segment anyway.
     """
     if not (disk.exists(path) and disk.exists(time_path)):
         return None
@@ -151,7 +151,7 @@ def load(disk: Disk, path: str, time_path: str) -> GrowingIndex | None:
         index.time_offsets.append(offset)
     if not (_grows(index.offsets) and _grows(index.positions) and _grows(index.times) and _grows(index.time_offsets)):
         return None
-    if index.offsets and not index.times:
+    if index.offsets and not index.times and not may_be_untimed:
         return None
     index._is_written()
     return index

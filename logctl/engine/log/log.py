@@ -11,8 +11,9 @@ synced for everything written to be durable; the owner runs that in another thre
 leader epoch reaches its checkpoint file as part of the same flush, so that file always covers what lies below the
 recovery point. A log counts its truncations, and a flush that was begun before one of them is ignored.
 
-`segments.py` reads, `retained_log.py` removes old segments, `recovery.py` opens a log after a stop or a crash, and
-`compaction/` decides what a compacted log loses; the owner of the log then calls `replace_segments`.
+`segments.py` reads, `retained_log.py` removes old segments, `checked_log.py` rebuilds derived files, `recovery.py`
+opens a log after a stop or a crash, and `compaction/` decides what a compacted log loses; the owner of the log then
+calls `replace_segments`.
 """
 
 from __future__ import annotations
@@ -22,13 +23,13 @@ from typing import Final
 
 from logctl.engine.log import transaction_index as aborted_transactions
 from logctl.engine.log.appender import NO_PATHS, Appended
+from logctl.engine.log.checked_log import CheckedLog
 from logctl.engine.log.config import LogConfig
 from logctl.engine.log.directory import METADATA_FILE, prepare, retire_directory
 from logctl.engine.log.disk import Disk, DiskFault
 from logctl.engine.log.epochs import FILE_NAME as EPOCHS_FILE
 from logctl.engine.log.epochs import LeaderEpochs
 from logctl.engine.log.flush import Flush
-from logctl.engine.log.gaps import Gaps
 from logctl.engine.log.interrupted_compaction import CLEANED, SWAP
 from logctl.engine.log.producer_snapshot import encode as encode_producers
 from logctl.engine.log.producers import ProducerStates
@@ -38,8 +39,6 @@ from logctl.engine.log.remote_part import RemotePart
 from logctl.engine.log.replay import replay
 from logctl.engine.log.restored_segments import MARK as TAKEN_BACK
 from logctl.engine.log.restored_segments import set_aside_bytes
-from logctl.engine.log.retained_log import RetainedLog
-from logctl.engine.log.scan import Scanner
 from logctl.engine.log.segment import SUFFIXES, OpenFiles, Segment
 from logctl.engine.log.segment_export import ProducerHistory, SegmentExport
 from logctl.engine.log.segments import Slice, Stamp
@@ -68,7 +67,7 @@ _TAKEN_BACK_AT_ONCE_BYTES: Final = 1 << 30
 """What can be read within a few seconds, during which the node answers no requests."""
 
 
-class Log(RetainedLog):
+class Log(CheckedLog):
     """Open it with `Log.open`. Everything but `Flush.run` belongs to one thread."""
 
     __slots__ = (
@@ -160,6 +159,7 @@ class Log(RetainedLog):
         if len(self.producers) and max(self._snapshots.offsets, default=0) < self._active.base:
             try:
                 self._save_producers(durable=True)
+                self.notes.append(f"The newest producer snapshot in {self.path} was missing and was rebuilt")
             except DiskFault as fault:
                 self.notes.append(f"A missing producer snapshot could not be rewritten: {fault.message}")
 
@@ -322,24 +322,6 @@ class Log(RetainedLog):
             raise WireError(OFFSET_MOVED_TO_TIERED_STORAGE)
         return self._history.read(offset, max_bytes, min(up_to_offset, self.written_end), minimum_one_batch)
 
-    def damage_at(self, base: int, position: int) -> str:
-        """What is wrong in the segment that begins at `base`, at `position`; empty when nothing is, or not any more.
-        Raises DiskFault."""
-        segments = [segment for segment in self._history.segments if segment.base >= base][:2]
-        if not segments or segments[0].base != base or position > segments[0].size:
-            return ""
-        segment = segments[0]
-        ends = self._history.end_at(segment, position)
-        scanner = Scanner(segment.file(), position, segment.size, next_offset=ends)
-        next(scanner.chunks(), None)
-        if scanner.damage:
-            return f"{scanner.damage} at position {position} of {segment.path('.log')}"
-        if len(segments) == 1 or position < segment.size:
-            return ""
-        following = segments[1].base
-        is_loss = Gaps(self._disk, self.path, compacts=self._config.compacts).loss(base, ends, following)
-        return f"the records between offset {ends} and {following} are missing" if is_loss else ""
-
     def offset_for_timestamp(self, timestamp: int, up_to_offset: int) -> Stamp | None:
         """(offset, timestamp, leader epoch) of the first record not older than `timestamp` (ms)."""
         return self._history.find_timestamp(timestamp, self.start_offset, min(up_to_offset, self.written_end))
@@ -355,13 +337,6 @@ class Log(RetainedLog):
     def epoch_at(self, offset: int) -> int:
         """The leader epoch an offset was written in, -1 if unknown."""
         return self.epochs.at(offset)
-
-    def aborted_transactions(
-        self, from_offset: int, up_to_offset: int, length_bytes: int | None = None
-    ) -> list[AbortedTransaction]:
-        """The aborted transactions with records in this range, or in its first `length_bytes`, as a read_committed
-        Fetch response lists them. Raises DiskFault."""
-        return self._history.aborted(from_offset, up_to_offset, length_bytes)
 
     def begin_epoch(self, leader_epoch: int) -> None:
         """Later records belong to this epoch. Also without any, a follower that asks for the end of an earlier epoch
@@ -487,7 +462,7 @@ class Log(RetainedLog):
         producers_from, self.producers = newest or (self._history.segments[0].base, ProducerStates())
         replay(self._history, producers_from, self.producers, self.epochs, end_offset)
         aborted_transactions.cut(self._disk, self._active.path(".txnindex"), end_offset)
-        self._active.aborted = None
+        self._history.forget_aborted_from(end_offset)
         self._disk.sync_dir(self.path)
         self._set_roll_limits()
 
@@ -522,7 +497,8 @@ class Log(RetainedLog):
         return (self.segments[at], self._history.bases[at + 1]) if at + 1 < len(self.segments) else None
 
     def export(self, segment: Segment, end_offset: int) -> SegmentExport:
-        """Raises DiskFault."""
+        """Reads the whole log first unless it `is_checked`. Raises DiskFault."""
+        self.check()
         offset, producers = self._snapshots.newest(end_offset) or (0, ProducerStates())
         behind = self.segments[self._history.index_of(offset) : self._history.index_of(segment.base) + 1]
         history = ProducerHistory(offset, producers, [(one.file(), one.size) for one in behind])

@@ -98,6 +98,10 @@ class Snapshots:
     def newest(self, at_most: int) -> tuple[int, ProducerStates] | None:
         """The newest one that can be read and is not ahead of `at_most`. Damaged ones are set aside."""
         for offset in [offset for offset in reversed(self.offsets) if offset <= at_most]:
+            if not self._disk.exists(self.path(offset)):
+                self.offsets.remove(offset)
+                self._notes.append(f"The producer snapshot {self.path(offset)} is missing")
+                continue
             try:
                 return offset, decode(self._disk.read_file(self.path(offset)))
             except ValueError as problem:
@@ -112,6 +116,16 @@ class Snapshots:
         if offset not in self.offsets:
             self.offsets.append(offset)
             self.offsets.sort()
+
+    def replace_lost(self, offset: int, data: bytes) -> None:
+        """Set the snapshot at this offset aside if it is damaged, and write `data`, if any, in place of a damaged or
+        missing file. Raises DiskFault."""
+        path = self.path(offset)
+        if offset in self.offsets:
+            self.newest(offset) if self._disk.exists(path) else self.offsets.remove(offset)
+        if data and offset not in self.offsets:
+            self.write(offset, data, durable=True)
+            self._notes.append(f"{path} was missing or damaged and was rebuilt")
 
     def needed_from(self, offset: int) -> list[str]:
         """The paths of the newest snapshot, and of the first from `offset` on, because a crash may cut the log below

@@ -15,7 +15,7 @@ every batch is read and its checksum computed, and the log ends at the first err
 Indexes behind the recovery point are rebuilt on the way. Producers come from the newest snapshot not ahead of the
 log's end and the headers behind it; leader epochs from their checkpoint and the same headers. Any of these small
 files may be missing or damaged: they are set aside and the log is read instead. Then the recovered files are flushed,
-so that everything in the log is durable.
+so that everything in the log is durable. The derived files of older segments are left to the scrub (`scrub.py`).
 
 A log whose first segment has no index entry yet is read as a whole anyway, so it may lack index files and snapshots.
 """
@@ -47,6 +47,7 @@ from logctl.engine.log.transaction_index import AbortedTransaction
 _LEFTOVERS: Final = (".deleted", ".tmp")
 _BESIDE_THE_LOG: Final = (".index", ".timeindex", ".txnindex")
 _END: Final = 1 << 63
+_CHECKED_EPOCHS: Final = 4
 _FIRST: Final = f"{0:020d}"
 _OF_A_BARE_LOG: Final = frozenset((METADATA_FILE, EPOCHS_FILE, f"{_FIRST}.log"))
 
@@ -114,6 +115,8 @@ class Recovery:
             end_offset = self._verify(segments, len(segments) - returned, verified_from)
             names = self._disk.listdir(self._path)
         history = LogSegments(segments, self._notes)
+        history.checked_from = end_offset
+        history.had_abort_index = any(name.endswith(".txnindex") for name in names)
         marked = remote_part.marked_start_offset(self._disk, self._path) if remote_part.MARK in names else None
         lowest_start = (marked or 0) if self._config.remote_storage_enable else segments[0].base
         start_offset = max(lowest_start, log_start_offset or 0)
@@ -283,7 +286,7 @@ class Recovery:
 
     def _replay(self, found: RecoveredLog, verified_from: int) -> None:
         first_offset = found.history.segments[0].base
-        epochs = self._load_epochs()
+        epochs = self._load_epochs(found, verified_from)
         epochs_from = verified_from if epochs is not None else first_offset
         found.epochs = epochs or LeaderEpochs()
         # The checkpoint of an empty log may be older than `Log.truncate_fully_at`.
@@ -296,6 +299,7 @@ class Recovery:
             aborted = replay(found.history, producers_from, found.producers, found.epochs, epochs_from)
         if aborted or not found.is_bare:
             self._restore_aborted(found.history, aborted, verified_from)
+        found.history.had_abort_index |= bool(aborted)
         self._prefer_later_snapshot(found, producers_from if newest else -1)
 
     def _prefer_later_snapshot(self, found: RecoveredLog, used_offset: int) -> None:
@@ -308,18 +312,20 @@ class Recovery:
             replay(found.history, offset, producers, found.epochs, found.end_offset)
             found.producers = producers
 
-    def _load_epochs(self) -> LeaderEpochs | None:
+    def _load_epochs(self, found: RecoveredLog, verified_from: int) -> LeaderEpochs | None:
         path = f"{self._path}/{EPOCHS_FILE}"
-        if EPOCHS_FILE not in self._names:
-            return None
-        data = self._disk.read_file(path)
+        data = self._disk.read_file(path) if EPOCHS_FILE in self._names else b""
         if not data:
+            if verified_from > max(found.start_offset, found.history.bases[0]):
+                self._notes.append(f"{path} was missing or empty and is rebuilt")
             return None
         try:
-            return LeaderEpochs.decode(data)
+            epochs = LeaderEpochs.decode(data)
+            _check_last_epochs(epochs, found, verified_from)
         except ValueError as problem:
             set_aside(self._disk, path, f"The leader epoch checkpoint cannot be read ({problem})", self._notes)
             return None
+        return epochs
 
     def _restore_aborted(self, history: LogSegments, aborted: list[AbortedTransaction], verified_from: int) -> None:
         """Make the transaction indexes of the recovered part match its markers.
@@ -340,3 +346,13 @@ class Recovery:
             ]
             if known != kept + new:
                 aborted_transactions.rewrite(self._disk, path, kept + new)
+
+
+def _check_last_epochs(epochs: LeaderEpochs, found: RecoveredLog, verified_from: int) -> None:
+    """Compare the last entries, by which followers truncate their logs, with the batches. Raises ValueError."""
+    starts = [start for _, start in epochs.entries]
+    first = max(found.start_offset, found.history.bases[0], min([*starts, verified_from - 1]))
+    offsets = {verified_from - 1, *(start - back for start in starts[1:][-_CHECKED_EPOCHS:] for back in (0, 1))}
+    located = (found.history.epoch_range_at(offset) for offset in sorted(offsets) if first <= offset < verified_from)
+    if not epochs.agrees_with((batch for batch in located if batch is not None and batch[2] < verified_from), first):
+        raise ValueError("the record batches have other epochs")

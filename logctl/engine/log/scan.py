@@ -123,10 +123,15 @@ def sound_batch_follows(file: File, position: int, end: int) -> bool:
     A write that was torn leaves nothing sound behind the tear; this is damage to what was written, or writes that
     reached the disk out of order.
     """
+    return next_sound_batch(file, position, end) is not None
+
+
+def next_sound_batch(file: File, position: int, end: int) -> tuple[int, int] | None:
+    """The position and base offset of the batch behind the broken batch at `position`, if that batch is sound."""
     header = file.pread(HEADER_BYTES, position)
     if len(header) < HEADER_BYTES:
-        return False
+        return None
     following = position + max(HEADER.unpack(header)[1], 0) + LENGTH_PREFIX_BYTES
     if not position + HEADER_BYTES <= following < end:
-        return False
-    return any(True for _ in Scanner(file, following, end, next_offset=0))
+        return None
+    return next(((at, fields[0]) for at, fields in Scanner(file, following, end, next_offset=0)), None)

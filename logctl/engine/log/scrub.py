@@ -1,55 +1,210 @@
-"""Reading a whole log on disk, to find corrupt bytes and missing segments.
+"""Scrubbing: reading a whole log on disk, to find damage and to compare the derived files with the batches.
 
-Recovery does not read what was flushed before. `look_over` does: it reads every batch of a log's directory and computes
-its checksum, a piece at a time, while the log is in use; what is written after its start is not read. A finding is a
-suspicion only, because the log may have been truncated meanwhile: `Log.damage_at` confirms it.
+Recovery does not read what was flushed before. A `Scrub` reads every batch and computes its checksum, in steps that any
+thread may take while the log is in use; what is written after its start is not read. It changes nothing. Its findings
+are suspicions only, because the log may have changed meanwhile: `checked_log.py` confirms them, and repairs.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import errno
+from collections.abc import Callable, Generator, Iterator, Mapping
 from typing import Final, NamedTuple
 
-from logctl.engine.log.disk import Disk, DiskFault
+from logctl.engine.log import index, producer_snapshot, transaction_index
+from logctl.engine.log.abort_replay import AbortReplay
+from logctl.engine.log.disk import Disk, DiskFault, File
+from logctl.engine.log.epochs import FILE_NAME as EPOCHS_FILE
+from logctl.engine.log.epochs import EpochRange, LeaderEpochs
 from logctl.engine.log.gaps import Gaps, segment_bases
-from logctl.engine.log.scan import Scanner
+from logctl.engine.log.index import GrowingIndex
+from logctl.engine.log.index_check import IndexCheck
+from logctl.engine.log.producers import NO_OFFSET, ProducerStates
+from logctl.engine.log.replay import replay_producers
+from logctl.engine.log.scan import Scanner, next_sound_batch
+from logctl.engine.log.segment import OpenFiles, Segment
+from logctl.engine.log.transaction_index import AbortedTransaction
 
-_SUFFIX: Final = ".log"
+_BATCHES_PER_STEP: Final = 128
+_LEAST_BATCH_BYTES: Final = 2048
+"""A smaller batch counts as this size, so that a rate in bytes bounds the processor time too."""
+_END: Final = 1 << 63
 
 
 class Suspicion(NamedTuple):
-    """Possible damage at `position` of the segment that begins at offset `base`."""
+    """Possible damage at `position` of the segment that begins at offset `base`. `offset`: behind the last sound batch
+    before it; -1 if that is not known."""
 
     base: int
     position: int
+    offset: int = -1
 
 
-def look_over(disk: Disk, path: str, *, compacts: bool, end_offset: int = 0) -> Iterator[Suspicion | None]:
-    """Yields None after each valid piece (about 1 MiB); ends with the first suspicion. Raises DiskFault.
+class ScrubPlan(NamedTuple):
+    """The log in `path`. `compacts`: its topic is compacted at present. `end_offset`: the log had everything below.
 
-    `compacts`: the topic is compacted at present. `end_offset`: the log had everything below.
+    Of an open log, by base offset: the `sizes` of its segments, and copies of the indexes that are `in_memory`.
     """
-    gaps = Gaps(disk, path, compacts=compacts)
-    bases = sorted(segment_bases(disk.listdir(path)))
-    if not bases:
-        return  # a replica that is new, or comes back empty
-    sizes = {base: disk.file_size(_name(path, base)) for base in bases}
-    for base, following in zip(bases, [*bases[1:], end_offset], strict=True):
+
+    disk: Disk
+    path: str
+    compacts: bool
+    interval_bytes: int
+    end_offset: int = 0
+    sizes: Mapping[int, int] | None = None
+    in_memory: Mapping[int, GrowingIndex] = {}
+
+
+class SegmentFindings(NamedTuple):
+    """`aborted`: the abort index as the batches give it. `index`: the replacement for wrong indexes. `snapshot`: the
+    offset and content of the producer snapshot behind the segment, if that file is lost; the content is empty if it
+    cannot be rebuilt."""
+
+    base: int
+    suspicions: list[Suspicion]
+    aborted: list[AbortedTransaction]
+    is_abort_index_right: bool
+    index: GrowingIndex | None = None
+    snapshot: tuple[int, bytes] | None = None
+
+    @property
+    def is_sound(self) -> bool:
+        return self.is_abort_index_right and not self.suspicions and self.index is None and self.snapshot is None
+
+
+class Scrub:
+    """One pass over a log. `rest(0)` is called within long steps."""
+
+    def __init__(self, plan: ScrubPlan) -> None:
+        self.plan = plan
+        self.rest: Callable[[int], None] = lambda size_bytes: None
+        self.epoch_ranges: list[EpochRange] = []
+        self._disk = plan.disk
+        self._gaps = Gaps(plan.disk, plan.path, compacts=plan.compacts)
+        self._aborts = AbortReplay(0, None)
+        self._producers: ProducerStates | None = None
+        """As of the current segment's base, if a snapshot has them."""
+
+    def steps(self) -> Iterator[int | SegmentFindings]:
+        """Yields the bytes that each step has read, and the findings after each segment. Raises DiskFault."""
+        sizes = self.plan.sizes
+        if sizes is None:
+            bases = sorted(segment_bases(self._disk.listdir(self.plan.path)))
+            sizes = {base: self._disk.file_size(self._path(base, ".log")) for base in bases}
+        if not sizes:
+            return  # a replica that is new, or comes back empty
+        first, *later = sizes
+        self._producers = self._read_snapshot(first)
+        self._aborts = AbortReplay(first, None if self.plan.compacts else _open_transactions(self._producers))
+        for base, following in zip(sizes, [*later, None], strict=True):
+            yield (yield from self._segment(base, sizes[base], following))
+
+    def has_right_epoch_file(self, start_offset: int) -> bool:
+        """After the last step, of a log that is not open. Raises DiskFault."""
+        path = f"{self.plan.path}/{EPOCHS_FILE}"
         try:
-            file = disk.open(_name(path, base))
+            epochs = LeaderEpochs.decode(self._disk.read_file(path) if self._disk.exists(path) else b"")
+        except ValueError:
+            epochs = LeaderEpochs()
+        return epochs.agrees_with(self.epoch_ranges, start_offset)
+
+    def _segment(self, base: int, size: int, following: int | None) -> Generator[int, None, SegmentFindings]:
+        stored = transaction_index.content(self._disk, self._path(base, ".txnindex"))
+        self._aborts.begin_segment(transaction_index.decode(stored))
+        stored_index = self.plan.in_memory.get(base) or self._read_index(base)
+        rebuilt = Segment(OpenFiles(self._disk, 1), self.plan.path, base, 0, interval_bytes=self.plan.interval_bytes)
+        rebuilt.begin()
+        check = IndexCheck(rebuilt, stored_index)
+        suspicions: list[Suspicion] = []
+        end = Suspicion(base, 0, base)
+        while end.position < size:
+            end = yield from self._batches(end, size, check)
+            if end.position < size:
+                suspicions.append(end)
+                end = self._behind_damage(end, size, following)
+        is_readable = not suspicions
+        if is_readable and self._lacks_records(end, following):
+            suspicions.append(end)
+        # Opening a log rebuilds the index of its last segment, which a small log does not have on disk.
+        may_lack_index = following is None and stored_index is None
+        return SegmentFindings(
+            base,
+            suspicions,
+            self._aborts.entries,
+            stored == transaction_index.encode(self._aborts.entries),
+            check.replacement() if size and not suspicions and not may_lack_index else None,
+            None if following is None else self._lost_snapshot(base, size, following, is_readable=is_readable),
+        )
+
+    def _batches(self, start: Suspicion, size: int, check: IndexCheck) -> Generator[int, None, Suspicion]:
+        """Read from `start` on; returns the end of the sound batches."""
+        base, position, offset = start
+        try:
+            file = self._disk.open(self._path(base, ".log"))
+            scanner = Scanner(file, position, size, next_offset=offset)
+            for batches in scanner.chunks(_BATCHES_PER_STEP):
+                for at, header in batches:
+                    check.add(at, header)
+                    self._aborts.add(file, at, header)
+                    self._add_epoch(header[2], header[0], header[0] + header[6])
+                read_bytes, position, offset = scanner.position - position, scanner.position, scanner.next_offset
+                yield max(read_bytes, len(batches) * _LEAST_BATCH_BYTES)
+        except DiskFault as fault:
+            if fault.code not in (errno.ENOENT, errno.EIO):
+                raise
+        return Suspicion(base, position, offset)
+
+    def _behind_damage(self, damage: Suspicion, size: int, following: int | None) -> Suspicion:
+        """Where the scrub continues: at the next batch if that is sound, else at the end of the segment."""
+        try:
+            sound = next_sound_batch(self._open(damage.base), damage.position, size)
         except DiskFault:
-            continue  # retention has removed it meanwhile
+            sound = None
+        position, offset = sound or (size, _END if following is None else following)
+        self._aborts.skip_damage(offset)
+        return Suspicion(damage.base, position, offset)
+
+    def _lacks_records(self, end: Suspicion, following: int | None) -> bool:
+        if following is None:
+            return self.plan.end_offset > end.offset
+        return following < end.offset or bool(self._gaps.loss(end.base, end.offset, following))
+
+    def _add_epoch(self, epoch: int, first_offset: int, last_offset: int) -> None:
+        ranges = self.epoch_ranges
+        if ranges and ranges[-1][0] == epoch:
+            first_offset = ranges.pop()[1]
+        ranges.append((epoch, first_offset, last_offset))
+
+    def _lost_snapshot(self, base: int, size: int, following: int, *, is_readable: bool) -> tuple[int, bytes] | None:
+        """Compaction removes batches that a snapshot has recorded, so only other logs get a new snapshot."""
+        before, self._producers = self._producers, self._read_snapshot(following)
+        if self._producers is not None:
+            return None
+        if self.plan.compacts or not is_readable:
+            return (following, b"") if self._disk.exists(self._path(following, ".snapshot")) else None
+        self._producers = before or ProducerStates()
+        if size:
+            replay_producers(self._open(base), size, base, self._producers, self.rest)
+        return following, producer_snapshot.encode(self._producers)
+
+    def _read_snapshot(self, offset: int) -> ProducerStates | None:
+        path = self._path(offset, ".snapshot")
         try:
-            scanner = Scanner(file, 0, sizes[base], next_offset=base)
-            for _ in scanner.chunks():
-                yield None
-        finally:
-            file.close()
-        is_short = base == bases[-1] and following > scanner.next_offset
-        if scanner.damage or is_short or gaps.loss(base, scanner.next_offset, following):
-            yield Suspicion(base, scanner.position)
-            return
+            return producer_snapshot.decode(self._disk.read_file(path)) if self._disk.exists(path) else None
+        except ValueError:
+            return None
+
+    def _read_index(self, base: int) -> GrowingIndex | None:
+        return index.load(self._disk, self._path(base, ".index"), self._path(base, ".timeindex"), may_be_untimed=True)
+
+    def _open(self, base: int) -> File:
+        return self._disk.open(self._path(base, ".log"))
+
+    def _path(self, base: int, suffix: str) -> str:
+        return f"{self.plan.path}/{base:020d}{suffix}"
 
 
-def _name(path: str, base: int) -> str:
-    return f"{path}/{base:020d}{_SUFFIX}"
+def _open_transactions(producers: ProducerStates | None) -> dict[int, int] | None:
+    if producers is None:
+        return None
+    return {key: state.transaction_start for key, state in producers.items() if state.transaction_start != NO_OFFSET}

@@ -19,6 +19,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
+from copy import deepcopy
 from typing import Final
 
 from logctl.engine.log import index
@@ -26,7 +27,7 @@ from logctl.engine.log.checkpoints import set_aside
 from logctl.engine.log.descriptors import DescriptorBudget
 from logctl.engine.log.disk import Disk, File, RealDisk, RealFile
 from logctl.engine.log.scan import Scanner
-from logctl.engine.log.transaction_index import LoadedIndex
+from logctl.engine.log.transaction_index import AbortedTransaction, LoadedIndex
 from logctl.wire.errors import WireError
 from logctl.wire.records import LENGTH_PREFIX_BYTES, lacks_max_timestamp, read_header, summarize_records
 
@@ -47,6 +48,8 @@ class OpenFiles:
         self._limit = limit or self._budget.limit // 4
         self._files: dict[Segment, File] = {}
         """By segment, because a later log may have the same paths."""
+        self.notes: list[str] = []
+        """Sentences for the node's log about index files that a lookup has missed. The owner may clear them."""
 
     def get(self, segment: Segment) -> File:
         """The .log file, most recently used from now on. Raises DiskFault."""
@@ -108,7 +111,7 @@ class Segment:
         self.interval_bytes = interval_bytes
         self.growing: index.GrowingIndex | None = None
         self.aborted: LoadedIndex | None = None
-        """The transaction index, once a read_committed fetch has needed it."""
+        """The entries of the abort index that are known to be right (`checked_log.py`), if there are any."""
         self.since_index = 0
         self.max_timestamp = self.first_timestamp = UNKNOWN if size else -1
         self.max_timestamp_offset = base
@@ -127,11 +130,11 @@ class Segment:
     def index_paths(self) -> tuple[str, str]:
         return self._path + ".index", self._path + ".timeindex"
 
-    def aborted_transactions(self) -> LoadedIndex:
-        """Raises DiskFault."""
-        if self.aborted is None:
-            self.aborted = LoadedIndex.of_file(self._files.disk, self.path(".txnindex"))
-        return self.aborted
+    def add_aborted(self, entries: Sequence[AbortedTransaction]) -> None:
+        """Add entries to the abort index in memory."""
+        for entry in entries:
+            self.aborted = self.aborted or LoadedIndex(b"")
+            self.aborted.add(entry)
 
     def file(self) -> File:
         """The .log file, created if the segment is new."""
@@ -270,6 +273,13 @@ class Segment:
             self.growing.add_time(self.max_timestamp, self.max_timestamp_offset - self.base)
         return self.growing.offset_entries(0), self.growing.time_entries(0)
 
+    def index_as_if_sealed(self) -> index.GrowingIndex:
+        """A copy of the index in memory, with the last entry that `seal` would add."""
+        assert self.growing is not None
+        copied = deepcopy(self.growing)
+        copied.add_time(self.max_timestamp, self.max_timestamp_offset - self.base)
+        return copied
+
     def replace_index(self) -> None:
         """Write the index files as a whole, durably. Raises DiskFault."""
         assert self.growing is not None
@@ -323,8 +333,8 @@ class Segment:
 
     def newest_record_ms(self, cutoff_ms: int) -> int | None:
         """`largest_timestamp`, to be compared with `cutoff_ms`. Where the time index lies before the cutoff but the
-        file was written since, unstamped batches count too. They are searched a portion at a time: None means that
-        another call is needed. Raises DiskFault."""
+        file was written since, the batches decide: they may be unstamped, or the index damaged. They are searched a
+        portion at a time: None means that another call is needed. Raises DiskFault."""
         known_ms = max(self.largest_timestamp(), self._unstamped_ms)
         position = self._unstamped_from
         if position is None or not self.size or known_ms >= cutoff_ms or self.modified_ms() < cutoff_ms:
@@ -334,6 +344,7 @@ class Segment:
             if at - position >= _SEARCHED_AT_ONCE_BYTES:
                 self._unstamped_from = at
                 return None
+            self._unstamped_ms = max(self._unstamped_ms, header[8])
             if header[12] > 0 and lacks_max_timestamp(header[5], header[7], header[8]):
                 batch = file.pread(header[1] + LENGTH_PREFIX_BYTES, at)
                 with suppress(WireError):  # malformed records have no timestamps
@@ -354,6 +365,7 @@ class Segment:
         disk = self._files.disk
         if not disk.exists(self.path(suffix)):
             self.rebuild_index()
+            self._files.notes.append(f"{self.path(suffix)} was missing and was rebuilt")
         return disk.open(self.path(suffix))
 
     # ---- removal ----

@@ -62,14 +62,13 @@ class SegmentExport:
     def __init__(
         self, segment: Segment, end_offset: int, epochs: list[tuple[int, int]], history: ProducerHistory
     ) -> None:
-        disk, aborted_path = segment.open_files.disk, segment.path(".txnindex")
         self.start_offset = segment.base
         self.end_offset = end_offset
         self.size_bytes = segment.size
         self.epochs = epochs
         self._file = segment.file()
         self.modified_ms = segment.modified_ms()
-        self._aborted = disk.open(aborted_path) if disk.exists(aborted_path) else None
+        self._aborted = bytes(segment.aborted or b"")
         self._history = history
         self._indexer = segment.successor(_INDEX_INTERVAL_BYTES)
 
@@ -87,9 +86,8 @@ class SegmentExport:
         offset, producers, segments = self._history
         for file, size in segments:
             replay_producers(file, size, offset, producers, rest)
-        aborted = self._aborted.pread(self._aborted.size(), 0) if self._aborted else b""
         newest_ms = max(indexer.max_timestamp, unstamped_ms)
-        return ExportedIndexes(*indexer.sealed_index(), encode_producers(producers), aborted, newest_ms)
+        return ExportedIndexes(*indexer.sealed_index(), encode_producers(producers), self._aborted, newest_ms)
 
     def _newest_record_ms(self, position: int, header: Header) -> int:
         batch = self._file.pread(header[1] + LENGTH_PREFIX_BYTES, position)

@@ -15,6 +15,7 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from logctl.engine.log.disk import File
+from logctl.engine.log.epochs import EpochRange
 from logctl.engine.log.scan import Scanner
 from logctl.engine.log.segment import Segment
 from logctl.engine.log.transaction_index import AbortedTransaction
@@ -44,11 +45,14 @@ class Stamp(NamedTuple):
 class LogSegments:
     """At least one segment, the last of which is written to."""
 
-    __slots__ = ("_hints", "_notes", "_older_hints", "bases", "segments")
+    __slots__ = ("_hints", "_notes", "_older_hints", "bases", "checked_from", "had_abort_index", "segments")
 
     def __init__(self, segments: list[Segment], notes: list[str]) -> None:
         self.segments = segments
         self.bases = [segment.base for segment in segments]
+        self.checked_from = 0
+        """The aborted transactions whose marker is at this offset or behind it are in memory (`checked_log.py`)."""
+        self.had_abort_index = False
         self._notes = notes
         self._hints: dict[int, tuple[Segment, int]] = {}
         self._older_hints: dict[int, tuple[Segment, int]] = {}
@@ -135,7 +139,7 @@ class LogSegments:
         position = segment.position_for(offset)
         if position == 0:
             return 0
-        header = segment.file().pread(records.HEADER_BYTES, position)
+        header = segment.file().pread(records.HEADER_BYTES, position) if position > 0 else b""
         if len(header) == records.HEADER_BYTES and position < segment.size:
             fields = records.read_header(header)
             if fields.magic == records.MAGIC and segment.base <= fields.base_offset <= offset:
@@ -206,6 +210,17 @@ class LogSegments:
             return min(position + max_bytes, limit)
         return min(first, limit) if minimum_one_batch else position
 
+    def epoch_range_at(self, offset: int) -> EpochRange | None:
+        """Of the batch that holds `offset`, or else of the next batch; None where no header can be read."""
+        try:
+            segment, position = self.locate(offset)
+            if position >= segment.size:
+                return None
+            header = records.read_header(segment.file().pread(records.HEADER_BYTES, position))
+        except WireError:
+            return None
+        return header.leader_epoch, header.base_offset, header.last_offset
+
     def end_at(self, segment: Segment, position: int) -> int:
         """The offset behind its last batch before `position`, as the file has it."""
         scanner = Scanner(segment.file(), 0, position, next_offset=segment.base, check=False)
@@ -219,7 +234,7 @@ class LogSegments:
         """See `Log.aborted_transactions`."""
         found = []
         for segment in self.segments[self.index_of(from_offset) :]:
-            for entry in segment.aborted_transactions().ended_from(from_offset):
+            for entry in segment.aborted.ended_from(from_offset) if segment.aborted is not None else ():
                 if length_bytes is not None:  # only now, because most logs have no aborted transaction
                     up_to_offset, length_bytes = self._offset_behind(from_offset, length_bytes, up_to_offset), None
                 if entry.first_offset < up_to_offset:
@@ -227,6 +242,12 @@ class LogSegments:
                 if entry.last_stable_offset >= up_to_offset:
                     return found
         return found
+
+    def forget_aborted_from(self, end_offset: int) -> None:
+        """The log was truncated to this offset."""
+        self.checked_from = min(self.checked_from, end_offset)
+        if self.active.aborted is not None:
+            self.active.aborted.cut(end_offset)
 
     def _offset_behind(self, offset: int, length_bytes: int, up_to_offset: int) -> int:
         """An offset above all records that a `read` of that length from `offset` has returned."""

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import struct
 from bisect import bisect_left
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
 from logctl.engine.log.disk import Disk, File
@@ -25,6 +25,10 @@ class AbortedTransaction(NamedTuple):
     last_offset: int
     last_stable_offset: int
 
+    @property
+    def is_plausible(self) -> bool:
+        return min(self) >= 0 and max(self.first_offset, self.last_stable_offset - 1) <= self.last_offset
+
 
 class LoadedIndex:
     """The entries of one file in memory, packed as on disk. They are in the order of their markers."""
@@ -34,10 +38,8 @@ class LoadedIndex:
     def __init__(self, data: bytes) -> None:
         self._data = bytearray(data)
 
-    @classmethod
-    def of_file(cls, disk: Disk, path: str) -> LoadedIndex:
-        """Raises DiskFault."""
-        return cls(_whole_entries(disk, path))
+    def __bytes__(self) -> bytes:
+        return bytes(self._data)
 
     def __len__(self) -> int:
         return len(self._data) // _ENTRY.size
@@ -49,15 +51,19 @@ class LoadedIndex:
         """Whether the entries can be those of a segment with these offsets."""
         before = start_offset - 1
         whole = len(self) * _ENTRY.size
-        for version, producer_id, first, last, stable in _ENTRY.iter_unpack(self._data[:whole]):
-            is_plausible = not version and min(producer_id, first) >= 0 and max(first, stable - 1) <= last
-            if not is_plausible or not before < last < end_offset:
+        for version, *fields in _ENTRY.iter_unpack(self._data[:whole]):
+            entry = AbortedTransaction(*fields)
+            if version or not entry.is_plausible or not before < entry.last_offset < end_offset:
                 return False
-            before = last
+            before = entry.last_offset
         return whole == len(self._data)
 
     def add(self, entry: AbortedTransaction) -> None:
         self._data += _ENTRY.pack(0, *entry)
+
+    def cut(self, end_offset: int) -> None:
+        """Remove the entries whose marker is at `end_offset` or behind it."""
+        del self._data[bisect_left(self, end_offset, key=lambda entry: entry.last_offset) * _ENTRY.size :]
 
     def ended_from(self, offset: int) -> Iterator[AbortedTransaction]:
         """The entries whose marker is at `offset` or behind it."""
@@ -65,26 +71,36 @@ class LoadedIndex:
         return (self[number] for number in range(first, len(self)))
 
 
-def _whole_entries(disk: Disk, path: str) -> bytes:
-    data = disk.read_file(path) if disk.exists(path) else b""
-    return data[: len(data) // _ENTRY.size * _ENTRY.size]
+def content(disk: Disk, path: str) -> bytes:
+    """The bytes of the file; none if it does not exist. Raises DiskFault."""
+    return disk.read_file(path) if disk.exists(path) else b""
+
+
+def encode(entries: Iterable[AbortedTransaction]) -> bytes:
+    return b"".join(_ENTRY.pack(0, *entry) for entry in entries)
+
+
+def decode(data: bytes) -> list[AbortedTransaction]:
+    """Bytes that do not make an entry are ignored."""
+    whole = data[: len(data) // _ENTRY.size * _ENTRY.size]
+    return [AbortedTransaction(*entry[1:]) for entry in _ENTRY.iter_unpack(whole)]
 
 
 def append(file: File, entries: list[AbortedTransaction]) -> None:
     """Write entries behind the last whole entry of the file. Raises DiskFault."""
     whole = file.size() // _ENTRY.size * _ENTRY.size
-    file.pwritev([b"".join(_ENTRY.pack(0, *entry) for entry in entries)], whole)
+    file.pwritev([encode(entries)], whole)
 
 
 def load(disk: Disk, path: str) -> list[AbortedTransaction]:
-    """Every entry in order; none when there is no file. Bytes that do not make an entry are ignored."""
-    return [AbortedTransaction(*entry[1:]) for entry in _ENTRY.iter_unpack(_whole_entries(disk, path))]
+    """Every entry in order; none when there is no file."""
+    return decode(content(disk, path))
 
 
 def rewrite(disk: Disk, path: str, entries: list[AbortedTransaction]) -> None:
     """The file holds exactly these, durably; without entries there is no file. Raises DiskFault."""
     if entries:
-        disk.write_file(path, b"".join(_ENTRY.pack(0, *entry) for entry in entries))
+        disk.write_file(path, encode(entries))
     else:
         disk.remove(path)
 

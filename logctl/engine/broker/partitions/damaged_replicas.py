@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from logctl.engine.broker.partitions.log_dirs import LogPosition
 from logctl.engine.controller.image import LOST_DIRECTORY, NO_LEADER, PartitionRegistration
 from logctl.engine.log.disk import Disk, DiskFault
-from logctl.engine.log.scrub import Suspicion, look_over
+from logctl.engine.log.scrub import Scrub, ScrubPlan, SegmentFindings, Suspicion
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 
@@ -80,11 +80,11 @@ class DamagedReplicas:
 
     def found(self, finding: DamagedReplica) -> None:
         """The check of a folder has found damage, unless the log has changed there since."""
-        replica, (base, position) = finding
+        replica, suspicion = finding
         if replica in self._reported or replica in self._waiting or replica.refusal == _GONE:
             return
         try:
-            damage = replica.log.damage_at(base, position)
+            damage = replica.log.damage_at(*suspicion)
         except (DiskFault, WireError):
             return  # its directory fails: that is said, and done about, elsewhere
         if damage:
@@ -135,7 +135,10 @@ def look_over_all(disk: Disk, folders: list[LogFolder]) -> Iterator[DamagedRepli
     """None after each piece read. What cannot be read is passed over: whoever uses it will say so."""
     for replica, path, compacts, end_offset in folders:
         try:
-            for suspicion in look_over(disk, path, compacts=compacts, end_offset=end_offset):
-                yield DamagedReplica(replica, suspicion) if suspicion is not None else None
+            for step in Scrub(ScrubPlan(disk, path, compacts, 4096, end_offset)).steps():
+                if isinstance(step, SegmentFindings):
+                    yield from (DamagedReplica(replica, suspicion) for suspicion in step.suspicions)
+                else:
+                    yield None
         except DiskFault:
             continue

@@ -15,7 +15,8 @@ a clean part in front of it. Three steps:
 
 What stays, as in Apache Kafka's cleaner: records that no later one with the same key replaces; tombstones and markers
 of transactions whose delete horizon has not passed; the last batch of each active producer and of the round, if need be
-without records. What lies behind the noted part is copied as it is. Batches that lose nothing are copied as bytes.
+without records. Unlike there, tombstones and markers also stay while a replica lacks them.
+What lies behind the noted part is copied as it is. Batches that lose nothing are copied as bytes.
 
 Everything here may run in another process than the log's: segments that are sealed do not change, and nothing of the
 log in memory is touched. Each call of `advance` reads some MiB, whose batches are worked on together.
@@ -114,21 +115,20 @@ class Cleaning:
 
     def _run(self) -> Generator[int | CleanedGroup, None, None]:
         plan = self.plan
-        aborted = [entry for path in plan.indexes for entry in transaction_index.load(plan.disk, path)]
         keys = OffsetMap(plan.dirty_records, plan.dedupe_buffer_bytes, plan.load_factor)
         keys.latest = plan.first_dirty_offset - 1
-        yield from self._note_keys(keys, aborted)
+        yield from self._note_keys(keys)
         self.end_offset = keys.latest + 1
         within = [one for one in plan.segments if one.base < self.end_offset]
-        what_stays = _Filter(plan, keys, CleanedTransactions(aborted), self.stats)
+        what_stays = _Filter(plan, keys, CleanedTransactions(plan.aborted), self.stats)
         index_bytes = _index_sizes(plan.disk, within)
         for group in group_segments(within, plan.segment_bytes, plan.segment_index_bytes, index_bytes):
             yield from self._clean(group, what_stays)
             plan.disk.sync_dir(plan.directory)
 
-    def _note_keys(self, keys: OffsetMap, aborted: Sequence[transaction_index.AbortedTransaction]) -> Iterator[int]:
+    def _note_keys(self, keys: OffsetMap) -> Iterator[int]:
         """Read the dirty part up to its end, or until the map is full."""
-        first, transactions = self.plan.first_dirty_offset, CleanedTransactions(aborted)
+        first, transactions = self.plan.first_dirty_offset, CleanedTransactions(self.plan.aborted)
         for segment in self.plan.segments:
             if segment.end_offset <= first:
                 continue
@@ -169,7 +169,8 @@ class Cleaning:
                 else:
                     wanted *= 2  # a batch that is larger
             if scanner.damage:
-                raise DamagedSegment(scanner.damage, segment.path, Suspicion(segment.base, scanner.position))
+                suspicion = Suspicion(segment.base, scanner.position, scanner.next_offset)
+                raise DamagedSegment(scanner.damage, segment.path, suspicion)
         finally:
             file.close()
 
@@ -204,6 +205,7 @@ class Cleaning:
         segment.seal_as(index_path, time_path)
         if aborted:
             transaction_index.rewrite(disk, transactions_path, aborted)
+            segment.add_aborted(aborted)
 
 
 class _Filter:
@@ -286,7 +288,9 @@ class _Filter:
             yield from batch_filter.filtered(batches, columns, kept, horizon_ms)
 
     def _horizon_has_passed(self, header: BatchHeader) -> bool:
-        return bool(header.attributes & records.DELETE_HORIZON) and header.base_timestamp <= self._plan.now_ms
+        """Whether the tombstones of a batch, or its marker, may go."""
+        has_passed = bool(header.attributes & records.DELETE_HORIZON) and header.base_timestamp <= self._plan.now_ms
+        return has_passed and header.last_offset < self._plan.replicated_offset
 
     def _must_be_known(self, header: BatchHeader) -> bool:
         """Whether a batch without records stays: as a producer's last one, or as the end of what is cleaned."""

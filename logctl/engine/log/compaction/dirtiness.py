@@ -89,7 +89,8 @@ def _is_young(segment: Segment, cutoff_ms: int) -> bool:
 def plan_round(
     disk: Disk, log: Log, found: Dirtiness, now_ms: int, *, dedupe_buffer_bytes: int, load_factor: float
 ) -> CleaningPlan | None:
-    """The round that cleans the log up to the bound; None where no segment lies below it."""
+    """The round that cleans the log up to the bound; None where no segment lies below it. Reads the whole log first
+    unless it `is_checked`. Raises DiskFault."""
     segments, config = log.segments, log.config
     ranges = [
         SegmentRange(segment, segment.path(".log"), segment.size, following.base)
@@ -107,7 +108,7 @@ def plan_round(
             producer_id: ProducerEnd(state.batches[-1].last_offset if state.batches else -1, state.epoch)
             for producer_id, state in log.producers.items()
         },
-        indexes=[segment.path(".txnindex") for segment in segments],
+        aborted=log.aborted_transactions(segments[0].base, found.bound),
         segment_bytes=config.segment_bytes,
         segment_index_bytes=config.segment_index_bytes,
         interval_bytes=config.index_interval_bytes,

@@ -9,6 +9,7 @@ from typing import NamedTuple, Protocol
 from logctl.engine.log.disk import Disk, DiskFault
 from logctl.engine.log.scrub import Suspicion
 from logctl.engine.log.segment import Segment
+from logctl.engine.log.transaction_index import AbortedTransaction
 from logctl.wire.errors import CORRUPT_MESSAGE, UNKNOWN_SERVER_ERROR, WireError
 
 
@@ -33,15 +34,16 @@ class SegmentRange(NamedTuple):
 
 
 class CleaningPlan(NamedTuple):
-    """What a round needs to know. `segments`: from the beginning of the log to the bound. `indexes`: the transaction
-    indexes of the whole log. `new_segment` makes one that begins at an offset."""
+    """What a round needs to know. `segments`: from the beginning of the log to the bound. `aborted`: the aborted
+    transactions with records in these segments. `replicated_offset`: every replica has the records below it; tombstones
+    and markers from there on stay."""
 
     disk: Disk
     directory: str
     segments: Sequence[SegmentRange]
     first_dirty_offset: int
     producers: Mapping[int, ProducerEnd]
-    indexes: Sequence[str]
+    aborted: Sequence[AbortedTransaction]
     segment_bytes: int
     segment_index_bytes: int
     interval_bytes: int
@@ -49,6 +51,7 @@ class CleaningPlan(NamedTuple):
     now_ms: int
     dedupe_buffer_bytes: int = 128 << 20
     load_factor: float = 0.9
+    replicated_offset: int = 1 << 63
 
     @property
     def end_offset(self) -> int:

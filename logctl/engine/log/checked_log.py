@@ -1,0 +1,175 @@
+"""What a log does with the findings of a scrub (`scrub.py`), and how it lists aborted transactions before that.
+
+Theory of operation. An abort index decides what `read_committed` consumers see and what compaction removes, and its
+file has no checksum. So the log never answers from the file. It keeps the entries in memory: those of the markers that
+it appends, and, once a scrub has derived them from the batches, those of the markers that it was opened with. Until
+then the log is *unchecked*: a fetch reads the markers of its own records, and compaction and uploads wait. The files
+are for Apache Kafka, and for entries whose batches are gone; a scrub rewrites a file that differs from memory.
+"""
+
+from __future__ import annotations
+
+import errno
+from itertools import pairwise
+
+from logctl.engine.log import transaction_index
+from logctl.engine.log.abort_replay import aborted_in_range
+from logctl.engine.log.disk import DiskFault
+from logctl.engine.log.epochs import FILE_NAME as EPOCHS_FILE
+from logctl.engine.log.epochs import EpochRange, LeaderEpochs
+from logctl.engine.log.gaps import Gaps
+from logctl.engine.log.index import GrowingIndex
+from logctl.engine.log.retained_log import RetainedLog
+from logctl.engine.log.scan import Scanner
+from logctl.engine.log.scrub import Scrub, ScrubPlan, SegmentFindings, Suspicion
+from logctl.engine.log.segment import Segment
+from logctl.engine.log.transaction_index import AbortedTransaction, LoadedIndex
+
+
+class CheckedLog(RetainedLog):
+    """The part of `Log` that is scrubbed. Use `Log.open`."""
+
+    __slots__ = ()
+
+    # ---- aborted transactions ----
+
+    @property
+    def is_checked(self) -> bool:
+        """Whether all entries of the abort index are in memory."""
+        return self._history.checked_from <= self._history.bases[0]
+
+    def is_checked_from(self, offset: int) -> bool:
+        return self._history.checked_from <= max(offset, self._history.bases[0])
+
+    @property
+    def had_abort_index(self) -> bool:
+        """Whether a segment had a `.txnindex` file when the log was opened."""
+        return self._history.had_abort_index
+
+    def aborted_transactions(
+        self, from_offset: int, up_to_offset: int, length_bytes: int | None = None
+    ) -> list[AbortedTransaction]:
+        """The aborted transactions with records in this range, or in its first `length_bytes`, as a read_committed
+        Fetch response lists them. Unless `is_checked_from`, the whole log is read first. Raises DiskFault."""
+        if not self.is_checked_from(from_offset):
+            self.check()
+        return self._history.aborted(from_offset, up_to_offset, length_bytes)
+
+    def aborted_by_markers(self, offset: int, length_bytes: int) -> list[tuple[int, int]] | None:
+        """`aborted_in_range` for what a `read` from `offset` has returned. Raises DiskFault."""
+        history = self._history
+        segment, position = history.locate(offset)
+        at = history.index_of(segment.base)
+        if position >= segment.size:
+            at, position = at + 1, 0
+        return aborted_in_range(history.segments[at:], position, length_bytes)
+
+    def check(self) -> None:
+        """Derive the abort index here and now, if the log is unchecked. Raises DiskFault."""
+        if self.is_checked:
+            return
+        for step in Scrub(self.scrub_plan()).steps():
+            if isinstance(step, SegmentFindings):
+                self._take_aborted(self._history.segments[self._history.index_of(step.base)], step.aborted)
+        self._history.checked_from = 0
+
+    # ---- damage ----
+
+    def segment_at(self, base: int) -> Segment | None:
+        """The segment that begins at this offset."""
+        segment = self._history.segments[self._history.index_of(base)]
+        return segment if segment.base == base else None
+
+    def suspicion_in(self, offset: int, length_bytes: int) -> Suspicion | None:
+        """Check the batches that a `read` from `offset` has returned. Raises DiskFault, WireError."""
+        segment, position = self._history.locate(offset)
+        scanner = Scanner(segment.file(), position, segment.size, next_offset=segment.base)
+        for _ in scanner.chunks():
+            if scanner.position >= position + length_bytes:
+                break
+        return Suspicion(segment.base, scanner.position, max(scanner.next_offset, offset)) if scanner.damage else None
+
+    def damage_at(self, base: int, position: int, offset: int = -1) -> str:
+        """What is wrong at the place of a `Suspicion`; empty when nothing is, or not any more. Raises DiskFault."""
+        segment = self.segment_at(base)
+        if segment is None or position > segment.size:
+            return ""
+        if segment.size and not self._disk.exists(segment.path(".log")):
+            return f"{segment.path('.log')} is missing"
+        try:
+            offset = self._history.end_at(segment, position) if offset < 0 else offset
+            scanner = Scanner(segment.file(), position, segment.size, next_offset=offset)
+            next(iter(scanner), None)
+        except DiskFault as fault:
+            if fault.code != errno.EIO:
+                raise
+            return fault.message
+        if scanner.damage:
+            return f"{scanner.damage} at position {scanner.position} of {segment.path('.log')}"
+        if segment is self._active or position < segment.size:
+            return ""
+        following = self._history.bases[self._history.index_of(base) + 1]
+        if following < offset:
+            return f"the last record batch of {segment.path('.log')} overlaps the next segment"
+        is_loss = Gaps(self._disk, self.path, compacts=self._config.compacts).loss(base, offset, following)
+        return f"the records between offset {offset} and {following} are missing" if is_loss else ""
+
+    # ---- scrubbing ----
+
+    def scrub_plan(self) -> ScrubPlan:
+        segments, config = self._history.segments, self._config
+        in_memory = {segment.base: segment.index_as_if_sealed() for segment in segments if segment.growing is not None}
+        sizes = {segment.base: segment.size for segment in segments}
+        return ScrubPlan(self._disk, self.path, config.compacts, config.index_interval_bytes, 0, sizes, in_memory)
+
+    def repair(self, segment: Segment, found: SegmentFindings) -> None:
+        """Replace the derived files of a segment that has not been truncated or replaced since the scrub began.
+        Nothing may be staged if `found` has an index. `notes` reports each repair, and each failure to write."""
+        self._take_aborted(segment, found.aborted)
+        try:
+            if found.index is not None:
+                self._replace_index(segment, found.index)
+            if found.snapshot is not None:
+                self._snapshots.replace_lost(*found.snapshot)
+        except DiskFault as fault:
+            self._note_failed_repair(fault)
+
+    def end_scrub(self, ranges: list[EpochRange]) -> None:
+        """`repair` has had every segment. Correct the leader epochs if the batches contradict them."""
+        self._history.checked_from = 0
+        are_ordered = all(before[0] < after[0] for before, after in pairwise(ranges))  # no checksum covers them
+        if not are_ordered or self.epochs.agrees_with(ranges, self.start_offset):
+            return
+        old = self.epochs.entries
+        epochs = LeaderEpochs(entry for entry in old if entry[0] <= ranges[0][0] and entry[1] < ranges[0][1])
+        later = [entry for entry in old if entry[0] > ranges[-1][0] and entry[1] > ranges[-1][2]]
+        for epoch, start_offset, *_ in (*ranges, *later):
+            epochs.assign(epoch, start_offset)
+        epochs.truncate_from_start(self.start_offset)
+        self.epochs.entries, self.epochs.dirty, self._last_epoch = epochs.entries, True, epochs.latest
+        self.notes.append(f"{self.path}/{EPOCHS_FILE} did not match the record batches and was rebuilt")
+
+    def _take_aborted(self, segment: Segment, derived: list[AbortedTransaction]) -> None:
+        checked_from, path = self._history.checked_from, segment.path(".txnindex")
+        entries = [entry for entry in derived if entry.last_offset < checked_from]
+        entries += segment.aborted.ended_from(checked_from) if segment.aborted is not None else ()
+        content = transaction_index.encode(entries)
+        segment.aborted = LoadedIndex(content) if entries else None
+        try:
+            if (stored := transaction_index.content(self._disk, path)) != content:
+                transaction_index.rewrite(self._disk, path, entries)
+                self.notes.append(f"{path} {'did not match its segment' if stored else 'was missing'} and was rebuilt")
+        except DiskFault as fault:
+            self._note_failed_repair(fault)
+
+    def _replace_index(self, segment: Segment, rebuilt: GrowingIndex) -> None:
+        was_sealed, segment.growing = segment.growing is None, rebuilt
+        try:
+            segment.scan_from(self.end_offset, check=False)  # what was appended since
+            segment.seal_as(*segment.index_paths()) if was_sealed else segment.replace_index()
+        finally:
+            segment.growing = None if was_sealed else segment.growing
+        self.notes.append(f"The index of {segment.path('.log')} was missing or damaged and is rebuilt")
+
+    def _note_failed_repair(self, fault: DiskFault) -> None:
+        self.notes.append(f"{fault.message}; the next scrub rebuilds this file")
