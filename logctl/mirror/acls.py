@@ -1,4 +1,4 @@
-"""Copies the ACLs of topics and groups. acl_rules.py decides which ACLs the target gets.
+"""Copies the ACLs of topics and groups. acl_rules.py and acl_safeguards.py decide which ACLs the target gets.
 
 The control topic lists the ACLs that the mirror has made (`acl/made/ENTRY`, written before the ACL is created), and
 only these are ever deleted. `acl/failover/ENTRY` lists the ACLs that must exist after a failover, and
@@ -15,13 +15,23 @@ from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster, refusal
 from logctl.errors import LogctlError, OperationFailed
 from logctl.mirror.acl_rules import deny_first, is_deny, translate_acls
+from logctl.mirror.acl_safeguards import (
+    denies_without_acl,
+    effective_acls,
+    for_target,
+    is_placeholder,
+    missing_placeholders,
+)
 from logctl.mirror.control import ControlWriter, MirrorControl, read_control
 from logctl.mirror.control_json import ControlEntry, decode, encode, reading
 from logctl.mirror.definition import MirrorDefinition
+from logctl.mirror.group_rules import is_followed
+from logctl.mirror.instance_status import MirrorProblem
 from logctl.mirror.names import HEARTBEATS_TOPIC, checkpoints_topic, state_topics
 from logctl.mirror.topic_plan import TopicsPlan
+from logctl.security.acl_index import AclIndex
 from logctl.wire import errors
-from logctl.wire.access_control import ANY, AccessControlEntry, AclResource, PatternType
+from logctl.wire.access_control import ANY, EVERY_NAME, AccessControlEntry, AclResource, PatternType
 from logctl.wire.messages.create_acls import AclCreation, CreateAclsRequest
 from logctl.wire.messages.delete_acls import DeleteAclsFilter, DeleteAclsRequest
 from logctl.wire.messages.describe_acls import DescribeAclsRequest
@@ -37,7 +47,7 @@ _PROPAGATION_S: Final = 10.0
 class AclsPlan(NamedTuple):
     """`records` are written before the changes. `other_resources` counts the source's ACLs on the cluster, on
     transactional ids, tokens and users, which are not copied. `outdated`: the ACLs that are not yet on the target, or
-    in the list for the failover, as the source has them."""
+    in the list for the failover, as the source has them. `present`: the target's ACLs before the changes."""
 
     mirror: str
     to_add: list[AccessControlEntry]
@@ -46,6 +56,19 @@ class AclsPlan(NamedTuple):
     other_resources: int
     records: list[ControlEntry]
     outdated: list[AccessControlEntry]
+    present: set[AccessControlEntry]
+    problems: list[MirrorProblem]
+
+    def exposed(self, target_topics: Iterable[str]) -> set[str]:
+        """The topics that may be more open than their originals until the plan is applied."""
+        restricting = [*filter(is_deny, self.to_add), *(acl for acl in self.to_delete if not is_deny(acl))]
+        pending, added, present = AclIndex(restricting), AclIndex(self.to_add), AclIndex(self.present)
+        return {
+            name
+            for name in target_topics
+            if pending.covers(AclResource.TOPIC, name)
+            or (added.covers(AclResource.TOPIC, name) and not present.covers(AclResource.TOPIC, name))
+        }
 
 
 def plan_acls(
@@ -68,13 +91,18 @@ def plan_acls(
     narrowed = narrowed_acls(control)
     target_only = set(narrowed.values()) if as_last_narrowed else _target_only(target, topics, deadline)
     groups = _groups(source, definition, deadline)
-    wanted = translate_acls(definition, originals, topics.partitions.keys(), groups, target_only)
+    effective = effective_acls(source, originals, deadline)
+    wanted = translate_acls(definition, effective, topics.partitions.keys(), groups, target_only)
+    wanted, problems = for_target(target, wanted, deadline)
     made, listed = _stored(control, _MADE), _stored(control, _AT_FAILOVER)
     outlived = topics.outlived_copies()
     now = _unchanged_for(outlived, wanted.now, made)
+    if not denies_without_acl(target, deadline):
+        closed = _closed_copies(source, target, topics, originals, made & present, deadline)
+        now |= missing_placeholders(closed, now | (present - made))
     wanted = wanted._replace(now=now, held_back=_unchanged_for(outlived, wanted.held_back, listed - now))
     # A held-back ALLOW must not be added without the DENYs, even if adding those has failed so far.
-    at_failover = wanted.held_back | set(filter(is_deny, wanted.now))
+    at_failover = wanted.held_back | {acl for acl in wanted.now if is_deny(acl) and not is_placeholder(acl)}
     to_add = deny_first(wanted.now - present)
     records = [
         *_entries(_AT_FAILOVER, deny_first(at_failover - listed), encode({})),
@@ -87,8 +115,42 @@ def plan_acls(
         records += _entries(_NARROWED, [acl], encode({"topic": topic}))
     to_delete = deny_first(made & present - wanted.now)
     held_back = deny_first(wanted.held_back - present)
-    outdated = deny_first({*to_add, *to_delete, *(at_failover ^ listed)})
-    return AclsPlan(definition.name, to_add, to_delete, held_back, wanted.other_resources, records, outdated)
+    # Placeholders depend on settings that the mirror's user and the user of a failover may not both be able to read.
+    outdated = deny_first(acl for acl in {*to_add, *to_delete, *(at_failover ^ listed)} if not is_placeholder(acl))
+    return AclsPlan(
+        definition.name, to_add, to_delete, held_back, wanted.other_resources, records, outdated, present, problems
+    )
+
+
+def _closed_copies(
+    source: Cluster,
+    target: Cluster,
+    topics: TopicsPlan,
+    originals: set[AccessControlEntry],
+    made: set[AccessControlEntry],
+    deadline: Deadline,
+) -> set[tuple[AclResource, str]]:
+    """The topics and groups of the target that must not be left without an ACL: copies of resources that are closed on
+    the source, and copies that no longer follow an original, but have had an ACL so far."""
+    definition, on_source, on_target = topics.definition, AclIndex(originals), AclIndex(made)
+    closes_all = denies_without_acl(source, deadline)
+    outlived = topics.outlived_copies()
+    followed = {name for name in topics.partitions if definition.target_topic(name) not in outlived}
+    left = set(map(definition.target_topic, topics.stored.keys() - followed))
+    closed = {
+        (AclResource.TOPIC, definition.target_topic(name))
+        for name in followed
+        if closes_all or on_source.covers(AclResource.TOPIC, name)
+    }
+    closed |= {(AclResource.TOPIC, name) for name in left if on_target.covers(AclResource.TOPIC, name)}
+    if closes_all or any(acl.resource_type == AclResource.GROUP for acl in originals | made):
+        groups = {name for name in _list_groups(source, "source", deadline) if is_followed(definition, name)}
+        names = {name for name in groups if closes_all or on_source.covers(AclResource.GROUP, name)}
+        literals = [acl for acl in made if _pattern(acl) == (AclResource.GROUP, acl.resource_name, PatternType.LITERAL)]
+        if left := {acl.resource_name for acl in literals} - groups - {EVERY_NAME}:
+            names |= left.intersection(_list_groups(target, "target", deadline))
+        closed |= {(AclResource.GROUP, name) for name in names}
+    return closed
 
 
 def _target_only(target: Cluster, topics: TopicsPlan, deadline: Deadline) -> set[str]:
@@ -139,12 +201,15 @@ def _unchanged_for(
 
 def apply_acls(target: Cluster, plan: AclsPlan, deadline: Deadline) -> None:
     """Restrictions come first, and the first failure is raised, so that no user gains a right that the source
-    denies."""
+    denies. The last ALLOW of a resource is deleted only after its successors exist."""
     writer = ControlWriter(target, plan.mirror)
     writer.write(plan.records, deadline)
     _create(target, [acl for acl in plan.to_add if is_deny(acl)], deadline)
-    _delete(target, [acl for acl in plan.to_delete if not is_deny(acl)], deadline)
+    allows = [acl for acl in plan.to_delete if not is_deny(acl)]
+    covered = {_pattern(acl) for acl in (*plan.present.difference(allows), *filter(is_deny, plan.to_add))}
+    _delete(target, [acl for acl in allows if _pattern(acl) in covered], deadline)
     _create(target, [acl for acl in plan.to_add if not is_deny(acl)], deadline)
+    _delete(target, [acl for acl in allows if _pattern(acl) not in covered], deadline)
     _delete(target, [acl for acl in plan.to_delete if is_deny(acl)], deadline)
     patience, backoff = deadline.at_most(min(_PROPAGATION_S, deadline.left_s / 2)), Backoff(0.01)
     while plan.to_add or plan.to_delete:
@@ -156,6 +221,10 @@ def apply_acls(target: Cluster, plan: AclsPlan, deadline: Deadline) -> None:
             raise OperationFailed(problem, "the mirror retries copying the ACLs automatically")
         backoff.pause(patience)
     writer.write(_entries(_MADE, plan.to_delete, None), deadline)
+
+
+def _pattern(acl: AccessControlEntry) -> tuple[int, str, int]:
+    return acl.resource_type, acl.resource_name, acl.pattern_type
 
 
 def held_back_acls(target: Cluster, definition: MirrorDefinition, deadline: Deadline) -> list[AccessControlEntry]:
@@ -187,15 +256,19 @@ def read_acls(cluster: Cluster, side: str, deadline: Deadline) -> set[AccessCont
 
 
 def _groups(source: Cluster, definition: MirrorDefinition, deadline: Deadline) -> list[str]:
-    """An incomplete list would delete ACLs, so a broker that does not answer is an error."""
     if "*" in definition.groups and not definition.excluded_groups:
         return []  # every pattern stays a pattern
-    gathered = source.scatter(dict.fromkeys(source.brokers, ListGroupsRequest()), deadline)
+    return _list_groups(source, "source", deadline)
+
+
+def _list_groups(cluster: Cluster, side: str, deadline: Deadline) -> list[str]:
+    """An incomplete list would delete ACLs, so a broker that does not answer is an error."""
+    gathered = cluster.scatter(dict.fromkeys(cluster.brokers, ListGroupsRequest()), deadline)
     for error in gathered.missing.values():
         raise error
     for response in gathered.answers.values():
         if response.error_code:
-            raise refusal("cannot list the source cluster's groups to copy their ACLs", response.error_code)
+            raise refusal(f"cannot list the {side} cluster's groups to copy their ACLs", response.error_code)
     return [group.group_id for response in gathered.answers.values() for group in response.groups]
 
 

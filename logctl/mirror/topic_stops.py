@@ -23,6 +23,14 @@ def refused(error: LogctlError, right: str, topic: str, side: str = "target") ->
     return PartitionStop(StopCause.TARGET_UNSUITABLE, error.message, advice)
 
 
+def acls_missing(error: LogctlError, target_topic: str) -> PartitionStop:
+    return PartitionStop(
+        StopCause.TARGET_UNSUITABLE,
+        f"topic {target_topic} is not copied until its ACLs are on the target cluster: {error.message}",
+        error.hint or "fix the error of the ACLs; the mirror retries automatically",
+    )
+
+
 def name_too_long(topic: str, target_topic: str) -> PartitionStop:
     return PartitionStop(
         StopCause.TARGET_UNSUITABLE,

@@ -223,6 +223,7 @@ def _acls(
     except (OperationFailed, AccessDenied) as error:
         failures["acls"] = error
         return None
+    failures.update((found.problem, OperationFailed(found.problem, found.advice)) for found in plan.problems)
     add, delete, held_back = (list(map(_acl_text, acls)) for acls in (plan.to_add, plan.to_delete, plan.held_back))
     return DryRunAcls(add=add, delete=delete, held_back=held_back, other_resources=plan.other_resources)
 

@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
 from logctl.errors import LogctlError
+from logctl.mirror import topic_stops
 from logctl.mirror.acls import apply_acls, plan_acls
 from logctl.mirror.control import ControlReader
 from logctl.mirror.definition import MirrorDefinition, MirroredTopic
@@ -58,14 +59,13 @@ class TopicFollower:
             plan = plan_topics(self._source, self._target, definition, deadline, self._control.read(deadline))
             if self._control.read(deadline).phase.is_failed_over:  # the failover has set the held-back settings
                 return FollowedTopics([], {}, {}, [])
+            acl_problems = self._follow_acls(plan, deadline) if definition.copies_acls else []
             topics, stops = self._apply(plan, deadline)
             if not plan.is_outdated or patience.expired:
                 break
             backoff.pause(patience)
         self._log_left_out(plan)
-        problems = [MirrorProblem("topics", problem) for problem in plan.problems]
-        if definition.copies_acls:
-            problems += self._follow_acls(plan, deadline)
+        problems = [MirrorProblem("topics", problem) for problem in plan.problems] + acl_problems
         if definition.copies_schemas and self._copy_schemas is not None:
             try:
                 problems += self._copy_schemas(definition, plan.partitions.keys(), deadline)
@@ -82,14 +82,21 @@ class TopicFollower:
         return topics, stops
 
     def _follow_acls(self, topics: TopicsPlan, deadline: Deadline) -> list[MirrorProblem]:
+        """Copy the ACLs before any topic is created. After a failure, stop the topics that lack a restriction, or, if
+        the ACLs cannot be read, the topics that have no copy yet."""
+        copies = {name for name, stored in topics.stored.items() if stored.target_id is not None}
+        exposed = {topic.target for name, topic in topics.topics.items() if topic.is_new or name not in copies}
         try:
             plan = plan_acls(self._source, self._target, topics, self._control.control, deadline)
+            exposed = plan.exposed(topic.target for topic in topics.topics.values())
             apply_acls(self._target, plan, deadline)
         except LogctlError as error:
+            for topic in [topic for topic in topics.topics.values() if topic.target in exposed]:
+                topics.stop(topic.source, topic_stops.acls_missing(error, topic.target))
             return [MirrorProblem("acls", error.message, error.hint)]
         if plan.to_add or plan.to_delete:
             self._log(f"ACLs on the target cluster: {len(plan.to_add)} added, {len(plan.to_delete)} deleted")
-        return []
+        return plan.problems
 
     def _log_left_out(self, plan: TopicsPlan) -> None:
         """Each line is logged once."""
