@@ -19,6 +19,7 @@ RestartSec=2
 KillMode=mixed
 TimeoutStopSec=300
 LimitNOFILE=1048576
+UMask=0077
 
 [Install]
 WantedBy=multi-user.target

@@ -115,3 +115,15 @@ def test_a_listener_beyond_loopback_without_a_login_is_asked_about(tmp_path, mon
     assert main(start) == 5
     assert "--insecure" in capsys.readouterr().err
     assert main([*start, "--insecure"]) == 2, "it goes on to the wrong setting, which keeps the port closed here"
+
+
+def test_folders_outside_the_data_folder_are_closed_or_reported(logctl: Logctl, tmp_path: Path) -> None:
+    data, mounted, new, store = (tmp_path / name for name in ("data", "mounted", "new", "store"))
+    mounted.mkdir()
+    mounted.chmod(0o755)
+    outside = "-c", f"log.dirs={data}/node-1,{mounted},{new}", "--tier", str(store)
+    logctl("up", "--secure", "--detach", "--data", str(data), "--port", "0", *outside)
+    assert [folder.stat().st_mode & 0o777 for folder in (data, mounted, new, store)] == [0o700] * 4
+    mounted.chmod(0o755)
+    assert f"chmod 700 {mounted}" in logctl("up", "--detach", "--data", str(data)).err
+    logctl("down", "--data", str(data))

@@ -87,13 +87,24 @@ def test_a_node_is_installed_found_installed_and_taken_back(machine: Machine) ->
     assert f"install {machine.home}/logctl (" in shown.out
     assert not machine.home.exists()
 
+    machine.data.mkdir()
+    machine.data.chmod(0o755)  # as the root of a new file system
     done = run_command("node", "install", "kafka-1", *machine.flags, "--timeout", "60")
     assert done.code == 0, done.err
+    assert machine.data.stat().st_mode & 0o777 == 0o700
+    assert "\nUMask=0077\n" in (machine.home / "logctl.service").read_text()
     assert run_command("cluster", "health", "--wait", "--timeout", "60").code == 0
     assert run_command("context", "test", "-o", "json").json["contexts"][0]["cluster_id"] == CLUSTER
 
     again = run_command("node", "install", "1", *machine.flags)
     assert (again.code, "nothing to do" in again.err) == (0, True)
+
+    machine.data.chmod(0o755)
+    rows = run_command("node", "diff", "-o", "json").json["differences"]
+    assert [(row["path"], row["machine"]) for row in rows if row["file"] != "settings"] == [
+        (str(machine.data), "mode 0755")
+    ]
+    assert f"chmod 700 {machine.data}" in run_command("node", "install", "1", *machine.flags).err
 
     assert run_command("audit", "undo", "last").code == 5
     assert "the whole cluster stops; its data stays" in run_command("audit", "undo", "last", "--dry-run").out

@@ -71,16 +71,19 @@ def differences(host: RemoteHost, machine: MachineSurvey) -> Iterator[MachineDif
                 "inventory": None if wanted is None else masked(name, wanted),
                 "applied": applied,
             }
-    for path in machine.unformatted(directories_in(machine.settings)):
+    directories = directories_in(machine.settings)
+    found = [(path, machine.directories[path], "formatted", True) for path in machine.unformatted(directories)]
+    found += [(path, f"mode {mode}", "mode 0700", False) for path, mode in machine.open_among(directories).items()]
+    for path, present, wanted, applied in found:
         yield {
             "node": host.name,
             "file": "directory",
             "path": path,
             "line": None,
             "name": path,
-            "machine": machine.directories[path],
-            "inventory": "formatted",
-            "applied": True,
+            "machine": present,
+            "inventory": wanted,
+            "applied": applied,
         }
 
 
@@ -105,7 +108,8 @@ def _comparable(name: str, settings: Mapping[str, str]) -> object:
 
 
 def _of_unit(host: RemoteHost, machine: MachineSurvey) -> Iterator[_Difference]:
-    """User, interpreter and engine flags are taken from the unit; the engine is compared as an entry of its own."""
+    """User, interpreter and engine flags are taken from the unit; the engine is compared as an entry of its own.
+    Units of earlier versions have no UMask, and need none while the log directories are closed."""
     text = machine.unit_text or ""
     entries = unit_entries(text)
     command = entries.get("ExecStart", "")
@@ -115,6 +119,8 @@ def _of_unit(host: RemoteHost, machine: MachineSurvey) -> Iterator[_Difference]:
     if flags.engine != host.engine:
         yield present.get(("ExecStart", command.strip())), "engine", flags.engine, host.engine, False
     added = {name: value for name, value in wanted if (name, value) not in present}
+    if all(name != "UMask" for name, _ in present):
+        del added["UMask"]
     is_rewritten = not command.startswith(start_command(host, python))
     for (name, value), line in present.items():
         if (name, value) not in wanted:

@@ -13,7 +13,8 @@ class MachineDifference(TypedDict):
     file: Annotated[
         str,
         "what on the machine differs from the inventory: 'settings' (the node's settings file), "
-        "'unit' (its systemd unit) or 'directory' (a log directory that still needs formatting)",
+        "'unit' (its systemd unit) or 'directory' (a log directory that still needs formatting, "
+        "or that all local users can enter)",
     ]
     path: Annotated[str, "path of the settings file, systemd unit or log directory that differs from the inventory"]
     line: Annotated[

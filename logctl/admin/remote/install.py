@@ -21,6 +21,7 @@ never removed.
 from __future__ import annotations
 
 import posixpath
+import shlex
 from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
@@ -237,6 +238,9 @@ class InstallNodes(NamedTuple):
                 f"existing systemd unit) in the inventory; to change to {ENGINE_NAMES[host.engine]}, use "
                 "`logctl node switch-engine`"
             )
+        for path, mode in node.machine.open_among(directories_in(node.settings)).items():
+            chmod = f"logctl node exec {host.name} --sudo -- chmod 700 {shlex.quote(path)}"
+            yield f"every user of {host.name} can enter the log directory {path} (mode {mode}): run `{chmod}`"
         for name, value in (("node.id", str(host.node_id)), ("log.dirs", ",".join(data_directories(host)))):
             if name not in node.edits and node.settings.get(name, value) != value:
                 kept = f"{host.name} keeps {name}={node.settings[name]}"

@@ -127,7 +127,11 @@ _SET_UP: Final = """
 set -e
 user=$1 home=$2 python=$3 settings=$4 unit=$5 cluster=$6; shift 6
 for folder in "$home/cache"; do mkdir -p "$folder"; chown "$user" "$folder"; done
-while [ "$1" != -- ]; do mkdir -p -m 700 "$1"; chown "$user" "$1"; shift; done
+while [ "$1" != -- ]; do
+    mkdir -p -m 700 "$1"; chown "$user" "$1"
+    [ -e "$1/meta.properties" ] || chmod 700 "$1" # the root of a new file system is open to all users
+    shift
+done
 shift
 if systemctl is-active "$unit" >/dev/null; then
     set -- --version # a running node holds the lock of its directories, which are formatted

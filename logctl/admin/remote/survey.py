@@ -33,7 +33,7 @@ def owner(path):
 found = {"settings_text": read(settings), "unit_text": read(unit), "truststore": read(truststore)}
 found.update(has_keystore=os.path.exists(keystore), has_records=False, has_dynamic_voters=False)
 found.update(units=[os.path.basename(path) for path in glob.glob(glob.escape(home) + "/*.service")])
-found.update(cluster_id=None, directory_id=None, directories={}, owners={})
+found.update(cluster_id=None, directory_id=None, directories={}, owners={}, open_modes={})
 own = [path.strip() for text in values(r"log\.dirs?|metadata\.log\.dir", found["settings_text"])
        for path in text.split(",")]
 for directory in own + directories:
@@ -42,6 +42,8 @@ for directory in own + directories:
     found["directories"][directory] = state if meta is None else "formatted"
     if meta is not None:
         found["owners"][directory] = owner(directory + "/meta.properties")
+        if os.stat(directory).st_mode & 0o001:
+            found["open_modes"][directory] = "%04o" % (os.stat(directory).st_mode & 0o777)
     if meta is not None and (found["cluster_id"] is None or os.path.isdir(log)):
         found["cluster_id"] = "".join(values(r"cluster\.id", meta)[:1])
         found["directory_id"] = "".join(values(r"directory\.id", meta)[:1])
@@ -57,7 +59,8 @@ class MachineSurvey(NamedTuple):
     """The texts are None for missing files, and may hold secrets. `units`: the unit files in the node's folder.
     `cluster_id` and `directory_id` are None until a log directory is formatted. `has_records`: the metadata log is not
     empty, so the cluster has had a controller. `directories`: 'formatted', 'not formatted' or 'missing', by path.
-    `owners`: of the data in the formatted directories."""
+    `owners`: of the data in the formatted directories. `open_modes`: the mode of each formatted directory that all
+    local users can enter."""
 
     settings_text: str | None = None
     unit_text: str | None = None
@@ -71,9 +74,13 @@ class MachineSurvey(NamedTuple):
     settings: Mapping[str, str] = {}
     directories: Mapping[str, str] = {}
     owners: Mapping[str, str] = {}
+    open_modes: Mapping[str, str] = {}
 
     def unformatted(self, paths: Sequence[str]) -> tuple[str, ...]:
         return tuple(path for path in paths if self.directories.get(path, "formatted") != "formatted")
+
+    def open_among(self, paths: Sequence[str]) -> dict[str, str]:
+        return {path: self.open_modes[path] for path in paths if path in self.open_modes}
 
 
 class SiteSurvey(NamedTuple):

@@ -8,7 +8,7 @@ from __future__ import annotations
 import shlex
 from collections.abc import Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from logctl.admin.access.secured_folder import admin_properties, is_secured, make_files, save_context, secured_settings
 from logctl.cli.local.starting import StartFlags, given_settings
@@ -19,6 +19,8 @@ from logctl.local.start_options import load
 
 if TYPE_CHECKING:
     from logctl.admin.access.users import Secret
+
+_LOG_DIRECTORIES: Final = ("log.dirs", "log.dir", "metadata.log.dir")
 
 
 def secured(folder: Path, asked: StartFlags) -> StartFlags:
@@ -35,6 +37,31 @@ def secured(folder: Path, asked: StartFlags) -> StartFlags:
     make_files(folder)
     settings = [f"{name}={text}" for name, text in secured_settings(folder, "SASL_SSL").items()]
     return asked._replace(settings=(*settings, *asked.settings))
+
+
+def close_outer_folders(folder: Path, asked: StartFlags) -> None:
+    """Close the log directories and the folder of tiered storage that a secured data folder has outside itself, or warn
+    of them. Only directories that this command names are created: a volume may be not mounted."""
+    if not admin_properties(folder).exists():
+        return
+    from logctl.local.private_folders import close_if_unused
+    from logctl.tier.names import URL_SETTING
+    from logctl.tier.store_url import parse_url
+
+    stored, given = load(folder), {entry.name: entry.text for entry in given_settings(asked.settings)}
+    paths: dict[str, bool] = {}
+    for settings in (stored.settings, *stored.of_nodes.values()):
+        for name, text in {**settings, **given}.items():
+            if name in asked.unset or "${" in text:
+                continue
+            if name in _LOG_DIRECTORIES:
+                paths |= {path.strip(): name in given for path in text.split(",") if path.strip()}
+            elif name == URL_SETTING and text.strip().startswith("file:"):
+                paths[parse_url(text.strip()).path] = False
+    for path, create in paths.items():
+        is_inside = Path(path).resolve().is_relative_to(folder.resolve())
+        if not is_inside and (warning := close_if_unused(Path(path), create=create)):
+            warn(warning)
 
 
 def confirm_open_listeners(folder: Path | None, settings: Sequence[str]) -> None:

@@ -21,7 +21,7 @@ from logctl.cli.local.foreground import (
     sweep,
 )
 from logctl.cli.local.metrics_option import with_metrics
-from logctl.cli.local.secure import confirm_open_listeners, secured
+from logctl.cli.local.secure import close_outer_folders, confirm_open_listeners, secured
 from logctl.cli.local.starting import (
     DEFAULT_PORT,
     StartFlags,
@@ -274,6 +274,7 @@ def _up_in(
         warn_of_missing_folder(folder, asked)
     if secure:
         asked = secured(folder, asked)
+    close_outer_folders(folder, asked)
     if is_apache:
         if detach:
             apache_nodes.start_detached(folder, asked, wait_s, flags)

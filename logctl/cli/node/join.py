@@ -21,7 +21,6 @@ from __future__ import annotations
 import shlex
 import socket
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, Final, NamedTuple
 
@@ -35,6 +34,7 @@ from logctl.cli.shell.output import note, warn
 from logctl.errors import AccessDenied, Declined, OperationFailed, UsageError
 from logctl.files.properties import escaped
 from logctl.local import local_cluster, local_nodes, start_options
+from logctl.local.private_folders import close_if_unused
 from logctl.tier.names import SECRET_SETTINGS, URL_SETTING
 
 if TYPE_CHECKING:
@@ -235,9 +235,8 @@ def _in_directory(log_dir: Path, asked: _Asked, welcome: JoinInfo, session: Sess
     _write(config, wanted)
     if inherited:
         note(f"settings taken from the other brokers: {', '.join(map('='.join, inherited.items()))}")
-    if session.approach.protocol != "PLAINTEXT":
-        with suppress(OSError):  # the directory exists, or formatting reports why it cannot be made
-            log_dir.mkdir(mode=0o700)
+    if session.approach.protocol != "PLAINTEXT" and (warning := close_if_unused(log_dir, create=True)):
+        warn(warning)
     return NodeStart(node_id, entries, log_dir, log_dir.with_name(f"{log_dir.name}.log"))
 
 
