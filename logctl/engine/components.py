@@ -23,6 +23,7 @@ from logctl.engine.broker.metadata.snapshot_policy import Options
 from logctl.engine.broker.metadata.voter_changes import VoterChanges
 from logctl.engine.broker.metadata.voter_records import KRAFT_VERSION, NEWEST_KRAFT_VERSION
 from logctl.engine.broker.metadata.voter_registration import VoterRegistration
+from logctl.engine.broker.partitions.directory_watch import DirectoryWatch, Reopenings
 from logctl.engine.broker.partitions.log_cleaner import CleanerSettings
 from logctl.engine.broker.partitions.log_dirs import LogDir
 from logctl.engine.broker.partitions.log_loader import LogSettings as LogRules
@@ -183,14 +184,18 @@ class NodeComponents:
         *,
         on_unfenced: Callable[[], None],
         on_fatal: Callable[[str], None],
+        on_reopen: Callable[[], None] = lambda: None,
+        reopenings: Reopenings | None = None,
         remote_storage: tuple[ObjectStore, JobRunner] | None = None,
     ) -> None:
         """Take part in the quorum and register. `on_unfenced` is called when clients can be served: before this
-        returns, if no other node can take part. Raises LogctlError, WireError, DiskFault."""
+        returns, if no other node can take part. `on_reopen` is called when a closed log directory works again: stop
+        these components then, and start new ones with the same `reopenings`. Raises LogctlError, WireError, DiskFault.
+        """
         self._remote_storage = remote_storage
         metadata, broker = self.metadata, self.broker
         broker.authorization.attach(metadata)
-        self.appends.owners[metadata.log] = metadata.on_flushed
+        self.appends.watch(metadata.log, metadata.on_flushed)
         metadata.start()
         self.log_notes()
         quorum_channel = QuorumChannel(
@@ -207,7 +212,15 @@ class NodeComponents:
         transport.refused = broker.connection_refused
         transport.unreachable = broker.machine_unreachable
         registration = self._registration(advertised)
-        broker.lifecycle = broker.components.add(self._lifecycle(registration, on_unfenced, on_fatal), exchanges=True)
+        watch = broker.directory_watch = broker.components.add(
+            DirectoryWatch(broker, self.directories, reopenings or Reopenings(), on_reopen=on_reopen, on_fatal=on_fatal)
+        )
+
+        def unfenced() -> None:
+            watch.on_unfenced()
+            on_unfenced()
+
+        broker.lifecycle = broker.components.add(self._lifecycle(registration, unfenced, on_fatal), exchanges=True)
         broker.voter_changes = broker.components.add(
             VoterChanges(metadata, self.addresses, transport, self.cluster_id, self._log_event), exchanges=True
         )

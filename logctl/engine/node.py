@@ -5,6 +5,8 @@ its controller is elected, the broker registers, its logs are opened (and recove
 orderly). `ready` is said when all of that holds; then the loop runs and the first request is answered. Stop, on
 SIGTERM or SIGINT: nothing more is accepted, what was asked is answered, every log is flushed and closed, checkpoints
 and the marks of an orderly stop are written. A second signal ends the process at once; the next start then recovers.
+After a fault of a disk the node stops and starts in the same way within its process
+(`broker/partitions/directory_watch.py`).
 
 Runs inside `logctl up` and `logctl node start`, by itself in the background (`python -m logctl.engine`), and in a
 thread of a test suite (`logctl.embedded`). There the process keeps its own settings: only `run` raises the limit of
@@ -17,38 +19,24 @@ import gc
 import os
 import resource
 import signal
-import socket
 import sys
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from random import randrange
-from threading import Event, Thread
 from typing import TYPE_CHECKING, Final
 
-from logctl.engine.broker.metadata.broker_lifecycle import Stage
-from logctl.engine.broker.metadata.snapshot_policy import SnapshotTask
-from logctl.engine.broker.partitions.damaged_replicas import DamagedReplica, look_over_all
-from logctl.engine.broker.partitions.log_cleaner import CleaningTask, Outcome
-from logctl.engine.components import NodeComponents
+from logctl.engine.broker.partitions.directory_watch import Reopenings
 from logctl.engine.config.config_file import ConfigFileEntry
-from logctl.engine.config.settings import ListenerAddress, Settings
-from logctl.engine.listeners.peer_access import PeerAccess
-from logctl.engine.listeners.prefixes import LISTENER_PREFIX
-from logctl.engine.log.disk import DiskFault, RealDisk
+from logctl.engine.config.settings import Settings
+from logctl.engine.log.disk import RealDisk
 from logctl.engine.network.clock import NodeClock, wall_ms
 from logctl.engine.network.event_loop import asyncio
-from logctl.engine.network.limits import limits_of
-from logctl.engine.network.peers import Peers
 from logctl.engine.network.poller import TickLoop
-from logctl.engine.network.port_owner import port_owner
-from logctl.engine.network.server import Server
-from logctl.engine.quorum.voters import VoterEndpoint
-from logctl.engine.storage.cleaner_thread import CleanerThread
+from logctl.engine.running_node import RunningNode
 from logctl.engine.storage.log_dir_setup import LogDirSetup
 from logctl.engine.storage.node_disk import NodeDisk
-from logctl.errors import LogctlError, OperationFailed, UsageError
+from logctl.errors import OperationFailed, UsageError
 from logctl.local import local_nodes, metrics_listener
 from logctl.local.local_nodes import LocalNode
 from logctl.local.process_log import ProcessLog
@@ -56,18 +44,11 @@ from logctl.security.secrets import Secret
 from logctl.wire.primitives import uuid_text
 
 if TYPE_CHECKING:
-    from logctl.engine.listeners.secured_listener import SecuredListener
     from logctl.engine.monitoring.node_monitor import NodeMonitor
-    from logctl.engine.storage.job_threads import JobThreads
-    from logctl.tier.store import ObjectStore
+    from logctl.engine.storage.meta_properties import Identity
 
-_LEAVE_S: Final = 5.0
-_LOOK_S: Final = 1.0
-"""Between two looks at the files of certificates."""
 _SAME_SIGNAL_S: Final = 0.5
 """`timeout` and terminals signal a process and its group, so that one signal arrives twice."""
-_PIECE_PAUSE_S: Final = 0.05
-"""Between two pieces of what is looked over: 20 MB/s."""
 _GC_THRESHOLD: Final = (20_000, 20, 50)
 
 
@@ -94,7 +75,7 @@ def run(
         if parent_pipe is not None:
             node.watch_parent_pipe(parent_pipe)
         _settle_memory()
-        node.serve()
+        node.serve(on_reopened=_settle_memory_again)
     finally:
         node.close()
 
@@ -132,16 +113,11 @@ class NodeProcess:
         self._disk = NodeDisk()
         self._folders = LogDirSetup(settings, self._disk, self._log_event)
         self._loop = TickLoop()
-        self._parts: NodeComponents
-        self._server: Server
-        self._peers: Peers
-        self._access: PeerAccess | None = None
-        self._snapshot: Thread | None = None
-        self._reader: Thread | None = None
-        self._cleaner: CleanerThread
-        self._jobs: JobThreads | None = None
+        self._running: RunningNode | None = None
+        self._reopenings = Reopenings()
+        self._reopens = self._is_stop_requested = self._handles_signals = False
+        self._parent_pipe: int | None = None
         self._monitor: NodeMonitor | None = None
-        self._ends = Event()
         self._description: LocalNode | None = None
         self._stopping: asyncio.Task[None] | None = None
         self._signalled_s = -_SAME_SIGNAL_S
@@ -150,8 +126,7 @@ class NodeProcess:
     def start(self, *, format_if_new: bool) -> None:
         """Everything up to `ready`. Raises LogctlError; `close` must be called then."""
         begun = time.monotonic()
-        secured = _secured_listeners(self.settings)
-        store = _remote_store(self.settings)
+        running = self._running = RunningNode(self.settings, self._disk, self._clock, self._loop, self._log_event)
         self._folders.lock()
         self._monitor = _monitor(self.settings, self._folders.paths[0], self._loop)
         if format_if_new and self._folders.are_new:
@@ -165,169 +140,48 @@ class NodeProcess:
         for remark in (*self.settings.repeated, *self.settings.remarks):
             self._log_event("settings", remark)
         self._describe(cluster_id, "starting", [])
-        self._parts = NodeComponents(
-            self.settings,
-            self._disk,
-            self._folders.paths,
-            identities,
-            log_event=self._log_event,
-            new_uuid=new_uuid,
-            clock=self._clock.now_ms,
-            wall=self._clock.wall,
-            jitter=randrange,
-        )
-        self._server = Server(self._parts.broker, limits_of(self.settings), self._log_event, clock=self._clock.now_ms)
-        self._server.secured = secured
-        self._parts.check_listeners()
-        self._peers = self._connect_peers()
-        if self._monitor is not None:
-            self._monitor.attach(self._parts, self._server, self._peers)
-        bound = self._listen()
-        self._parts.settings_listeners.append(lambda: self._server.configure(limits_of(self.settings)))
-        if secured:
-            self._watch_listeners(secured)
+        self._open(running, identities, {}, begun)
 
-        def on_unfenced() -> None:
+    def _open(
+        self, running: RunningNode, identities: Sequence[Identity], ports: Mapping[str, int], begun: float
+    ) -> None:
+        def on_serving(addresses: list[str]) -> None:
             if self._description is not None and self._description.state == "starting":
-                self._server.admit_clients()
-                self._describe(cluster_id, "running", self._for_clients(bound))
+                self._describe(identities[0].cluster_id, "running", addresses)
+            if self._stopping is None:
                 self._loop.call_soon(self._log_ready, begun)
-                if self._parts.is_clustered:
-                    self._look_over_aside()
 
-        self._parts.start(
-            self._peers,
-            _advertised(self.settings, bound),
-            on_unfenced=on_unfenced,
-            on_fatal=self._give_up,
-            remote_storage=None if store is None else (store, self._job_threads()),
-        )
-        self._parts.metadata.snapshots.run = self._snapshot_aside
-        self._cleaner = CleanerThread(self._parts.broker.cleaner, self._loop.call_soon_threadsafe, self._cleaned)
-        self._server.tick_soon()
+        running.open(self._folders.paths, identities, new_uuid, self._monitor)
+        running.listen(ports)
+        running.start(self._reopenings, on_serving=on_serving, on_fatal=self._give_up, on_reopen=self._stop_to_reopen)
 
-    def _job_threads(self) -> JobThreads:
-        from logctl.engine.storage.job_threads import JobThreads
+    def _stop_to_reopen(self) -> None:
+        if self._stopping is None:
+            self._reopens = True
+            self._stopping = self._loop.create_task(self._stop())
 
-        self._jobs = JobThreads(self._loop.call_soon_threadsafe, self._server.on_peer_response)
-        return self._jobs
-
-    def _connect_peers(self) -> Peers:
-        """The connections to other nodes, each opened when there is a request for that node."""
-        parts = self._parts
-        if parts.is_clustered:
-            is_only_voter = parts.metadata.raft.is_alone
-            self._access = PeerAccess(self.settings, parts.addresses, self._log_event, is_only_voter=is_only_voter)
-            self._access.check_upgrade(parts.metadata.stored_image)
-        return Peers(
-            self._loop,
-            self._access.find if self._access else lambda node_id, lane: None,
-            client_id=f"node-{self.settings.node_id}",
-            timeout_ms=self.settings.integer("controller.quorum.request.timeout.ms"),
-            on_response=self._server.on_peer_response,
-            log_event=self._log_event,
-        )
-
-    def _watch_listeners(self, secured: dict[str, SecuredListener]) -> None:
-        """Load certificates and settings of listeners anew when they have changed."""
-        from logctl.engine.listeners.reload import ListenerReload
-
-        reload = ListenerReload(self.settings, secured, self._log_event, lambda: not self._parts.broker.is_alone)
-        self._parts.broker.check_listeners = reload.check
-        # Other nodes may trust only the stores that were set at run time, so these cannot wait for the quorum.
-        stored = self._parts.metadata.stored_image.broker_configs(self.settings.node_id)
-        self.settings.overlay({name: text for name, text in stored.items() if name.startswith(LISTENER_PREFIX)})
-        self.settings.unfit.clear()  # reported once they are known to be committed
-        reload.check_start()
-
-        def look() -> None:
-            if reload.look() and self._access is not None:
-                try:
-                    self._access.load()
-                except UsageError as error:
-                    kept = "Connections to other nodes keep their previous TLS and SASL settings"
-                    self._log_event("peers", f"{kept}: {error.message}")
-
-        def look_again() -> None:
-            look()
-            self._loop.call_later(_LOOK_S, look_again)
-
-        def settings_changed() -> None:
-            look()
-            reload.checks_certificates = True
-
-        self._parts.settings_listeners.append(settings_changed)
-        look_again()
-
-    def _for_clients(self, bound: list[ListenerAddress]) -> list[str]:
-        """The addresses to show: an inter-broker listener only where it is the first listener."""
-        if not bound:
-            return [ListenerAddress(one.name, "", one.host, one.port).address for one in self._parts.addresses.own]
-        apart = self.settings.text("inter.broker.listener.name").upper() if self._parts.is_clustered else ""
-        return [one.address for one in bound if one is bound[0] or one.name != apart]
+    def _reopen(self) -> None:
+        """Start again on a new loop, with the same locks and ports. Raises LogctlError."""
+        assert self._running is not None
+        begun, ports = time.monotonic(), self._running.ports
+        self._reopens, self._stopping = False, None
+        self._loop.close()
+        self._loop = TickLoop()
+        if self._handles_signals:
+            self.handle_signals()
+        if self._parent_pipe is not None:
+            self.watch_parent_pipe(self._parent_pipe)
+        if self._is_stop_requested:
+            self.stop()
+        if self._monitor is not None:
+            self._monitor.move_to(self._loop)
+        running = self._running = RunningNode(self.settings, self._disk, self._clock, self._loop, self._log_event)
+        self._open(running, self._folders.identities(), ports, begun)
 
     def _give_up(self, reason: str) -> None:
         self._fatal_reason = reason
         self._log_event("stop", reason)
-        self._stop_because("this node cannot take part in the cluster")
-
-    def _listen(self) -> list[ListenerAddress]:
-        """The listeners of brokers, with the ports they really have."""
-        settings, wanted = self.settings, self.settings.listeners
-        controllers = settings.controller_listeners if self._parts.is_clustered else None
-        if controllers is None:
-            for name in settings.items("controller.listener.names"):
-                self._log_event("settings", f"controller listener {name} is not opened: the quorum has no other member")
-        try:
-            bound = self._server.start(self._loop, wanted, controllers)
-        except UsageError as error:
-            raise _with_port_owner(error, settings) from error
-        ports = {name: port for name, _, port in bound}
-        self._parts.addresses.own = tuple(
-            VoterEndpoint(one.name, one.host or socket.gethostname(), one.port or ports[one.name])
-            for one in settings.advertised_controllers
-            if one.name in ports
-        )
-        return [one._replace(port=ports[one.name]) for one in wanted]
-
-    def _snapshot_aside(self, task: SnapshotTask) -> None:
-        """Write a metadata snapshot in a thread of its own, and report on the loop's."""
-        metadata, post = self._parts.metadata, self._loop.call_soon_threadsafe
-
-        def write() -> None:
-            try:
-                task.run()
-            except DiskFault as fault:
-                post(metadata.snapshots.failed, task, fault)
-            else:
-                post(metadata.snapshots.written, task)
-
-        self._snapshot = Thread(target=write, name="snapshot")
-        self._snapshot.start()
-
-    def _cleaned(self, task: CleaningTask, outcome: Outcome) -> None:
-        """A round of compaction needs the log's owner."""
-        self._parts.broker.cleaner.returned(task, outcome, self._clock.now_ms())
-        self._server.ring()
-
-    def _look_over_aside(self) -> None:
-        """Check in a thread of its own the logs that other nodes hold, too: a damaged replica can be copied anew."""
-        damages = self._parts.replicas.damages
-        folders = damages.folders()
-
-        def found(finding: DamagedReplica) -> None:
-            damages.found(finding)
-            self._server.ring()
-
-        def read() -> None:
-            for finding in look_over_all(self._disk, folders):
-                if self._ends.wait(_PIECE_PAUSE_S):
-                    return
-                if finding is not None:
-                    self._loop.call_soon_threadsafe(found, finding)
-
-        self._reader = Thread(target=read, name="look-over", daemon=True)
-        self._reader.start()
+        self._stop_because("this node cannot go on")
 
     def _log_ready(self, begun: float) -> None:
         assert self._description is not None
@@ -340,7 +194,8 @@ class NodeProcess:
         if self._monitor is not None:
             self._log_event("start", f"Metrics are at {self._description.metrics_url}")
         self._log_event("ready", message)
-        for listener in self.on_ready:
+        listeners, self.on_ready = self.on_ready, []
+        for listener in listeners:
             listener(addresses)
 
     def _describe(self, cluster_id: str, state: str, addresses: list[str]) -> None:
@@ -359,21 +214,28 @@ class NodeProcess:
         )
         local_nodes.publish(self._description)
 
-    def serve(self) -> None:
-        """Serve until the node is stopped, in order. Raises OperationFailed when it could not go on."""
-        self._loop.run_forever()
-        if self._stopping is not None and self._stopping.done():
-            self._stopping.result()
+    def serve(self, on_reopened: Callable[[], None] = lambda: None) -> None:
+        """Serve until the node is stopped, in order. Raises LogctlError when it could not go on."""
+        while True:
+            self._loop.run_forever()
+            if self._stopping is not None and self._stopping.done():
+                self._stopping.result()
+            if not self._reopens:
+                break
+            self._reopen()
+            on_reopened()
         if self._fatal_reason:
             raise OperationFailed(self._fatal_reason)
 
     def handle_signals(self) -> None:
         """SIGTERM and SIGINT stop the node. Only in the main thread of a process that is the node's."""
+        self._handles_signals = True
         for number in (signal.SIGTERM, signal.SIGINT):
             self._loop.add_signal_handler(number, self._signalled, number)
 
     def watch_parent_pipe(self, descriptor: int) -> None:
         """The end of a pipe or terminal stops the node. Raises UsageError when the descriptor cannot be waited for."""
+        self._parent_pipe = descriptor
         try:
             self._loop.add_reader(descriptor, self._input_ended, descriptor)
         except PermissionError:
@@ -389,6 +251,7 @@ class NodeProcess:
 
     def stop(self) -> None:
         """Stop in order; to be called from another thread."""
+        self._is_stop_requested = True
         self._loop.call_soon_threadsafe(self._stop_because, "stop requested")
 
     def _signalled(self, number: signal.Signals) -> None:
@@ -396,7 +259,7 @@ class NodeProcess:
         if now_s - self._signalled_s < _SAME_SIGNAL_S:
             return
         self._signalled_s = now_s
-        if self._stopping is not None:
+        if self._stopping is not None and not self._reopens:
             self._log_event("stop", f"Received {number.name} again: ending at once, without a clean shutdown")
             signal.signal(number, signal.SIG_DFL)
             os.kill(os.getpid(), number)
@@ -404,7 +267,8 @@ class NodeProcess:
         self._stop_because(number.name)
 
     def _stop_because(self, reason: str) -> None:
-        if self._stopping is None:
+        if self._stopping is None or self._reopens:
+            self._reopens = False
             if self._monitor is not None:
                 self._monitor.is_stopping = True
             if self._description is not None:
@@ -412,52 +276,27 @@ class NodeProcess:
                 with suppress(OSError):  # on a full disk it stops all the same
                     local_nodes.publish(self._description)
             self._log_event("stop", f"Stopping cleanly ({reason})")
-            self._stopping = self._loop.create_task(self._stop())
+            self._stopping = self._stopping or self._loop.create_task(self._stop())
 
     async def _stop(self) -> None:
         begun = time.monotonic()
         try:
-            if self._parts.is_clustered:
-                await self._shut_down_broker()
-            await self._server.stop()
-            if self._jobs is not None:
-                self._jobs.close()
-            self._peers.close()
-            self._ends.set()
-            for thread in (self._snapshot, self._reader):
-                if thread is not None:
-                    thread.join()
-            self._cleaner.close()
-            self._parts.metadata.snapshots.run = SnapshotTask.run
-            self._parts.close()
-            self._log_event("stop", f"The node stopped cleanly in {time.monotonic() - begun:.1f} s")
+            assert self._running is not None
+            await self._running.stop()
+            if not self._reopens:
+                self._log_event("stop", f"The node stopped cleanly in {time.monotonic() - begun:.1f} s")
         finally:
             self._loop.stop()
-
-    async def _shut_down_broker(self) -> None:
-        """Controlled shutdown: hand over the partitions that this node leads, and the quorum."""
-        lifecycle, metadata = self._parts.broker.lifecycle, self._parts.metadata
-        deadline_s = self._loop.time() + _LEAVE_S
-        lifecycle.leave()
-        while lifecycle.stage is not Stage.GONE and self._loop.time() < deadline_s:
-            self._server.tick_soon()
-            await asyncio.sleep(0.01)
-        if metadata.is_leader:
-            metadata.resign()
-            self._server.tick_soon()
-            await asyncio.sleep(0.05)
 
     def close(self) -> None:
         """Release locks and threads, and remove the description of this node from the list of local nodes."""
         if self._description is not None:
-            local_nodes.withdraw(self._description)
+            with suppress(OSError):  # the disk may be read-only
+                local_nodes.withdraw(self._description)
         if self._monitor is not None:
             self._monitor.close()
-        self._ends.set()
-        if self._reader is not None:
-            self._reader.join()
-        if self._jobs is not None:
-            self._jobs.close()
+        if self._running is not None:
+            self._running.release()
         self._loop.close()
         self._disk.close()
         self._folders.unlock()
@@ -477,15 +316,6 @@ def new_cluster_id() -> str:
     return uuid_text(new_uuid())
 
 
-def _secured_listeners(settings: Settings) -> dict[str, SecuredListener]:
-    """The listeners with TLS or SASL. Their modules, and `ssl`, are loaded only where there are any."""
-    if all(one.protocol == "PLAINTEXT" for one in (*settings.listeners, *settings.controller_listeners)):
-        return {}
-    from logctl.engine.listeners.secured_listener import secured_listeners
-
-    return secured_listeners(settings)
-
-
 def _monitor(settings: Settings, log_dir: str, loop: TickLoop) -> NodeMonitor | None:
     """The metrics endpoint, if the node has one. Raises UsageError."""
     if not settings.text(metrics_listener.SETTING):
@@ -495,29 +325,18 @@ def _monitor(settings: Settings, log_dir: str, loop: TickLoop) -> NodeMonitor | 
     return NodeMonitor(settings, log_dir, loop)
 
 
-def _remote_store(settings: Settings) -> ObjectStore | None:
-    """Raises UsageError."""
-    if settings.remote_storage_url is None or not settings.is_broker:
-        return None
-    from logctl.tier.location import open_store
-
-    return open_store(settings.remote_storage_url, settings.remote_storage_texts())
-
-
-def _advertised(settings: Settings, bound: Sequence[ListenerAddress]) -> list[ListenerAddress]:
-    """The advertised addresses, with the ports that listeners on port 0 got."""
-    advertised = settings.advertised
-    return [
-        one._replace(host=one.host or socket.gethostname(), port=one.port or real.port)
-        for one, real in zip(advertised, bound, strict=True)
-    ]
-
-
 def _settle_memory() -> None:
     """Exclude what is loaded from garbage collection, and collect the rest less often."""
     gc.freeze()
     gc.set_threshold(*_GC_THRESHOLD)
     gc.enable()
+
+
+def _settle_memory_again() -> None:
+    """Collect the components from before the reopening, which still hold files of a closed directory."""
+    gc.unfreeze()
+    gc.collect()
+    gc.freeze()
 
 
 def _raise_file_limit() -> None:
@@ -530,12 +349,3 @@ def _raise_file_limit() -> None:
             return
         except (ValueError, OSError):
             wanted //= 2  # macOS has a maximum below its hard limit
-
-
-def _with_port_owner(error: UsageError, settings: Settings) -> LogctlError:
-    """Add the process that uses the port, when that can be found out."""
-    for listener in (*settings.listeners, *settings.controller_listeners):
-        owner = port_owner(listener.port) if f":{listener.port}" in error.message else ""
-        if owner:
-            return UsageError(f"{error.message}; the port is used by {owner}", error.hint)
-    return error

@@ -38,6 +38,7 @@ if TYPE_CHECKING:
     from logctl.engine.broker.metadata.quorum_channel import Done, QuorumChannel, Transport
     from logctl.engine.broker.metadata.voter_changes import VoterChanges
     from logctl.engine.broker.metadata.voter_registration import VoterRegistration
+    from logctl.engine.broker.partitions.directory_watch import DirectoryWatch
     from logctl.engine.broker.partitions.pending_writes import Appends
     from logctl.engine.broker.partitions.purgatory import DelayedOperationPurgatory
     from logctl.engine.broker.partitions.replica import Replica
@@ -108,6 +109,7 @@ class Broker:
         self.voter_changes: VoterChanges
         self.voter_registration: VoterRegistration
         self.lifecycle: BrokerLifecycle
+        self.directory_watch: DirectoryWatch
         self.isr_manager: IsrManager | None = None
         """None until the logs are open."""
         self.tier: TieredStorage | None = None
@@ -292,6 +294,11 @@ class Broker:
         self.waiting.cancel(request)
         if request.peer.at_controller:
             self.quorum_channel.forget(request)
+
+    def write_failed(self, log: Log, fault: DiskFault) -> bool:
+        """The disk did not take an append; returns whether the log's directory must be closed."""
+        directory = self.replicas.directory_of(log)
+        return log.failed is not None or directory is None or not self.replicas.tolerates(directory, fault)
 
     def log_dir_failed(self, log: Log, fault: DiskFault) -> None:
         """The disk under a log failed: its directory is closed, and the metadata log with it when it lies there."""

@@ -93,6 +93,10 @@ class NodeMonitor:
             with suppress(OSError):  # the next start then takes another port
                 (self._log_dir / PORT_FILE).write_text(f"{self._endpoint.port}\n", encoding="ascii")
 
+    def move_to(self, loop: TickLoop) -> None:
+        """The node reopens on a new loop; `attach` follows."""
+        self._has_loop, self._loop = False, loop
+
     def close(self) -> None:
         self._endpoint.close()
 
@@ -183,6 +187,8 @@ class NodeMonitor:
         The loss of the quorum is no obstacle: a broker goes on serving the partitions that it leads."""
         if self.is_stopping or not self._has_loop:
             return "the node is stopping" if self.is_stopping else "the node is starting"
+        if fault := self._parts.broker.directory_watch.outage:
+            return f"the node has no usable log directory: {fault.message}"
         stage, metadata = self._parts.broker.lifecycle.stage, self._parts.metadata
         if stage is not Stage.SERVING:
             return f"the node is {stage.value}"

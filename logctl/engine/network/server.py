@@ -22,6 +22,7 @@ from __future__ import annotations
 import socket
 import traceback
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from time import thread_time_ns
 from typing import TYPE_CHECKING, Any, Final
 
@@ -38,6 +39,7 @@ from logctl.engine.network.poller import TickLoop
 from logctl.engine.network.throttling import RefusedConnections, count_time
 from logctl.engine.process.log_rate_limit import LogRateLimit
 from logctl.engine.storage.flusher import Flushed, Flusher
+from logctl.errors import UsageError
 from logctl.wire.schema import Message
 
 if TYPE_CHECKING:
@@ -51,6 +53,9 @@ if TYPE_CHECKING:
 
 _WRITTEN_AT_ONCE_BYTES: Final = 512 << 10
 _SWEEP_S: Final = 1.0
+_ABSENT_S: Final = 5.0
+_WITHOUT_METADATA: Final = frozenset((17, 18, 35, 36))
+"""SaslHandshake, ApiVersions, DescribeLogDirs and SaslAuthenticate."""
 
 
 class Server:
@@ -74,7 +79,7 @@ class Server:
         self.metrics = Metrics()
         self.now_ms = clock()
         self._notices = LogRateLimit(log_event)
-        self.ticking = self.stopping = False
+        self.ticking = self.stopping = self.is_withdrawn = False
         self.arena = Arena()
         self.buffers = Buffers(limits.in_flight_max_bytes)
         self.spent: list[memoryview] = []
@@ -181,6 +186,21 @@ class Server:
     def admit_clients(self) -> None:
         """Serve the listeners for clients, too."""
         self._acceptor.accept_on(one.name for one in self._client_listeners)
+
+    def _withdraw(self) -> None:
+        """Without its metadata log the node's answers would be outdated. Refuse connections for a while, so that other
+        nodes take over as from an ended process; then answer only what a health check needs."""
+        if not self.stopping:
+            self._acceptor.close()
+            for connection in list(self.connections.values()):
+                connection.close()
+            self.loop.call_later(_ABSENT_S, self._listen_again)
+
+    def _listen_again(self) -> None:
+        if not self.stopping:
+            with suppress(UsageError):  # reopening reports a port that was taken meanwhile
+                self._acceptor.listen(self._client_listeners)
+                self.admit_clients()
 
     def _pause_ms(self, listener: str) -> float:
         self.now_ms = self.clock()
@@ -301,6 +321,10 @@ class Server:
             if self._exchange_is_due or self._is_clustered:
                 self._exchange_is_due = False
                 broker.exchange(now_ms)
+            while appends.fenced:
+                log = appends.fenced.pop()
+                assert log.failed is not None
+                self._lose_directory(log, log.failed)
             if waiting.faults:
                 self._report_faults()
             if broker.outbox:
@@ -317,6 +341,7 @@ class Server:
         if not failures:
             return
         self.metrics.write_failures += len(failures)
+        self._deadlines_differ = True
         lost = {replica for replica, _ in failures}
         for connection in list(self.touched):
             connection.lose(lost.__contains__)
@@ -324,8 +349,8 @@ class Server:
             self.log_event(
                 "disk", f"Writing records to {replica.topic}-{replica.partition} failed: {fault.message}. {fault.hint}"
             )
-            if not fault.is_full or not self.broker.is_alone:
-                self._lose_directory(replica.log, fault)  # when full, others may lead what lies there
+            if self.broker.write_failed(replica.log, fault):
+                self._lose_directory(replica.log, fault)
 
     def _deliver(self) -> None:
         """Place the answers of parked requests and let their connections go on."""
@@ -417,6 +442,9 @@ class Server:
         self._lost = _fenced
         for connection in list(self.touched):
             connection.lose(_fenced)
+        if self.broker.metadata.has_failed and not self.is_withdrawn:
+            self.is_withdrawn = True
+            self.loop.call_soon(self._withdraw)
 
     def _a_directory_is_closed(self) -> bool:
         """The broker closes directories also by itself, when it cannot open a log there: what was staged in them is
@@ -454,6 +482,8 @@ class Server:
 
     def handle(self, request: Request[Any]) -> Any:
         """The broker's answer, or UNKNOWN_SERVER_ERROR after a fault of ours. None closes the connection."""
+        if self.is_withdrawn and request.api_key not in _WITHOUT_METADATA:
+            return None
         self._deadlines_differ = self._exchange_is_due = True
         started_ns = 0 if self.quotas.time is None else self.work_ns()
         try:

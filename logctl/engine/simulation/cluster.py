@@ -8,7 +8,8 @@ slow cables, broken connections. Lasting faults end after a while, and all of th
 
 `ClusterInvariants` checks every node at the end of each of its ticks, `ClientLedger` every response, and every node
 that has opened its logs. In the end the cluster must recover within a bounded time: one leader of the quorum that all
-nodes know, all brokers unfenced, a leader for every partition, and progress for every client.
+nodes know, all brokers unfenced, a leader for every partition, and progress for every client. A node with a closed
+log directory is not restarted for that.
 """
 
 from __future__ import annotations
@@ -49,6 +50,7 @@ _TURN_S: Final = (0.02, 0.3)
 _EVENT_S: Final = (0.05, 2.5)
 _RECOVERY_S: Final = 40.0
 _AT_ELECTIONS: Final = 0.1
+_RESTARTS_OF_FAILED: Final = 0.3
 SHORT_TIMEOUTS: Final = {
     "broker.session.timeout.ms": "1500",
     "broker.heartbeat.interval.ms": "200",
@@ -166,8 +168,8 @@ class SimulatedCluster:
 
     def _dial(self, source: int, target: int, lane: str) -> OutgoingEnd:
         def reach() -> ServerEnd | None:
-            node = self.machines[target].node
-            return node.accept(source, lane) if node is not None else None
+            machine = self.machines[target]
+            return machine.node.accept(source, lane) if machine.node is not None and machine.listens else None
 
         way = self.faults.between(source, target, lane)
         return OutgoingEnd(self.loop, Random(self.random.random()), way, reach, lingers=lane != "forward")
@@ -262,7 +264,7 @@ class SimulatedCluster:
         self.loop.call_later(self.random.uniform(*_EVENT_S), self._next_event)
         self.invariants.check_acknowledged()
         failed = [machine for machine in self.machines.values() if machine.is_idle and machine.has_failed_dir]
-        if failed:
+        if failed and not self.faults.is_paused and self.random.random() < _RESTARTS_OF_FAILED:
             self.random.choice(failed).end(self.random.choice(("kill", "power", "stop")))
             return
         self.faults.inject()
@@ -277,7 +279,7 @@ class SimulatedCluster:
             machine.heal()
             machine.disk.end_after_all()
             machine.go_on()
-            if machine.is_idle and (machine.has_failed_dir or self.random.random() < 0.5):
+            if machine.is_idle and not machine.has_failed_dir and self.random.random() < 0.5:
                 machine.end("power")
         self._goal = {client: client.progress + 3 for client in self.clients}
         self._deadline_s = self.time() + _RECOVERY_S
@@ -298,6 +300,8 @@ class SimulatedCluster:
         nodes = [machine.node for machine in self.machines.values() if machine.serves and machine.node is not None]
         if len(nodes) < len(self.machines):
             return "not every broker accepts clients"
+        if obstacles := [obstacle for node in nodes if (obstacle := node.obstacle_to_writes)]:
+            return obstacles[0]
         if len({node.parts.metadata.leader_id for node in nodes} - {-1}) != 1:
             return "the nodes do not agree on a leader of the quorum"
         image = self.invariants.newest

@@ -10,11 +10,11 @@ from __future__ import annotations
 
 import errno
 from collections.abc import Callable, Generator, Iterable
-from functools import partial
 from itertools import product
 from random import Random
 from typing import TYPE_CHECKING, Final
 
+from logctl.engine.simulation.disk_accidents import DiskAccidents
 from logctl.engine.simulation.network import Cable, ReplicationCable
 
 if TYPE_CHECKING:
@@ -46,6 +46,7 @@ EVENTS: Final = {
     "full disk": 3,
     "bad write": 2,
     "bad sync": 2,
+    "disk accident": 8,
     "slow disk": 3,
     "disconnect": 4,
     "cut one way": 6,
@@ -76,6 +77,7 @@ _TO_ONE: Final = frozenset(
         "full disk",
         "bad write",
         "bad sync",
+        "disk accident",
         "slow disk",
         "cut one way",
         "cut",
@@ -95,6 +97,7 @@ class FaultInjector:
         self._world = world
         self._random = random
         self._paused_until_s = 0.0
+        self._accidents = DiskAccidents(world, random)
 
     def between(self, source: int, target: int, lane: str) -> tuple[Cable, Cable]:
         """The cables in both directions, for a lane from one node to another."""
@@ -103,7 +106,7 @@ class FaultInjector:
 
     @property
     def is_paused(self) -> bool:
-        return self._world.time() < self._paused_until_s
+        return self._world.time() < self._paused_until_s or self._accidents.is_awaited
 
     def inject(self) -> None:
         """Inject one event, where it is possible."""
@@ -149,7 +152,9 @@ class FaultInjector:
         elif event == "full disk":
             machine.faulty = True
             disk.capacity_bytes = disk.used_bytes() + random.randint(0, 3000)
-            machine.later(random.uniform(0.02, 2.0), partial(setattr, disk, "capacity_bytes", None))
+            self._world.loop.call_later(random.uniform(0.02, 2.0), machine.make_room)
+        elif event == "disk accident":
+            self._accidents.begin(machine)
         elif event in ("bad write", "bad sync"):
             machine.faulty = True
             where = random.choice(("", "/data/a", ".log", "__cluster_metadata"))

@@ -7,10 +7,12 @@ committed offsets) is compared once its logs are open, after its registration wi
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from functools import partial
 from random import Random
 from typing import Any, Final, Protocol
 
 from logctl.engine.broker.metadata.broker_lifecycle import Stage
+from logctl.engine.broker.partitions.directory_watch import Reopenings
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.config.settings import ListenerAddress, Settings
 from logctl.engine.log.disk import DiskFault
@@ -75,6 +77,7 @@ class Machine:
         self._settings = self._choose_settings(voters)
         self._live: dict[str, Any] = {}
         self._compared = False
+        self._reopenings = Reopenings()
         self._format()
 
     def _choose_settings(self, voters: list[int]) -> Settings:
@@ -131,7 +134,11 @@ class Machine:
     @property
     def serves(self) -> bool:
         """Whether it accepts clients."""
-        return self.node is not None and self.node.serves_clients and not self.node.stopping
+        return self.node is not None and self.node.serves_clients and not self.node.stopping and self.listens
+
+    @property
+    def listens(self) -> bool:
+        return self.node is not None and not self.node.server.is_withdrawn
 
     @property
     def is_idle(self) -> bool:
@@ -164,6 +171,8 @@ class Machine:
                 dial=self._dial,
                 address=ListenerAddress("PLAINTEXT", "PLAINTEXT", f"10.0.0.{self.node_id}", 9092),
                 bucket=self.bucket,
+                on_reopen=partial(self.later, 0, partial(self._end_if_idle, "reopen")),
+                reopenings=self._reopenings,
             )
             self.node.server.after_tick = self._ticked
         except ProcessEnds:
@@ -184,7 +193,7 @@ class Machine:
         if kind != "metadata" or any(word in message for word in _TRACED):
             self._note(kind, message)
         if kind == "fatal" and self.faulty:
-            self.later(0, self._fatal_reported)
+            self.later(0, partial(self._end_if_idle, "stop"))
         elif _OWN_FAULT in message or kind == "fatal" or "not followed" in message:
             self._world.fail(InvariantViolation(f"fault: {self.name}: {message}"))
 
@@ -196,7 +205,8 @@ class Machine:
             if not self._compared and node.broker.lifecycle.stage not in (Stage.REGISTERING, Stage.CATCHING_UP):
                 self._compared = True
                 self._compare(node)
-            self._world.node_ticked(self)
+            with self.disk.inspected():
+                self._world.node_ticked(self)
         except ProcessEnds:
             raise
         except Exception as problem:
@@ -230,10 +240,9 @@ class Machine:
                 if topic.replica_count == 1 or replica.is_leader:
                     ledger.check_log((topic.topic_id, number), replica, settled=topic.replica_count == 1)
 
-    def _fatal_reported(self) -> None:
-        """The node has reported a fatal error."""
+    def _end_if_idle(self, how: str) -> None:
         if self.is_idle:
-            self.end("stop")
+            self.end(how)
 
     @property
     def has_failed_dir(self) -> bool:
@@ -252,16 +261,16 @@ class Machine:
             self.node.go_on()
 
     def end(self, how: str) -> None:
-        """`kill`, `power` or `stop`."""
+        """`kill`, `power`, `stop`, or `reopen`: a stop and a start within the process."""
         node = self.node
         assert node is not None
         self._note(how)
-        if how == "stop":
+        if how in ("stop", "reopen"):
             self.go_on()
             node.stopping = True
-            self._world.loop.create_task(self._stop(node)).add_done_callback(self._stopped)
+            self._world.loop.create_task(self._stop(node, reopens=how == "reopen")).add_done_callback(self._stopped)
             return
-        self._live = node.state(groups=False) if how == "kill" and node.is_written else {}
+        self._live = self._state(node) if how == "kill" else {}
         self.disk = self.disk.kill() if how == "kill" else self.disk.crash()
         self._end(power=how == "power")
 
@@ -276,18 +285,23 @@ class Machine:
         self._live = {}
         self._note("loses", " ".join(folders))
 
-    async def _stop(self, node: SimulatedNode) -> None:
+    def _state(self, node: SimulatedNode) -> dict[str, Any]:
+        """What the next start must recover, where that is known."""
+        with self.disk.inspected():
+            return node.state(groups=False) if node.is_written else {}
+
+    async def _stop(self, node: SimulatedNode, *, reopens: bool) -> None:
         await node.finish()
         if node is not self.node:
             return
-        live = node.state(groups=False) if node.is_written else {}
+        live = self._state(node)
         node.close()
         self._live = {} if node.has_failed_dir else live
         self._note("stopped")
-        power = self._random.random() < 0.3
+        power = self._random.random() < 0.3 and not reopens
         if power:
             self.disk = self.disk.crash()
-        self._end(power=power)
+        self._end(power=power, reopens=reopens)
 
     def _stopped(self, task: asyncio.Task[None]) -> None:
         error = task.exception()
@@ -306,19 +320,24 @@ class Machine:
         self._live = {}
         self._end(power=power)
 
-    def _end(self, *, power: bool) -> None:
+    def _end(self, *, power: bool, reopens: bool = False) -> None:
         if self.may_forget_producers:
             self._live, self.may_forget_producers = {}, False
         node, self.node = self.node, None
         self.suspended = False
         if node is not None:
             node.end()
-        self.heal()
+        if not reopens:
+            self.heal()
+            self._reopenings = Reopenings()
         self._world.ended(self, node, power=power)
+
+    def make_room(self) -> None:
+        self.disk.capacity_bytes = None
 
     def heal(self) -> None:
         self.disk.heal()
-        self.disk.capacity_bytes = None
+        self.make_room()
         self.faulty = False
         if self.node is not None:
             self.node.slow_down(_FLUSH_S)

@@ -16,6 +16,7 @@ from typing import Any, cast
 
 from logctl.engine.broker.metadata.broker_lifecycle import Stage
 from logctl.engine.broker.metadata.snapshot_policy import SnapshotTask
+from logctl.engine.broker.partitions.directory_watch import Reopenings
 from logctl.engine.broker.partitions.log_cleaner import CleaningTask, Outcome
 from logctl.engine.broker.replication.fetcher import LANE as REPLICATION
 from logctl.engine.broker.request import BROKER_LANES
@@ -215,6 +216,8 @@ class SimulatedNode:
         dial: Dial = _no_other_node,
         address: ListenerAddress = ADDRESS,
         bucket: SimulatedBucket | None = None,
+        on_reopen: Callable[[], None] = lambda: None,
+        reopenings: Reopenings | None = None,
     ) -> None:
         """Starts. Raises LogctlError, DiskFault, and ProcessEnds."""
         self.stopping = False
@@ -248,6 +251,8 @@ class SimulatedNode:
                 [address],
                 on_unfenced=self._unfenced,
                 on_fatal=partial(log_event, "fatal"),
+                on_reopen=on_reopen,
+                reopenings=reopenings,
                 remote_storage=(jobs, jobs) if jobs else None,
             )
         except BaseException:
@@ -349,8 +354,15 @@ class SimulatedNode:
 
     @property
     def has_failed_dir(self) -> bool:
-        """A log directory is closed until the next start."""
+        """A log directory is closed."""
         return any(one.failed for one in self.parts.directories) or self.parts.metadata.log.failed is not None
+
+    @property
+    def obstacle_to_writes(self) -> str:
+        """Which directory or log accepts no writes; empty when all do."""
+        faults = [one.fault for one in self.parts.directories]
+        faults += [replica.log.failed for replica in self.broker.replicas if replica.awake]
+        return next((fault.message for fault in (*faults, self.parts.metadata.log.failed) if fault is not None), "")
 
     @property
     def is_written(self) -> bool:

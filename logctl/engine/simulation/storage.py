@@ -36,6 +36,7 @@ _EVENTS: Final = {
     "full disk": 1,
     "bad write": 1,
     "bad sync": 1,
+    "disk accident": 6,
     "slow disk": 1,
     "stop copying": 2,
     "uneven replicas": 3,

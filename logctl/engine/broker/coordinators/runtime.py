@@ -32,6 +32,7 @@ Result = TypeVar("Result")
 
 LOAD_BYTES_PER_TICK: Final = 256 << 10
 MAX_KEY_BYTES: Final = 0x7FFF
+_RETRY_MS: Final = 1000
 
 
 class CoordinatorRuntime(Generic[ShardType]):
@@ -58,6 +59,8 @@ class CoordinatorRuntime(Generic[ShardType]):
         self._now_ms = 0
         self._expiry_due_ms = 0
         self._to_expire: list[int] = []
+        self._retry_ms: int | None = None
+        """When to load the partitions again whose logs the disk has refused."""
 
     def _new_shard(self, replica: Replica) -> ShardType:
         raise NotImplementedError
@@ -100,6 +103,11 @@ class CoordinatorRuntime(Generic[ShardType]):
         """An empty partition serves at once. The import is late, so that a node without the topic starts sooner."""
         from logctl.engine.broker.coordinators.partition import CoordinatorPartition
 
+        try:
+            replica.wake()
+        except WireError:
+            self._retry_ms = now_ms + _RETRY_MS
+            return
         new_shard = partial(self._new_shard, replica)
         coordinator = CoordinatorPartition(replica, self._topic, new_shard, self._waiting, self._wall, self._log_event)
         self._coordinators[replica.partition] = coordinator
@@ -209,6 +217,9 @@ class CoordinatorRuntime(Generic[ShardType]):
         self._now_ms = now_ms
         for coordinator in list(self._coordinators.values()):
             self._check_writes(coordinator)
+        if self._retry_ms is not None and now_ms >= self._retry_ms:
+            self._retry_ms = None
+            self._follow_leaders(now_ms)
         self._load(now_ms)
         self._continue_expiry(now_ms)
 
@@ -224,6 +235,8 @@ class CoordinatorRuntime(Generic[ShardType]):
                 content = self._topic.content
                 self._log_event(f"{coordinator.name} cannot be loaded, and its {content} are not served: {error}")
                 self._close(partition, now_ms)
+                if isinstance(error, DiskFault):
+                    self._retry_ms = now_ms + _RETRY_MS
             else:
                 if not coordinator.loading:
                     del self._loading[partition]
@@ -240,4 +253,6 @@ class CoordinatorRuntime(Generic[ShardType]):
     def next_deadline_ms(self) -> int | None:
         if self._loading or self._to_expire:
             return self._now_ms
+        if self._retry_ms is not None:
+            return min(self._retry_ms, self._expiry_due_ms)
         return self._expiry_due_ms if self._coordinators else None

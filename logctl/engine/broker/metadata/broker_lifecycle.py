@@ -12,8 +12,8 @@ Theory of operation
 A controller that does not know the broker epoch sends the broker back to REGISTERING, with its logs as they are.
 Requests go to the leader of the quorum, and wait while there is none. While another broker has a session under the same
 id, which may be this node's before its restart, registration is repeated until that session has ended. A registration
-that can never succeed (another cluster, features that this node cannot run) stops the node with the reason, and so does
-a failed disk of the metadata log.
+that can never succeed (another cluster, features that this node cannot run) stops the node with the reason. After a
+fault of the metadata log's disk the broker is GONE until the node reopens (`partitions/directory_watch.py`).
 
 A broker without other nodes registers unfenced (`start_unfenced`).
 """
@@ -138,13 +138,11 @@ class BrokerLifecycle:
             self.stage = Stage.GONE
 
     def _stop_without_metadata_log(self) -> None:
-        """This node cannot follow the metadata log any more, so it must stop, and other nodes take over."""
-        fault, reason = self._metadata.log.failed, self._metadata.incomprehensible
-        if fault is not None:
-            reason = f"The metadata log cannot be written: {fault.message}. {fault.hint}".strip()
-        if self.stage is not Stage.GONE and reason:
+        """This node cannot follow the metadata log any more, so other nodes take over."""
+        if self.stage is not Stage.GONE:
             self.stage = Stage.GONE
-            self._on_fatal(reason)
+            if self._metadata.incomprehensible:
+                self._on_fatal(self._metadata.incomprehensible)
 
     def _ask(self, request: Message, done: Callable[[Any], None]) -> None:
         self._in_flight = True

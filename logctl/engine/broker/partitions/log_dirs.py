@@ -8,8 +8,8 @@ knows nothing of it, `...-stray`.
 Checkpoints name a log by topic and partition, without the topic's id. So a line that no longer holds (`forget`,
 `lower`) must leave the files (`save_corrections`) before another folder gets that name, or the log grows again.
 
-A directory whose disk failed stays failed until the node is started anew: its replicas answer KAFKA_STORAGE_ERROR,
-and nothing more is written to it.
+A directory whose disk failed is closed: its replicas answer KAFKA_STORAGE_ERROR, and nothing more is written to it
+until the node reopens (`directory_watch.py`).
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from typing import Final, NamedTuple
 from logctl.engine.log import checkpoints
 from logctl.engine.log.checkpoints import COMPACTED, HIGH_WATERMARKS, LOG_START_OFFSETS, RECOVERY_POINTS
 from logctl.engine.log.directory import is_retired
-from logctl.engine.log.disk import Disk
+from logctl.engine.log.disk import Disk, DiskFault
 
 _FOLDER: Final = re.compile(r"(?P<topic>[a-zA-Z0-9._-]{1,249})-(?P<partition>\d+)")
 _FUTURE: Final = re.compile(rf"{_FOLDER.pattern}\.[^.]+-future")
@@ -59,6 +59,11 @@ class LogDir:
         self.path = path
         self.directory_id = directory_id
         self.failed = False
+        """It is closed."""
+        self.fault: DiskFault | None = None
+        """Why it is closed, or refuses writes."""
+        self.obstacle: DiskFault | None = None
+        """Why the last probe since that fault has failed."""
         self.cordoned = False
         """It gets no new partitions (`cordoned.log.dirs`)."""
         self.is_synced = False
@@ -81,6 +86,9 @@ class LogDir:
         """The directory will be written to: what said that it was left in order goes. Raises DiskFault."""
         if self.clean:
             checkpoints.remove_clean_shutdown(self.disk, self.path)
+
+    def close(self, fault: DiskFault) -> None:
+        self.failed, self.fault, self.obstacle = True, fault, None
 
     def path_of(self, place: LogPosition) -> str:
         return f"{self.path}/{place.folder}"

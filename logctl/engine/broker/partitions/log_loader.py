@@ -137,10 +137,10 @@ class LogLoader:
 
     def may_wait(self, place: LogPosition, directory: LogDir, *, found: bool) -> bool:
         """Whether the log need not be opened before it is used. Raises DiskFault."""
-        if place.topic in INTERNAL_TOPICS:
-            return False
         if not found:
             return True
+        if place.topic in INTERNAL_TOPICS:
+            return False
         names = self._disk.listdir(directory.path_of(place))
         if directory.clean:
             return directory.knows(place) and not set_aside_bases(names)

@@ -57,6 +57,8 @@ class LogRemovals:
                 self._run(partial(self._disk.sync_dir, directory.path))
 
     def _rename_one(self, place: LogPosition, directory: LogDir, due_ms: int) -> None:
+        if not self._disk.exists(directory.path_of(place)):
+            return  # the disk has refused to make it
         self.remove_at(due_ms, retire_directory(self._disk, directory.path_of(place), self._new_id().hex()))
         self._unsynced[directory] = None
 

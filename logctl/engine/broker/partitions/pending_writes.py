@@ -45,6 +45,7 @@ class Appends:
     """`staged`: replicas with batches to write. `dirty`: logs written to, whose flush is wanted.
 
     `owners` holds, for each log that may be flushed, the function to call when its flushed end has moved.
+    `fenced`: logs that accept no more appends, and whose directory the server has not closed yet.
     """
 
     def __init__(self, wall: WallClock | None = None) -> None:
@@ -53,6 +54,8 @@ class Appends:
         self.staged: list[Replica] = []
         self.dirty: set[Log] = set()
         self.owners: dict[Log, Callable[[], None]] = {}
+        self.fenced: list[Log] = []
+        self._note_fenced = self.fenced.append
         self.traffic: TrafficByTopic | None = None
         """None without a metrics endpoint."""
         self._due: dict[Replica, int] = {}
@@ -73,6 +76,11 @@ class Appends:
             else:
                 replica.written(now_ms)
         return failures
+
+    def watch(self, log: Log, on_flushed: Callable[[], None]) -> None:
+        """Report the flushes of this log to its owner, and its fencing to the server."""
+        self.owners[log] = on_flushed
+        log.on_fenced = self._note_fenced
 
     def flush_at(self, replica: Replica, due_ms: int) -> None:
         """`flush.ms`: want a flush of this replica's log at `due_ms`, unless one was wanted before."""

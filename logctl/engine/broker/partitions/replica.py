@@ -149,7 +149,7 @@ class Replica(WatchKey):
             return
         self.log = log = self._open(self)
         self.awake, self.outline, self.closed_bytes, self.summary = True, None, None, None
-        self._appends.owners[log] = self.flushed
+        self._appends.watch(log, self.flushed)
         self.configure()
         own_end = log.flushed_end if self.durable else log.written_end
         committed = max(log.local_start_offset, min(self.known_mark, own_end))
@@ -261,7 +261,7 @@ class Replica(WatchKey):
         """The log has moved: `log` holds the same records, all of them durable. Returns the old one."""
         before, self.log = self.log, log
         self._appends.forget_log(self, before)
-        self._appends.owners[log] = self.flushed
+        self._appends.watch(log, self.flushed)
         log.take_epochs(before)
         self._appends.dirty.add(log)
         self.configure()

@@ -79,6 +79,7 @@ class ReplicaManager:
         self._by_id: dict[tuple[bytes, int], Replica] = {}
         self._openings = LogLoader(disk, self._files, self._config, log_event, new_id)
         self._now_ms = 0
+        self._is_only_broker = True
         self._unmade: dict[Replica, None] = {}
         """Replicas whose folder does not exist yet."""
         self._removals = LogRemovals(disk, self._run_logging_faults, new_id)
@@ -127,7 +128,7 @@ class ReplicaManager:
 
     def starting(self, image: Image, now_ms: int) -> Iterator[None]:
         """The same, a portion at a time."""
-        self._now_ms = now_ms
+        self._now_ms, self._is_only_broker = now_ms, len(image.brokers) < 2
         self._openings.follow(image)
         self.losses.begin(image)
         lying = yield from self._openings.find(self.directories, image, self._node_id)
@@ -161,7 +162,7 @@ class ReplicaManager:
 
     def apply(self, delta: Delta, now_ms: int) -> None:
         """The image has changed."""
-        self._now_ms = now_ms
+        self._now_ms, self._is_only_broker = now_ms, len(delta.new.brokers) < 2
         for topic in delta.deleted:
             self._delete(topic, now_ms)
         self._openings.follow(delta.new)
@@ -278,8 +279,8 @@ class ReplicaManager:
                 self._adopt(location, partition)
                 return
             self._by_name.pop((topic.name, number), None)
-            if isinstance(problem, DiskFault):
-                self._refuse(location, problem)
+            if isinstance(fault := problem.__cause__ or problem, DiskFault):
+                self._refuse(location, fault)  # its log may need recovery, so a refusal closes the directory too
             return
         self._adopt(location, partition)
         if is_lost or (replica.awake and self.losses.is_cut(place, partition, directory, replica.log.written_end)):
@@ -339,12 +340,14 @@ class ReplicaManager:
                 raise WireError(errors.KAFKA_STORAGE_ERROR)
             return log
         except DiskFault as fault:
-            self._refuse(location, fault)
+            if not self.tolerates(location.directory, fault):
+                self._refuse(location, fault)
             raise WireError(errors.KAFKA_STORAGE_ERROR, fault.message) from fault
 
     def _refuse(self, location: ReplicaLocation, fault: DiskFault) -> None:
-        self._log_event("disk", f"Partition {location.place.folder} is not served: {fault.message}. {fault.hint}")
-        self.fail(location.directory, fault)
+        if not location.directory.failed:
+            self._log_event("disk", f"Partition {location.place.folder} is not served: {fault.message}")
+            self.fail(location.directory, fault)
 
     def _adopt(self, location: ReplicaLocation, partition: PartitionRegistration) -> None:
         replica, directory = location
@@ -473,19 +476,28 @@ class ReplicaManager:
         """The directory that a log lies in."""
         return next((one for one in self.directories if log.path.startswith(f"{one.path}/")), None)
 
+    def tolerates(self, directory: LogDir, fault: DiskFault) -> bool:
+        """Whether the directory stays open after this fault, and only refuses writes (`directory_watch.py`)."""
+        if not (fault.lacks_descriptors or (fault.is_refusal and self._is_only_broker)):
+            return False
+        if directory.fault is None:
+            directory.fault = fault
+            self._log_event("disk", f"The log directory {directory.path} refuses writes: {fault.message}. {fault.hint}")
+        return True
+
     def fail(self, directory: LogDir, fault: DiskFault) -> None:
         """The disk under a directory failed: none of its logs is read or written any more."""
         if directory.failed:
             return
-        directory.failed = True
+        directory.close(fault)
         self.moves.leave(directory)
         fenced = [location.replica for location in self._by_name.values() if location.directory is directory]
         for replica in fenced:
             replica.fence()
         self._log_event(
             "disk",
-            f"The log directory {directory.path} and its {_count(len(fenced), 'partition')} are offline until the "
-            f"node restarts: {fault.message}",
+            f"The log directory {directory.path} and its {_count(len(fenced), 'partition')} are offline until it "
+            f"can be written again: {fault.message}. {fault.hint}".strip(),
         )
 
     # Housekeeping.
@@ -527,7 +539,8 @@ class ReplicaManager:
             try:
                 self._openings.make_folder(location.place, replica.topic_id, location.directory)
             except DiskFault as fault:
-                self._refuse(location, fault)
+                if not self.tolerates(location.directory, fault):  # else the first use of the log tries again
+                    self._refuse(location, fault)
 
     def _run_logging_faults(self, work: Callable[[], Result]) -> Result | None:
         """Do it; when the disk fails, log the reason."""

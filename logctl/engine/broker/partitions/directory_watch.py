@@ -1,0 +1,197 @@
+"""The way back for log directories that refuse writes or are closed.
+
+Theory of operation
+-------------------
+    working    the usual state
+    refusing   a write was refused (a full or read-only disk, no descriptor), and nothing is left half done. Reads go
+               on, and each write is tried. Among other brokers only a lack of descriptors leaves a directory in this
+               state, because another broker can lead instead.
+    closed     after any other fault. The replicas answer KAFKA_STORAGE_ERROR, and heartbeats report the directory.
+
+While a directory is not working, all directories are probed each second, off the broker's thread. A refusing directory
+that passes works again. For a closed directory nothing in memory is trusted, and the controller accepts it only with a
+new registration. So once all directories pass, the node *reopens*: it stops in order and starts again within its
+process, and recovers the closed directory as after a crash. If a directory closes again soon, the next pause doubles.
+
+A node that can serve nothing waits as long as the disk only refuses, which a restart would not change. After any other
+fault it exits when `log.dir.failure.timeout.ms` has passed.
+"""
+
+from __future__ import annotations
+
+import errno
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Final
+
+from logctl.engine.log.disk import DiskFault
+
+if TYPE_CHECKING:
+    from logctl.engine.broker.broker import Broker
+    from logctl.engine.broker.partitions.log_dirs import LogDir
+
+_PROBE_EVERY_MS: Final = 1000
+_SOON_MS: Final = 10_000
+_LONGEST_PAUSE_MS: Final = 300_000
+_PROBE_FILE: Final = "probe.tmp"
+_IDENTITY_FILE: Final = "meta.properties"
+_ROOM_BYTES: Final = 64 << 20
+_ROOM_SHARE: Final = 0.05
+
+Probed = list[DiskFault | None]
+"""For each directory, why it cannot be used."""
+
+
+@dataclass(slots=True)
+class Reopenings:
+    """What a process remembers across reopenings. `has_served`: clients were admitted at some time."""
+
+    has_served: bool = False
+    pause_ms: int = 0
+
+
+class DirectoryWatch:
+    """`directories`: all of the node, that of the metadata log first. `run(probe)` calls `probe` in any thread, and
+    `probed` with its result on the broker's."""
+
+    def __init__(
+        self,
+        broker: Broker,
+        directories: Sequence[LogDir],
+        past: Reopenings,
+        *,
+        on_reopen: Callable[[], None],
+        on_fatal: Callable[[str], None],
+    ) -> None:
+        self.run: Callable[[Callable[[], Probed]], None] = lambda probe: self.probed(probe())
+        self._broker = broker
+        self._directories = directories
+        self._past = past
+        self._on_reopen = on_reopen
+        self._on_fatal = on_fatal
+        self._served_from_ms: int | None = None
+        self._probe_ms: int | None = None
+        self._exit_ms: int | None = None
+        self._is_probing = self._has_closed = self._has_ended = False
+
+    def on_unfenced(self) -> None:
+        self._past.has_served = True
+        if self._served_from_ms is None:
+            self._served_from_ms = self._broker.clock()
+
+    @property
+    def outage(self) -> DiskFault | None:
+        """The fault because of which the node can serve nothing, neither as a broker nor as a voter."""
+        broker = self._broker
+        metadata, for_logs = broker.metadata, broker.replicas.directories
+        if metadata.has_failed:
+            return metadata.log.failed
+        is_needed = metadata.log.failed is None and metadata.raft.is_voter and not broker.is_alone
+        return None if is_needed or not all(one.failed for one in for_logs) else for_logs[0].fault
+
+    def next_deadline_ms(self) -> int | None:
+        if self._has_ended or not (self._broker.metadata.log.failed or any(one.fault for one in self._directories)):
+            return None
+        if self._is_probing:
+            return self._exit_ms
+        return self._probe_ms if self._probe_ms is not None and self._has_closed == self._is_any_closed() else 0
+
+    def tick(self, now_ms: int) -> None:
+        if self.next_deadline_ms() is None:
+            return
+        home, fault = self._directories[0], self._broker.metadata.log.failed
+        if fault is not None and not home.failed:  # it holds no partitions
+            home.close(fault)
+            self._broker.log_event("disk", f"The metadata log cannot be written: {fault.message}. {fault.hint}".strip())
+        if not self._has_closed and self._is_any_closed():
+            self._has_closed = True
+            self._probe_ms = now_ms + self._next_pause_ms(now_ms)
+        elif self._probe_ms is None:
+            self._probe_ms = now_ms + _PROBE_EVERY_MS
+        self._exit_if_due(now_ms)
+        if now_ms >= self._probe_ms and not self._is_probing and not self._has_ended:
+            self._is_probing = True
+            faults = [one.fault for one in self._directories]
+            self.run(lambda: list(map(_probe, self._directories, faults)))
+
+    def _is_any_closed(self) -> bool:
+        return self._broker.metadata.log.failed is not None or any(one.failed for one in self._directories)
+
+    def _next_pause_ms(self, now_ms: int) -> int:
+        is_soon = self._served_from_ms is None or now_ms - self._served_from_ms < _SOON_MS
+        past = self._past
+        past.pause_ms = min(max(2 * past.pause_ms * is_soon, _PROBE_EVERY_MS), _LONGEST_PAUSE_MS)
+        return past.pause_ms
+
+    def _exit_if_due(self, now_ms: int) -> None:
+        """A start that cannot succeed fails at once."""
+        fault = self.outage
+        if fault is None or (fault.is_refusal and self._past.has_served):
+            self._exit_ms = None
+            return
+        timeout_ms = self._broker.settings.integer("log.dir.failure.timeout.ms") if self._past.has_served else 0
+        self._exit_ms = now_ms + timeout_ms if self._exit_ms is None else self._exit_ms
+        self._probe_ms = min(self._probe_ms or self._exit_ms, self._exit_ms)
+        if now_ms >= self._exit_ms:
+            self._has_ended = True
+            self._on_fatal(f"The node has no usable log directory: {fault.message}. {fault.hint}".strip())
+
+    def probed(self, faults: Probed) -> None:
+        """A probe of all directories has ended."""
+        self._is_probing = False
+        self._probe_ms = self._broker.clock() + _PROBE_EVERY_MS
+        for directory, fault in zip(self._directories, faults, strict=True):
+            if fault is not None and directory.fault is not None:
+                directory.obstacle = fault
+            elif directory.fault is not None and not directory.failed:
+                directory.fault = directory.obstacle = None
+                self._broker.log_event("disk", f"The log directory {directory.path} accepts writes again")
+        if self._has_closed and not self._has_ended and not any(faults):
+            self._has_ended = True
+            closed = " and ".join(one.path for one in self._directories if one.failed)
+            self._broker.log_event("disk", f"{closed} can be written again: the node reopens its log directories")
+            self._on_reopen()
+
+
+def _probe(directory: LogDir, fault: DiskFault | None) -> DiskFault | None:
+    """Write and flush a file in the directory, and beside the file of its fault; return what fails."""
+    disk, root = directory.disk, directory.path
+    try:
+        disk.read_file(f"{root}/{_IDENTITY_FILE}")
+        _write_probe_file(directory, root)
+        if fault is not None and fault.is_full:
+            _check_room(directory)
+        elif fault is not None:
+            _check_place(directory, fault.path)
+    except DiskFault as lasting:
+        return lasting
+    return None
+
+
+def _write_probe_file(directory: LogDir, folder: str) -> None:
+    path = f"{folder}/{_PROBE_FILE}"
+    file = directory.disk.open(path, create=True)
+    try:
+        file.pwritev([b"probe\n"], 0)
+        file.sync()
+    finally:
+        with suppress(DiskFault):
+            directory.disk.remove(path)
+
+
+def _check_room(directory: LogDir) -> None:
+    size_bytes, free_bytes = directory.disk.space(directory.path)
+    needed_bytes = min(_ROOM_BYTES, int(size_bytes * _ROOM_SHARE))
+    if free_bytes < needed_bytes:
+        reason = f"{free_bytes >> 10} KiB are free, and the node needs {needed_bytes >> 10} KiB"
+        raise DiskFault("Checking the disk space of", directory.path, errno.ENOSPC, reason=reason)
+
+
+def _check_place(directory: LogDir, path: str) -> None:
+    """Rights and attributes can differ for the folder of one log, and for one segment."""
+    disk, folder = directory.disk, path.rpartition("/")[0]
+    if folder.startswith(f"{directory.path}/") and disk.exists(folder):
+        _write_probe_file(directory, folder)
+        if path.endswith(".log") and disk.exists(path):
+            disk.open(path).pwritev([b""], 0)
