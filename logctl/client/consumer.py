@@ -26,6 +26,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from logctl.client.aborted import batches_read
+from logctl.client.damage_hint import damage_hint
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.link import Call
 from logctl.client.names import check_name, is_internal, unknown_topics
@@ -479,8 +480,12 @@ class Consumer:
                     kept.append(batch)
                 cursor.offset = max(cursor.offset, header.last_offset + 1)
         except WireError as error:
-            raise _unreadable(cursor.partition, cursor.offset, error) from error
+            raise self._unreadable(cursor.partition, cursor.offset, error) from error
         return kept
+
+    def _unreadable(self, partition: TopicPartition, offset: int, error: WireError) -> UnreadableBatch:
+        message = f"{_where(partition)}, offset {offset}: the batch cannot be read: {error}"
+        return UnreadableBatch(message, damage_hint(self._cluster, partition, error))
 
     def _unpack(self, portion: _Portion) -> Iterator[Delivered]:
         (topic, number), stop = portion.cursor.partition, portion.cursor.stop
@@ -489,7 +494,7 @@ class Consumer:
             try:
                 records = read_records(batch)
             except WireError as error:
-                raise _unreadable(portion.cursor.partition, read_header(batch).base_offset, error) from error
+                raise self._unreadable(portion.cursor.partition, read_header(batch).base_offset, error) from error
             if records and (records[0].offset < portion.since or (stop is not None and records[-1].offset >= stop)):
                 end = (1 << 63) if stop is None else stop
                 records = [record for record in records if portion.since <= record.offset < end]
@@ -571,11 +576,4 @@ def _held_back(offset: int, stable: dict[TopicPartition, Range]) -> OperationFai
     return OperationFailed(
         f"offset {offset} cannot be read with read_committed yet: an open transaction blocks reading {ends}",
         "run `logctl txn producers --open` to see the open transaction, and read again when the transaction has ended",
-    )
-
-
-def _unreadable(partition: TopicPartition, offset: int, error: WireError) -> UnreadableBatch:
-    return UnreadableBatch(
-        f"{_where(partition)}, offset {offset}: the batch cannot be read: {error}",
-        "skip the unreadable record batch with --from and a later offset",
     )
