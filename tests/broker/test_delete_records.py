@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 from support.broker_room import Room, batch
 
+from logctl.engine.log.checkpoints import parse_offsets
 from logctl.wire import errors
 from logctl.wire.messages.delete_records import DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic
 from logctl.wire.messages.list_offsets import ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic
@@ -78,4 +79,4 @@ def test_a_follower_does_not_decide(room: Room) -> None:
 
 def test_the_beginning_is_written_down_before_the_answer(room: Room, tmp_path: Path) -> None:
     assert cut(room, 4) == (errors.NONE, 4)
-    assert (tmp_path / "log-start-offset-checkpoint").read_text() == "0\n1\norders 0 4\n"
+    assert parse_offsets((tmp_path / "log-start-offset-checkpoint").read_bytes()) == {("orders", 0): 4}

@@ -11,6 +11,7 @@ from support.logs import NOW, append, batch, numbered, offsets, open_log, real_l
 from support.topics import alter, create, delete, end, produce
 
 from logctl.engine.broker.partitions import log_removals, replica_manager
+from logctl.engine.log.checkpoints import parse_offsets
 from logctl.engine.log.config import LogConfig
 from logctl.engine.log.descriptors import DescriptorBudget
 from logctl.engine.log.disk import RealDisk
@@ -108,7 +109,7 @@ def test_a_checkpoint_of_one_changed_log_keeps_the_lines_of_the_others(tmp_path:
         for _ in range(2):
             node.pass_time(60_000)
     for name in ("recovery-point-offset-checkpoint", "replication-offset-checkpoint"):
-        assert (node.log_dir / name).read_text() == "0\n2\norders 0 1\norders 1 2\n"
+        assert parse_offsets((node.log_dir / name).read_bytes()) == {("orders", 0): 1, ("orders", 1): 2}
 
 
 def test_a_topic_is_created_again_before_all_its_folders_were_renamed(tmp_path: Path) -> None:

@@ -9,6 +9,7 @@ import pytest
 from support.assembled import NODE, Assembled
 from support.topics import alter, create, end, produce
 
+from logctl.engine.log.checkpoints import parse_offsets
 from logctl.engine.log.disk import DiskFault
 from logctl.wire import errors
 from logctl.wire.messages.create_topics import CreatableTopic, CreateTopicsRequest
@@ -26,8 +27,8 @@ def test_an_orderly_stop_leaves_the_mark_and_the_checkpoints(node: Assembled) ->
     produce(node, b"a", b"b", b"c")
     node.parts.close()
     assert (node.log_dir / ".kafka_cleanshutdown").exists()
-    assert (node.log_dir / "recovery-point-offset-checkpoint").read_text() == "0\n2\norders 0 3\norders 1 0\n"
-    assert (node.log_dir / "replication-offset-checkpoint").read_text() == "0\n2\norders 0 3\norders 1 0\n"
+    for name in ("recovery-point-offset-checkpoint", "replication-offset-checkpoint"):
+        assert parse_offsets((node.log_dir / name).read_bytes()) == {("orders", 0): 3, ("orders", 1): 0}
 
 
 def test_what_was_acknowledged_is_there_after_a_restart_and_after_a_crash(node: Assembled) -> None:
@@ -155,7 +156,7 @@ def test_what_apache_has_noted_of_compaction_ends_with_the_topic(node: Assembled
     assert "orders 0 1\n" in noted.read_text()
     node.ask(DeleteTopicsRequest(topics=[DeleteTopicState("orders")]), 6)
     node.restart()
-    assert noted.read_text() == "0\n1\nothers 0 9\n"
+    assert parse_offsets(noted.read_bytes()) == {("others", 0): 9}
 
 
 # -- several directories, and disks that fail ------------------------------------------------------------------------

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -16,10 +17,20 @@ def test_the_format_is_apaches(tmp_path: Path) -> None:
     path = tmp_path / checkpoints.RECOVERY_POINTS
     offsets = {("orders", 1): 900, ("orders", 0): 1500, ("a.b-c_d", 11): 1 << 62}
     checkpoints.write_offsets(DISK, str(path), offsets)
-    assert path.read_text() == f"0\n3\na.b-c_d 11 {1 << 62}\norders 0 1500\norders 1 900\n"
+    assert path.read_text() == f"0\n4\na.b-c_d 11 {1 << 62}\norders 0 1500\norders 1 900\n__crc32c.eb69abfa 0 0\n"
     notes: list[str] = []
     assert checkpoints.read_offsets(DISK, str(path), notes) == offsets
     assert notes == []
+
+
+def test_no_changed_bit_gives_another_offset(tmp_path: Path) -> None:
+    path = tmp_path / checkpoints.LOG_START_OFFSETS
+    checkpoints.write_offsets(DISK, str(path), {("orders", 0): 1500})
+    data = path.read_bytes()
+    for bit in range(len(data) * 8):
+        with suppress(ValueError):
+            changed = (int.from_bytes(data) ^ 1 << bit).to_bytes(len(data))
+            assert checkpoints.parse_offsets(changed)["orders", 0] == 1500
 
 
 def test_a_missing_one_is_empty_and_so_is_one_of_no_bytes(tmp_path: Path) -> None:

@@ -1,9 +1,10 @@
 """Small text files of a log directory, in Apache Kafka's format.
 
     0                       the version
-    2                       how many lines follow
+    3                       how many lines follow
     orders 0 1500           topic, partition, offset
     orders 1 900
+    __crc32c.6d14e35b 0 0   the checksum of the lines before it
 
 `recovery-point-offset-checkpoint`: below these offsets everything was flushed, so recovery begins there.
 `log-start-offset-checkpoint`: where logs begin, if later than their first segment (DeleteRecords).
@@ -11,7 +12,9 @@
 `cleaner-offset-checkpoint`: up to where logs are compacted.
 `.kafka_cleanshutdown` exists only between an orderly stop and the next start, and says that nothing needs recovery.
 
-Losing one of these files costs time, not data. A damaged one is set aside and treated as missing.
+Losing one of these files costs time, not data, whereas a changed digit could delete records. A damaged file is set
+aside and treated as missing. To Apache Kafka the checksum is the entry of an unknown topic, which it ignores and drops;
+a file without that entry is accepted.
 """
 
 from __future__ import annotations
@@ -22,6 +25,7 @@ from collections.abc import Mapping
 from sys import intern
 
 from logctl.engine.log.disk import Disk, DiskFault
+from logctl.wire.checksum import crc32c
 
 RECOVERY_POINTS = "recovery-point-offset-checkpoint"
 LOG_START_OFFSETS = "log-start-offset-checkpoint"
@@ -31,6 +35,8 @@ CLEAN_SHUTDOWN = ".kafka_cleanshutdown"
 
 DAMAGED = re.compile(r"\.damaged(\.\d+)?$")
 """The end of the name of a file that was set aside."""
+
+_CHECKSUM = "__crc32c."
 
 Offsets = dict[tuple[str, int], int]
 
@@ -43,17 +49,31 @@ def read_offsets(disk: Disk, path: str, notes: list[str]) -> Offsets:
     if not data:
         return {}
     try:
-        rows = parse_lines(data, 3)
-        return {(intern(topic), int(partition)): int(offset) for topic, partition, offset in rows}
+        return parse_offsets(data)
     except ValueError as problem:
         set_aside(disk, path, f"The offset checkpoint file cannot be read ({problem})", notes)
         return {}
 
 
+def parse_offsets(data: bytes) -> Offsets:
+    """Raises ValueError with the reason."""
+    rows = parse_lines(data, 3)
+    if rows and rows[-1][0].startswith(_CHECKSUM):
+        *lines, checksum = map(" ".join, rows)
+        if checksum != _checksum_line(lines):
+            raise ValueError("the file does not match its checksum")
+        rows.pop()
+    return {(intern(topic), int(partition)): int(offset) for topic, partition, offset in rows}
+
+
+def _checksum_line(lines: list[str]) -> str:
+    return f"{_CHECKSUM}{crc32c(format_lines(lines)):08x} 0 0"
+
+
 def write_offsets(disk: Disk, path: str, offsets: Mapping[tuple[str, int], int]) -> None:
     """Replace the file as a whole, durably. Raises DiskFault."""
     lines = [f"{topic} {partition} {offset}" for (topic, partition), offset in sorted(offsets.items())]
-    disk.write_file(path, format_lines(lines))
+    disk.write_file(path, format_lines([*lines, _checksum_line(lines)] if lines else []))
 
 
 def parse_lines(data: bytes, fields: int) -> list[list[str]]:

@@ -17,7 +17,7 @@ import re
 from typing import Final
 
 from logctl.engine.log import index
-from logctl.engine.log.checkpoints import COMPACTED, parse_lines
+from logctl.engine.log.checkpoints import COMPACTED, parse_offsets
 from logctl.engine.log.disk import Disk
 from logctl.engine.log.scan import Scanner
 from logctl.wire.records import DELETE_HORIZON
@@ -76,8 +76,8 @@ class Gaps:
         parent, _, folder = self._path.rpartition("/")
         path = f"{parent}/{COMPACTED}"
         try:
-            rows = parse_lines(self._disk.read_file(path), 3) if self._disk.exists(path) else []
-            return max((int(offset) for topic, number, offset in rows if f"{topic}-{number}" == folder), default=-1)
+            ends = parse_offsets(self._disk.read_file(path)) if self._disk.exists(path) else {}
+            return max((end for (topic, number), end in ends.items() if f"{topic}-{number}" == folder), default=-1)
         except ValueError:
             return -1
 
