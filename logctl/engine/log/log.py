@@ -29,6 +29,7 @@ from logctl.engine.log.directory import METADATA_FILE, prepare, retire_directory
 from logctl.engine.log.disk import Disk, DiskFault
 from logctl.engine.log.epochs import FILE_NAME as EPOCHS_FILE
 from logctl.engine.log.epochs import LeaderEpochs
+from logctl.engine.log.first_copy import FirstCopy, write_mark
 from logctl.engine.log.flush import Flush
 from logctl.engine.log.interrupted_compaction import CLEANED, SWAP
 from logctl.engine.log.producer_snapshot import encode as encode_producers
@@ -72,7 +73,7 @@ class Log(CheckedLog):
 
     __slots__ = (
         "_checkpoint_end", "_flushing", "_has_saved_epochs", "_has_set_aside", "_is_bare", "_new_directory",
-        "_recovery_point", "_securing_base", "_taken_back_end", "_taken_back_from", "cut_count",
+        "_recovery_point", "_securing_base", "_taken_back_end", "_taken_back_from", "cut_count", "first_copy",
     )
 
     def __init__(
@@ -101,6 +102,7 @@ class Log(CheckedLog):
         self._taken_back_end = found.end_offset
         self._has_set_aside = found.has_set_aside
         self._is_bare = found.is_bare
+        self.first_copy = found.first_copy
 
     @classmethod
     def open(
@@ -357,6 +359,12 @@ class Log(CheckedLog):
         if other.has_remote_mark:
             self.start_offset = other.start_offset
             self.mark_remote_part()
+
+    def mark_first_copy(self, copy: FirstCopy | None) -> None:
+        """See `first_copy.py`. Raises DiskFault."""
+        if copy != self.first_copy:
+            write_mark(self._disk, self.path, copy)
+            self.first_copy = copy
 
     def take_producers(self, other: Log) -> None:
         """Take the producers of a copy that ends at the same offset: also those whose batches were removed."""

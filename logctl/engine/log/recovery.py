@@ -25,13 +25,14 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Final
 
-from logctl.engine.log import remote_part
+from logctl.engine.log import first_copy, remote_part
 from logctl.engine.log import transaction_index as aborted_transactions
 from logctl.engine.log.checkpoints import set_aside
 from logctl.engine.log.config import LogConfig
 from logctl.engine.log.directory import METADATA_FILE
 from logctl.engine.log.epochs import FILE_NAME as EPOCHS_FILE
 from logctl.engine.log.epochs import LeaderEpochs
+from logctl.engine.log.first_copy import FirstCopy
 from logctl.engine.log.gaps import Gaps, segment_bases
 from logctl.engine.log.interrupted_compaction import finish_cleaning
 from logctl.engine.log.producer_snapshot import Snapshots
@@ -70,6 +71,7 @@ class RecoveredLog:
     has_set_aside: bool
     has_remote_mark: bool
     is_bare: bool
+    first_copy: FirstCopy | None
     producers: ProducerStates = field(default_factory=ProducerStates)
     epochs: LeaderEpochs = field(default_factory=LeaderEpochs)
 
@@ -134,6 +136,7 @@ class Recovery:
             has_set_aside=not takes_back and bool(set_aside_bases(names)),
             has_remote_mark=marked is not None,
             is_bare=is_bare,
+            first_copy=first_copy.read_mark(self._disk, self._path) if first_copy.MARK in names else None,
         )
         self._replay(found, found.recovery_point)
         if not is_synced or self._notes:

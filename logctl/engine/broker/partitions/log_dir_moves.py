@@ -247,6 +247,7 @@ class LogDirMoves:
         future.take_producers(replica.log)
         future.take_epochs(replica.log)
         future.take_remote_mark(replica.log)
+        future.mark_first_copy(replica.log.first_copy)
         future.close(clean=True)
         path = move.target.path_of(move.place)
         move.target.expect(move.place, replica.log.start_offset)

@@ -17,6 +17,8 @@ histories may part. The leader's answer for a partition is one of
   most errors mean that one of both does not know the new leader yet;
 - nothing new.
 
+The first copy of a compacted log begins again if the leader epoch changes before it is complete (`log/first_copy.py`).
+
 A throttled replica that is behind (`throttles.py`) is left out of the question while more was taken than may be.
 
 With an answer comes the leader's high watermark and where its log begins.
@@ -48,6 +50,7 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
 from logctl.engine.log.disk import DiskFault
+from logctl.engine.log.first_copy import FirstCopy
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 from logctl.wire.messages.fetch import FetchPartition, FetchRequest, FetchTopic, ForgottenTopic, ReplicaState
@@ -428,6 +431,11 @@ class Fetcher:
             copied.go_on()
             if _may_have_missed_a_marker(replica, fetched.log_start_offset):
                 self._restart_at(replica, fetched.log_start_offset, now_ms)
+            if replica.awake or fetched.records:
+                if _must_copy_again(replica, fetched.high_watermark):
+                    self._restart_at(replica, fetched.log_start_offset, now_ms)
+                    return
+                _mark_first_copy(replica, fetched.high_watermark)
             if fetched.records:
                 self._copy(replica, fetched.records, now_ms)
             replica.learn_high_watermark(fetched.high_watermark)
@@ -455,8 +463,10 @@ class Fetcher:
         self._unflushed[replica] = None
 
     def _truncate_diverged(self, copied: PartitionFetchState, parting: Any) -> None:
-        replica = copied.replica
+        replica, asked_epoch = copied.replica, copied.question().last_epoch
         log = replica.log
+        if log.leader_epoch != asked_epoch:
+            return  # the outline was from a leader epoch checkpoint that opening the log has corrected
         own_end = log.end_offset_for_epoch(parting.epoch)[1]
         offset = min(parting.end_offset, own_end) if own_end >= 0 else parting.end_offset
         end = log.end_offset
@@ -496,6 +506,24 @@ def _by_topic(keys: dict[Key, Any]) -> dict[bytes, list[int]]:
     for topic_id, partition in keys:
         found.setdefault(topic_id, []).append(partition)
     return found
+
+
+def _must_copy_again(replica: Replica, high_watermark: int) -> bool:
+    """Whether the log is an incomplete first copy from an earlier leader."""
+    log, copy = replica.log, replica.log.first_copy
+    if copy is None or copy.leader_epoch == replica.leader_epoch:
+        return False
+    return log.local_start_offset < log.end_offset < min(copy.end_offset, high_watermark)
+
+
+def _mark_first_copy(replica: Replica, high_watermark: int) -> None:
+    """Mark an empty compacted log that is behind, and unmark a log that has caught up. Raises DiskFault."""
+    log, copy = replica.log, replica.log.first_copy
+    if copy is not None and replica.own_end >= copy.end_offset:
+        log.mark_first_copy(None)
+    is_marked = log.first_copy is not None and log.first_copy.leader_epoch == replica.leader_epoch
+    if log.config.compacts and not is_marked and log.local_start_offset == log.end_offset < high_watermark:
+        log.mark_first_copy(FirstCopy(replica.leader_epoch, high_watermark))
 
 
 def _may_have_missed_a_marker(replica: Replica, leader_start_offset: int) -> bool:
