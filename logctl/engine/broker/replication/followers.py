@@ -21,13 +21,17 @@ from collections.abc import Iterable
 from typing import Final
 
 UNKNOWN: Final = -1
+_SUSPECT_FROM: Final = 3
+_SUSPECT_EVERY: Final = 64
 
 
 class FollowerProgress:
     """How far one follower is. `offset` is UNKNOWN until it has asked in this epoch; `broker_epoch` is that of its last
     question."""
 
-    __slots__ = ("_asked_ms", "_end_then", "broker_epoch", "caught_up_ms", "offset", "start_offset")
+    __slots__ = (
+        "_asked_ms", "_end_then", "_repeats", "_sent_offset", "broker_epoch", "caught_up_ms", "offset", "start_offset",
+    )
 
     def __init__(self, now_ms: int) -> None:
         self.offset = UNKNOWN
@@ -36,6 +40,8 @@ class FollowerProgress:
         self.caught_up_ms = now_ms
         self._asked_ms = now_ms
         self._end_then = UNKNOWN
+        self._sent_offset = UNKNOWN
+        self._repeats = 0
 
     def asked(self, offset: int, start_offset: int, broker_epoch: int, end: int, now_ms: int) -> None:
         """It asked from `offset` on, when the leader's log ended at `end`."""
@@ -45,6 +51,13 @@ class FollowerProgress:
             self.caught_up_ms = max(self.caught_up_ms, self._asked_ms)
         self.offset, self.start_offset, self.broker_epoch = offset, start_offset, broker_epoch
         self._asked_ms, self._end_then = now_ms, end
+
+    def note_sent(self, offset: int) -> bool:
+        """The follower is sent records from this offset on. Returns True from time to time while they are the same
+        records again and again."""
+        self._repeats = self._repeats + 1 if offset == self._sent_offset else 0
+        self._sent_offset = offset
+        return self._repeats % _SUSPECT_EVERY == _SUSPECT_FROM
 
     def rested(self, until_ms: int) -> None:
         """Up to then it asked again and again from the same offset, which was the end."""
