@@ -27,7 +27,7 @@ class Copy:
         self.fenced, self.awake, self.outline = False, True, None
         self.removed = False
         self.looks = 0
-        self._log = SimpleNamespace(end_offset=1, leader_epoch=1, start_offset=0)
+        self._log = SimpleNamespace(end_offset=1, leader_epoch=1, start_offset=0, first_copy=None, config=LogConfig())
         self._log.end_offset_for_epoch = lambda epoch: (-1, -1)
 
     @property

@@ -36,7 +36,7 @@ from logctl.engine.log.first_copy import FirstCopy
 from logctl.engine.log.gaps import Gaps, segment_bases
 from logctl.engine.log.interrupted_compaction import finish_cleaning
 from logctl.engine.log.producer_snapshot import Snapshots
-from logctl.engine.log.producers import ProducerStates
+from logctl.engine.log.producers import NO_OFFSET, ProducerStates
 from logctl.engine.log.replay import replay
 from logctl.engine.log.restored_segments import MARK as TAKEN_BACK
 from logctl.engine.log.restored_segments import fitting, marked_offset, put_back, set_aside_bases
@@ -297,6 +297,8 @@ class Recovery:
         found.epochs.truncate_from_end(0 if is_empty else found.end_offset)
         newest = found.snapshots.newest(verified_from)
         producers_from, found.producers = newest or (first_offset, ProducerStates())
+        if self._config.compacts:
+            _end_compacted_transactions(found)
         aborted: list[AbortedTransaction] = []
         if min(producers_from, epochs_from) < found.end_offset:
             aborted = replay(found.history, producers_from, found.producers, found.epochs, epochs_from)
@@ -349,6 +351,16 @@ class Recovery:
             ]
             if known != kept + new:
                 aborted_transactions.rewrite(self._disk, path, kept + new)
+
+
+def _end_compacted_transactions(found: RecoveredLog) -> None:
+    """When the newest snapshot is lost, an older one may have a transaction open whose marker compaction has removed.
+    Its first batch is gone then, too, which it never is while the transaction is open."""
+    for producer_id, state in found.producers.items():
+        start = state.transaction_start
+        batch = found.history.epoch_range_at(start) if start >= found.history.bases[0] else None
+        if batch is not None and batch[1] > start:
+            found.producers.restore(producer_id, state._replace(transaction_start=NO_OFFSET))
 
 
 def _check_last_epochs(epochs: LeaderEpochs, found: RecoveredLog, verified_from: int) -> None:
