@@ -149,7 +149,7 @@ def test_one_invalid_file_stops_all_files(logctl, tmp_path):
     vault(tmp_path, "invalid-c", **{"connector.class": "VaultSorce"})
     error = logctl("connector", "apply", tmp_path, code=1).err
     assert "tasks.max: Invalid value many" in error
-    assert "vault.url: Invalid value https://ann:(not shown)@" in error
+    assert "vault.url: Invalid value (not shown) for configuration" in error
     assert "connector invalid-c: the Connect worker has no plugin VaultSorce" in error
     assert logctl("connector", "list", "invalid-*", "-o", "name").out == ""
 
