@@ -168,3 +168,5 @@ def test_what_may_be_done_is_told_on_demand(node: Assembled) -> None:
     )
     assert asked.topics[0].topic_authorized_operations == 0b110111111000
     assert asked.cluster_authorized_operations == 0b1111110100000
+    absent = named("absent", include_topic_authorized_operations=True, allow_auto_topic_creation=False)
+    assert node.ask(absent, 8).topics[0].topic_authorized_operations == 0b110111111000

@@ -128,7 +128,8 @@ def _asked_topic(
     topic = image.topics.get(name)
     if topic is None:
         code = failures.get(name, why_absent(name))
-        return MetadataResponseTopic(error_code=code, name=name, is_internal=name in INTERNAL_TOPICS)
+        absent = MetadataResponseTopic(error_code=code, name=name, is_internal=name in INTERNAL_TOPICS)
+        return _with_operations(broker, request, absent, name)
     return _described(broker, request, image, topic)
 
 
@@ -143,9 +144,15 @@ def _described(
         topic.name in INTERNAL_TOPICS,
         [_partition(number, partition, alive) for number, partition in topic.partitions.items()],
     )
+    return _with_operations(broker, request, described, topic.name)
+
+
+def _with_operations(
+    broker: Broker, request: Request[MetadataRequest], topic: MetadataResponseTopic, name: str
+) -> MetadataResponseTopic:
     if request.version >= 8 and request.body.include_topic_authorized_operations:
-        described.topic_authorized_operations = broker.operations(request, AclResource.TOPIC, topic.name)
-    return described
+        topic.topic_authorized_operations = broker.operations(request, AclResource.TOPIC, name)
+    return topic
 
 
 def _partition(number: int, partition: PartitionRegistration, alive: set[int]) -> MetadataResponsePartition:
