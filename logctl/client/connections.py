@@ -84,6 +84,14 @@ class Client:
         self._links.clear()
 
     @property
+    def principal(self) -> str | None:
+        """'User:ann' for a login with a user name; None where the broker derives the principal."""
+        from logctl.security.sasl.client import Login
+
+        login = self._access.login
+        return f"User:{login.user}" if isinstance(login, Login) and not login.is_token else None
+
+    @property
     def requests_sent(self) -> int:
         """Of all connections since the client was made, including those for versions and logins."""
         return self._traffic.requests

@@ -54,6 +54,11 @@ class QueryDefinition(NamedTuple):
         return tuple(dict.fromkeys(relation.topic for relation in self.inputs))
 
     @property
+    def topic_rights(self) -> tuple[tuple[str, str], ...]:
+        """The operations and topics that the query uses: ('read', 'orders'), ('write', 'totals')."""
+        return (*(("read", topic) for topic in self.input_topics), ("write", self.sink.topic))
+
+    @property
     def is_insert(self) -> bool:
         """INSERT INTO ... SELECT. Any other query was created together with its sink."""
         return self.statement.lstrip()[:6].upper() == "INSERT"

@@ -125,7 +125,7 @@ FOLDERS = {
         "records": "contexts listings schemas",
         "remote": "access changes contexts listings moves nodes topics",
         "schemas": "changes contexts listings",
-        "sql": "changes contexts groups listings records schemas topics transactions",
+        "sql": "access changes contexts groups listings records schemas topics transactions",
         "state": "access changes configs connectors contexts schemas topics",
         "streams": "changes contexts groups listings topics",
         "tier": "changes configs contexts listings topics",

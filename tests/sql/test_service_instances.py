@@ -6,6 +6,7 @@ from collections import Counter
 from pathlib import Path
 
 import pytest
+from support.command_runner import run_command
 from support.node import running_node
 from support.scram_node import scram_node
 from support.services import PATIENT, kill_everything, logctl, states
@@ -119,16 +120,37 @@ def test_each_missing_right_is_named_and_the_query_goes_on_when_it_is_granted(tm
                 "needs Write on topic filter: topic filter": "--topic filter --operation Write",
             }.items():
                 service.wait_for_log(missing)
+                kind, name, _, operation = permission.split()
+                assert f"acl grant --principal User:sql --operation {operation.lower()} {kind} {name}`" in service.log
                 grant(permission)
             wait_for_result(topics, "filter", ORDERS)
 
 
-def test_up_starts_the_service_with_its_state_in_the_data_folder(tmp_path: Path, monkeypatch) -> None:
+def test_up_starts_the_service_with_its_state_in_the_data_folder_and_its_own_login(tmp_path: Path, monkeypatch) -> None:
+    def rights() -> set[tuple[str, str]]:
+        acls = logctl("acl", "list", "--principal", "User:logctl-sql", "-o", "json").json["acls"]
+        return {(acl["operation"], acl["resource_name"]) for acl in acls if "logctl" not in acl["resource_name"]}
+
+    def query_states() -> dict[str, str]:
+        return {query["sink"]: query["state"] for query in logctl("query", "list", "-o", "json").json["queries"]}
+
     monkeypatch.setenv("LOGCTL_DATA", str(tmp_path / "data"))
     try:
-        logctl("up", "--detach", "--port", 0, "--with", "sql", "-c", "group.initial.rebalance.delay.ms=0", *PATIENT)
+        logctl("up", "--detach", "--secure", "--port", 0, "-c", "group.initial.rebalance.delay.ms=0", *PATIENT)
+        source = "CREATE STREAM s (n INT) WITH (KAFKA_TOPIC='in', VALUE_FORMAT='JSON', PARTITIONS=1)"
+        logctl("query", "apply", f"{source}; CREATE STREAM early AS SELECT * FROM s", *PATIENT)
+        logctl("up", "--detach", "--with", "sql", *PATIENT)
         assert states() == {"sql": "running"}
         assert list((tmp_path / "data/sql").glob("*/1/instance"))
+        assert rights() == {("read", "in"), ("write", "EARLY")}
+
+        logctl("query", "apply", "CREATE STREAM late AS SELECT * FROM s", *PATIENT)
+        logctl("acl", "revoke", "--principal", "User:logctl-sql", "--topic", "LATE", "-y")
+        logctl("up", "--detach", *PATIENT)
+        assert rights() == {("read", "in"), ("write", "EARLY")}  # a definition alone gives no right
+        assert run_command("record", "produce", "in", stdin=b'{"n": 1}').code == 0
+        wait_until(lambda: query_states() == {"EARLY": "running", "LATE": "waiting"}, "the states", PATIENCE_S)
+        wait_until(lambda: logctl("record", "consume", "EARLY").out.strip() == '{"N":1}', "the result", PATIENCE_S)
         logctl("down", *PATIENT)
         assert states() == {}
     finally:

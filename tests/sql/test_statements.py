@@ -554,8 +554,8 @@ def test_the_documented_rights_suffice(operator) -> None:
     rights = {
         ("--topic", DEFINITIONS_TOPIC): "read write describe-configs create",
         ("--transactional-id", definition_store.WRITER_ID): "write",
-        ("--topic", "orders"): "describe",
-        ("--topic", "TOTALS"): "create describe-configs describe",
+        ("--topic", "orders"): "read",
+        ("--topic", "TOTALS"): "create describe-configs write",
     }
     acls = [
         ("--principal", "User:ANONYMOUS", *resource, *(f"--operation={one}" for one in operations.split()), "-y")

@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.access.acl_rules import Filter, Rule, code_of, ineffective, rule_from, word_of
+from logctl.admin.access.sql_service import reach_warnings
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
 from logctl.admin.wording import counted
@@ -123,6 +124,7 @@ class Grant(NamedTuple):
         changes = tuple(Change(_resource(rule), None, _state(rule)) for rule in missing)
         doubts = (f"the ACL '{rule}' may have no effect: {reason}" for rule in missing if (reason := ineffective(rule)))
         warnings = (*doubts, *unmatched_ranges(wanted, snapshot), *_lockouts(missing, present))
+        warnings += tuple(reach_warnings(missing, sorted(present)))
         plan = Plan(f"add {_count(missing or self.rules)}", changes, (), notes, warnings, snapshot.cluster_id)
         return plan._replace(steps=(granting(missing),), wants=_looks(missing)) if missing else plan
 

@@ -16,6 +16,7 @@ from logctl.errors import OperationFailed, UsageError
 from logctl.local import local_nodes
 from logctl.local.start_options import load
 from logctl.security.node_principal import NODE_PRINCIPAL, NODE_RULE
+from logctl.security.secrets import Secret
 
 ADMIN: Final = "admin"
 CERTIFICATE_DAYS: Final = 825
@@ -23,7 +24,11 @@ _LISTENERS: Final = "listener.security.protocol.map"
 
 
 def admin_properties(folder: Path) -> Path:
-    return folder / "tls" / f"{ADMIN}.properties"
+    return login_properties(folder, ADMIN)
+
+
+def login_properties(folder: Path, user: str) -> Path:
+    return folder / "tls" / f"{user}.properties"
 
 
 def is_secured(folder: Path) -> bool:
@@ -42,9 +47,8 @@ def make_files(folder: Path) -> None:
 
 def make_admin(folder: Path) -> None:
     """The first user's properties with a new password, unless they exist. Raises OperationFailed."""
-    path = admin_properties(folder)
-    if not path.exists():
-        _write_properties(path, path.with_name("ca.pem"))
+    if not admin_properties(folder).exists():
+        write_login(folder, ADMIN, new_password())
     make_private(folder)
 
 
@@ -77,17 +81,23 @@ def secured_settings(folder: Path, client_listener: str) -> dict[str, str]:
     return settings
 
 
-def _write_properties(path: Path, trust: Path) -> None:
+def new_password() -> Secret:
     from secrets import token_urlsafe
 
+    return Secret(token_urlsafe(24))
+
+
+def write_login(folder: Path, user: str, password: Secret) -> None:
+    """Write the client properties of a SCRAM user. Raises OperationFailed."""
     from logctl.security.sasl.jaas import SCRAM_MODULE
 
+    path = login_properties(folder, user)
     lines = (
         "security.protocol=SASL_SSL",
         "ssl.truststore.type=PEM",
-        f"ssl.truststore.location={trust}",
+        f"ssl.truststore.location={path.with_name('ca.pem')}",
         "sasl.mechanism=SCRAM-SHA-512",
-        f'sasl.jaas.config={SCRAM_MODULE} required username="{ADMIN}" password="{token_urlsafe(24)}";',
+        f'sasl.jaas.config={SCRAM_MODULE} required username="{user}" password="{password.reveal()}";',
     )
     try:
         local_nodes.write_private(path, "".join(f"{line}\n" for line in lines))

@@ -86,6 +86,8 @@ def name_of(plan: Plan, context: str | None) -> str:
     """What confirms the plan when it is typed: the name of its resource, or of the context when there are several."""
     resources: Sequence[Resource] = [change.resource for change in plan.changes]
     resources = [one for one in resources if one.kind == "mirror-failover"] or resources
+    if any(one.kind == "query" for one in resources):  # the ACLs of the SQL service follow the query
+        resources = [one for one in resources if one.kind != "acl"]
     names = list(dict.fromkeys(_short(one) for one in resources))
     return names[0] if len(names) == 1 else context or "yes"
 

@@ -23,6 +23,7 @@ from logctl.admin.sql.definition_rules import DefinitionEdit, apply_edit, find_q
 from logctl.admin.sql.definition_store import read_definitions, read_statuses
 from logctl.admin.sql.new_queries import QueryStart
 from logctl.admin.sql.query_positions import committed_offsets
+from logctl.admin.sql.query_rights import grant_plan, refuse_author_without_rights, revoke_plan
 from logctl.admin.topics.changes import DeleteTopics
 from logctl.admin.wording import listed
 from logctl.client.deadline import now_ms
@@ -59,6 +60,7 @@ class DropRelation(NamedTuple):
         plans = [*stop_plans(session.cluster, own, session.deadline), edit_plan(edit, definitions)]
         if self.statement.deletes_topic:
             plans.append(_topic_deletion(session, relation, definitions))
+        plans.append(revoke_plan(session.cluster, edit.terminated_queries, definitions, session.deadline))
         return PlannedStatement(sequence_of(title, plans))
 
 
@@ -151,6 +153,7 @@ class TerminateQueries(NamedTuple):
         kept = [query.id for query in queries if self.keeps_job and query.engine == "flink"]
         warnings = [f"the Flink job of query {query_id} is not stopped, and may go on writing" for query_id in kept]
         plans = [*stops, edit_plan(DefinitionEdit(terminated_queries=tuple(ids)), definitions)]
+        plans.append(revoke_plan(session.cluster, ids, definitions, session.deadline))
         return PlannedStatement(sequence_of(_title("terminate", ids), plans, notes, warnings))
 
 
@@ -171,6 +174,7 @@ class RestartQuery(NamedTuple):
             ids = listed([query.id for query in (old, *others)], 5)
             hint = "name one continuous query by its id"
             raise UsageError(f"several continuous queries write to {label(old.sink)}: {ids}", hint)
+        refuse_author_without_rights(session.cluster, [old], session.deadline)
         self._refuse_running(session, old)
         new_queries.existing_topic(session, old.sink.topic)
         topics = {name: new_queries.existing_topic(session, name) for name in old.input_topics}
@@ -189,7 +193,8 @@ class RestartQuery(NamedTuple):
         )
         edit = DefinitionEdit(new_queries=(new,), terminated_queries=(old.id,))
         apply_edit(deepcopy(definitions), edit)
-        plans = [*stop_plans(session.cluster, [old], session.deadline), edit_plan(edit, definitions)]
+        grant = grant_plan(session.cluster, [new], session.deadline)
+        plans = [*stop_plans(session.cluster, [old], session.deadline), grant, edit_plan(edit, definitions)]
         plans += [submit_plan(new)] if new.engine == "flink" else []
         warnings += new_queries.service_warnings(session, [new])
         return PlannedStatement(sequence_of(f"restart query {old.id}", plans, (), warnings))

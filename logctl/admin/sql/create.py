@@ -19,6 +19,7 @@ from logctl.admin.sql.definition_plans import PlannedStatement, edit_plan, obser
 from logctl.admin.sql.definition_rules import DefinitionEdit, apply_edit, find_relation, label, refuse_unreadable
 from logctl.admin.sql.definition_store import read_definitions
 from logctl.admin.sql.query_reads import UNASSIGNED, query_conditions
+from logctl.admin.sql.query_rights import grant_plan, refuse_author_without_rights
 from logctl.admin.sql.registry_schemas import registry_schemas
 from logctl.admin.topics.changes import CreateTopic
 from logctl.client.deadline import now_ms
@@ -106,9 +107,12 @@ class _DefinitionDraft:
 
     def plan(self, title: str) -> Plan:
         self._check_repeated_queries()
-        snapshot = Snapshot(self._session.cluster.cluster_id)
+        cluster, deadline = self._session.cluster, self._session.deadline
+        refuse_author_without_rights(cluster, [*self._unsubmitted, *self._queries], deadline)
+        snapshot = Snapshot(cluster.cluster_id)
         plans = [
             *(topic.plan(snapshot) for topic in self._new_topics.values()),
+            grant_plan(cluster, [*self._queries, *(query for query, _ in self._repeated)], deadline),
             edit_plan(DefinitionEdit(tuple(self._relations), tuple(self._queries)), self._definitions),
             *(submit_plan(query) for query in (*self._unsubmitted, *self._queries) if query.engine == "flink"),
         ]

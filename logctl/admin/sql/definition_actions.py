@@ -11,6 +11,7 @@ from logctl.admin.changes.snapshot import Resource, topics_of
 from logctl.admin.sql.definition_plans import FLINK_JOB, QUERY, relation_resource
 from logctl.admin.sql.definition_rules import DefinitionEdit, DefinitionRecord, apply_edit, label
 from logctl.admin.sql.definition_store import WRITER_ID, read_definitions, update_definitions
+from logctl.admin.sql.query_rights import refuse_author_without_rights, revoke_unused
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
 from logctl.client.topic_table import check_write_rights
@@ -49,6 +50,7 @@ def _edit(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dr
     edit = DefinitionEdit.from_arguments(arguments)
     if dry:
         apply_edit(read_definitions(cluster, deadline), edit)  # an undo or a plan file may break a rule by now
+        refuse_author_without_rights(cluster, edit.new_queries, deadline)
         return _rehearse(cluster, deadline)
     sentences = {
         **{Resource(QUERY, query_id): f"terminated query {query_id}" for query_id in edit.terminated_queries},
@@ -58,6 +60,7 @@ def _edit(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dr
     }
 
     def write() -> None:
+        refuse_author_without_rights(cluster, edit.new_queries, deadline)
         queries = tuple(_with_topic_ids(cluster, query, deadline) for query in edit.new_queries)
         update_definitions(cluster, deadline, partial(apply_edit, edit=edit._replace(new_queries=queries)))
 
@@ -144,6 +147,7 @@ ACTIONS: Final = {
     "edit": _edit,
     "pause": partial(_set_paused, True),
     "resume": partial(_set_paused, False),
+    "revoke": revoke_unused,
     "submit_job": _submit_job,
     "stop_job": _stop_job,
 }

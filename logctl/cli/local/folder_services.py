@@ -132,16 +132,15 @@ def _prepare(wanted: Wanted) -> None:
 
 
 def _start_services(folder: Path, wanted: Wanted, wait_s: float, free_ports: bool) -> None:
-    from logctl.admin.access.secured_folder import admin_properties, is_secured
+    from logctl.admin.access.secured_folder import is_secured
     from logctl.cli.service.background import start_in_background
 
     # Written first: if a service fails to start, the next `logctl up` must try all services again.
     local_nodes.replace_file(folder / SERVICES_FILE, f"{_text(wanted)}\n", 0o644)
-    cluster = ["--bootstrap-server", ",".join(local_nodes.addresses_in(folder))]
-    cluster += ["--command-config", str(admin_properties(folder))] if is_secured(folder) else []
     running = {service.kind: service for service in _services_of(folder) if service.is_running}
     for kind, port in wanted.items():
         metrics = _metrics_options(folder, kind)
+        cluster = _cluster_options(folder, kind, wait_s, is_running=kind in running)
         if kind in running:
             _report_running(running[kind], port, wants_metrics=bool(metrics))
             continue
@@ -170,6 +169,33 @@ def _start_services(folder: Path, wanted: Wanted, wait_s: float, free_ports: boo
                 f"the {service.name} service acts as the user admin, and needs no login from users of this machine: "
                 "any local user can reach the cluster through the service"
             )
+
+
+def _cluster_options(folder: Path, kind: str, wait_s: float, *, is_running: bool) -> list[str]:
+    """The options with which a service reaches the nodes. In a secured folder, the SQL service's login is set up."""
+    from logctl.admin.access.secured_folder import admin_properties, is_secured
+
+    addresses = local_nodes.addresses_in(folder)
+    options = ["--bootstrap-server", ",".join(addresses)]
+    if not is_secured(folder):
+        return options
+    if kind != "sql":
+        return [*options, "--command-config", str(admin_properties(folder))]
+    from logctl.admin.contexts.session import ClusterTarget, open_session
+    from logctl.admin.runner import Origin, plan_change
+    from logctl.admin.sql.service_login import ServiceLogin
+    from logctl.cli.shell.change import carry_out
+    from logctl.cli.shell.change_flags import ChangeFlags
+
+    login = ServiceLogin.of(folder)
+    with open_session(ClusterTarget(options[1], command_config=str(admin_properties(folder))), wait_s) as session:
+        run = plan_change(session, login, Origin("logctl up"))
+        if run.plan.steps or run.plan.warnings:
+            carry_out(run, ChangeFlags(yes=True, command="logctl up"))
+    if is_running and not login.path.exists():
+        warn("the running SQL service keeps its former login: run `logctl service stop sql`, and repeat this command")
+    login.store(addresses)
+    return [*options, "--command-config", str(login.path)]
 
 
 def _metrics_options(folder: Path, kind: str) -> list[str]:

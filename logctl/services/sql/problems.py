@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from pathlib import Path
+from shlex import quote
 from typing import Final, NamedTuple
 
 import duckdb
@@ -32,7 +33,8 @@ class QueryProblem(NamedTuple):
     is_final: bool = False
 
 
-def problem_of(error: Exception, query: QueryDefinition, folder: Path) -> QueryProblem:
+def problem_of(error: Exception, query: QueryDefinition, folder: Path, principal: str | None = None) -> QueryProblem:
+    """`principal`: of the service, where it is known."""
     if isinstance(error, TransactionAbortable):
         error = error.cause
     if isinstance(error, QueryFailed):
@@ -40,7 +42,7 @@ def problem_of(error: Exception, query: QueryDefinition, folder: Path) -> QueryP
     if isinstance(error, OffsetsGone | TopicCreatedAgain):
         return QueryProblem(error.message, restart_advice(query), is_final=True)
     if isinstance(error, LogctlError):
-        return _cluster_problem(error, query)
+        return _missing_right(error, query, principal or "PRINCIPAL") or _cluster_problem(error, query)
     first_line = str(error).partition("\n")[0]
     if is_out_of_memory(error):
         advice = "start the SQL service with a larger --memory; the query then continues where it stopped"
@@ -71,13 +73,6 @@ def restart_advice(query: QueryDefinition) -> str:
 
 def _cluster_problem(error: LogctlError, query: QueryDefinition) -> QueryProblem:
     sink, message = query.sink.topic, error.message
-    rights = {
-        "TOPIC_AUTHORIZATION_FAILED": _topic_right(message, query),
-        "GROUP_AUTHORIZATION_FAILED": f"Read on group {query.group_id}",
-        "TRANSACTIONAL_ID_AUTHORIZATION_FAILED": f"Write on transactional id {query.group_id}",
-    }
-    if isinstance(error, AccessDenied) and error.kafka_name in rights:
-        return QueryProblem(f"the SQL service's Kafka login needs {rights[error.kafka_name]}: {message}", GRANT_ADVICE)
     if error.kafka_name in ("MESSAGE_TOO_LARGE", "RECORD_LIST_TOO_LARGE"):
         return QueryProblem(
             f"a result record of the query is larger than topic {sink} accepts",
@@ -106,9 +101,21 @@ def _cluster_problem(error: LogctlError, query: QueryDefinition) -> QueryProblem
     return QueryProblem(message, error.hint or f"check the brokers with `logctl cluster health`; {_RETRIED}")
 
 
-def _topic_right(message: str, query: QueryDefinition) -> str:
-    """The right on the topic that the refusal names; all rights on topics if it names none."""
-    rights = {topic: f"Read on topic {topic}" for topic in query.input_topics}
-    rights[query.sink.topic] = f"Write on topic {query.sink.topic}"
-    named = _REFUSED_TOPIC.search(message)
-    return rights[named[1]] if named and named[1] in rights else " and ".join(rights.values())
+def _missing_right(error: LogctlError, query: QueryDefinition, principal: str) -> QueryProblem | None:
+    """Names the right on the topic that the refusal names; all rights on topics if it names none."""
+    named = _REFUSED_TOPIC.search(error.message)
+    on_topics = [(operation, "topic", topic) for operation, topic in query.topic_rights]
+    rights = {
+        "TOPIC_AUTHORIZATION_FAILED": [right for right in on_topics if named and right[2] == named[1]] or on_topics,
+        "GROUP_AUTHORIZATION_FAILED": [("read", "group", query.group_id)],
+        "TRANSACTIONAL_ID_AUTHORIZATION_FAILED": [("write", "transactional-id", query.group_id)],
+    }.get(error.kafka_name or "")
+    if not isinstance(error, AccessDenied) or rights is None:
+        return None
+    needed = " and ".join(f"{operation.title()} on {kind.replace('-', ' ')} {name}" for operation, kind, name in rights)
+    commands = " and ".join(
+        f"`logctl acl grant --principal {quote(principal)} --operation {operation} --{kind} {quote(name)}`"
+        for operation, kind, name in rights
+    )
+    advice = f"if the query is meant to have this access, an administrator runs {commands}; {_RETRIED}"
+    return QueryProblem(f"the SQL service's Kafka login needs {needed}: {error.message}", advice)

@@ -127,7 +127,8 @@ class QueryWorker:
             self._announce(None, "the query ran out of memory, and continues with fewer records at a time")
             return
         self.failures += 1
-        problem = problem_of(error, query, self._folder)
+        with self._host.new_client() as client:
+            problem = problem_of(error, query, self._folder, client.principal)
         if problem.is_final and not isinstance(error, LogctlError) and not is_out_of_memory(error):
             self._host.log("error", "".join(traceback.format_exception(error)).rstrip())
         self._enter("failed" if problem.is_final else "waiting", problem.text, problem.advice)

@@ -1,0 +1,41 @@
+"""The principal of the SQL service, and what other principals can reach through the service. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+from typing import Final
+
+from logctl.admin.access.acl_rules import Filter, Rule
+from logctl.admin.wording import listed
+
+SERVICE_USER: Final = "logctl-sql"
+"""`logctl up --secure` creates this user. On any cluster that knows it, plans maintain its rights."""
+SERVICE_PRINCIPAL: Final = f"User:{SERVICE_USER}"
+_WRITES_DEFINITIONS: Final = Filter(
+    resources=(("topic", "_logctl_sql_definitions"),),
+    pattern_type="match",
+    operations=("write", "all"),
+    permission="allow",
+)
+
+
+def definition_writers(rules: Iterable[Rule]) -> list[str]:
+    """The principals that these ACLs allow to write the definitions of queries, also by a prefix or '*'."""
+    return sorted({rule.principal for rule in rules if _WRITES_DEFINITIONS.matches(rule)} - {SERVICE_PRINCIPAL})
+
+
+def reach_warnings(granted: Iterable[Rule], present: Collection[Rule]) -> list[str]:
+    """A warning if the granted ACLs let a principal write definitions, with the topics that this opens."""
+    if not (writers := definition_writers(granted)):
+        return []
+    reach = []
+    for operation in ("read", "write"):
+        rights = Filter((SERVICE_PRINCIPAL,), (), (("topic", None),), "any", (operation, "all"), "allow")
+        topics = [rule.resource for rule in present if rights.matches(rule)]
+        if topics := [topic for topic in topics if not topic.startswith("topic _logctl_sql_")]:
+            reach.append(f"{operation} {listed(topics, 10)}")
+    return [
+        f"with Write on topic _logctl_sql_definitions, {listed(writers)} can end any continuous query, and can have a "
+        "SQL service read and write every topic that the service's login may read and write"
+        + (f"; {SERVICE_PRINCIPAL} may now {', and '.join(reach)}" if reach else "")
+    ]
