@@ -4,12 +4,13 @@
     pytest --no-skips         a skipped test is a failure (continuous integration has everything a test needs)
 
 XDG_STATE_HOME and XDG_CONFIG_HOME name folders that no other test uses and that do not exist before somebody makes
-them: in the test's process and in those it starts.
+them: in the test's process and in those it starts. There, the volume of the temporary folder appears half full.
 """
 
 from __future__ import annotations
 
 import gc
+import importlib
 import itertools
 import os
 import signal
@@ -47,6 +48,15 @@ def pytest_configure(config: pytest.Config) -> None:
     signal.signal(signal.SIGINT, signal.default_int_handler)
     config.add_cleanup(_HOMES.cleanup)
     _use_new_home()
+    _hide_free_space(Path(config.option.basetemp or _HOMES.name).absolute().parent)
+
+
+def _hide_free_space(folder: Path) -> None:
+    """Give the folder's volume a fixed size and usage, in this process and in the Python processes that it starts."""
+    site = Path(__file__).parent / "support" / "site"
+    os.environ["LOGCTL_TESTS_DEVICE"] = str(folder.stat().st_dev)
+    os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, (str(site), os.environ.get("PYTHONPATH"))))
+    importlib.import_module("support.site.sitecustomize")
 
 
 @given(strategies.none())

@@ -379,10 +379,10 @@ def test_lasting_growth_of_other_files_is_not_blamed_on_a_topic():
 
 def test_local_nodes_share_one_volume():
     local = {node: broker._replace(address=Address("127.0.0.1", node)) for node, broker in BROKERS.items()}
-    log_dirs = {node: directory(node, {("orders", 0): MIB}, free=10 * GIB + node) for node in BROKERS}
+    log_dirs = {node: directory(node, {("orders", 0): GIB}, free=10 * GIB + node) for node in BROKERS}
     [cause] = causes(SOUND._replace(brokers=local, log_dirs=log_dirs), retention=RULES)
     assert cause["title"] == "Disk 90% full (brokers 1, 2, 3)"
-    assert cause["detail"] == "partition data takes only 3.0 MiB; 10.0 GiB free on the broker's disk"
+    assert cause["detail"] == "partition data takes only 3.0 GiB; 10.0 GiB free on the broker's disk"
     assert cause["hint"].endswith("leave Kafka's data folders untouched")
 
 

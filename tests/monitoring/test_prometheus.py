@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import re
 import shlex
-import shutil
 from pathlib import Path
 
 import pytest
@@ -69,10 +68,8 @@ def alerts_without_data(prometheus):
 
 
 def active_alerts(prometheus):
-    """Also pending ones. On a machine whose own volume is filling up, the alerts on disks are right."""
-    volume = shutil.disk_usage(".")
-    names = {alert["labels"]["alertname"] for alert in prometheus.alerts()}
-    return {name for name in names if not name.startswith("LogctlDisk") or volume.free > 0.4 * volume.total}
+    """Also pending ones."""
+    return {alert["labels"]["alertname"] for alert in prometheus.alerts()}
 
 
 def check_format(prometheus):

@@ -151,7 +151,14 @@ def health(
     checks: Annotated[tuple[str, ...], Argument("Names of the health checks to run. Default: all.", "CHECK")] = (),
     *,
     wait: Annotated[bool, Argument("Repeat the checks until the cluster is healthy or --timeout expires.")] = False,
-    full: Annotated[int, Argument("Disk usage in percent at which a volume counts as nearly full.", "PERCENT")] = 85,
+    full: Annotated[
+        int,
+        Argument(
+            "Disk usage in percent at which a volume counts as nearly full. From 85 up, a volume with ample room for "
+            "the cluster's data is only noted.",
+            "PERCENT",
+        ),
+    ] = 85,
     transaction_age: Annotated[
         str, Argument("Report transactions that block read_committed consumers and are at least this old.", "DURATION")
     ] = "5m",

@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.causes.evidence import Evidence, RetentionRules
 from logctl.admin.causes.growth import Growth, Shrink, topic_sizes
+from logctl.admin.topics.disk_room import has_ample_room
 from logctl.admin.topics.logdirs import BrokerLogDir
 
 _SOON_S: Final = 3600.0
@@ -56,12 +57,19 @@ class FillingVolume(NamedTuple):
 
 
 def filling_volumes(evidence: Evidence) -> list[FillingVolume]:
-    """The volumes above the threshold, and those that are full within an hour."""
+    """The volumes above the threshold without ample room, and those that are full within an hour."""
     return [
         volume
         for volume in (_volume(evidence, group) for group in _by_file_system(evidence) if _may_fill(evidence, group))
-        if volume.share >= evidence.limits.full_share or _is_full_soon(evidence, volume)
+        if _is_nearly_full(evidence, volume) or _is_full_soon(evidence, volume)
     ]
+
+
+def _is_nearly_full(evidence: Evidence, volume: FillingVolume) -> bool:
+    full_share = evidence.limits.full_share
+    return volume.share >= full_share and not all(
+        has_ample_room(directory, evidence.view.log_dirs, full_share) for directory in volume.directories
+    )
 
 
 def _by_file_system(evidence: Evidence) -> list[list[BrokerLogDir]]:

@@ -12,6 +12,7 @@ from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot
+from logctl.admin.topics.disk_room import spare_bytes
 from logctl.admin.topics.logdirs import BrokerLogDir, describe_log_dirs
 from logctl.admin.topics.min_isr import min_isr_for_checks
 from logctl.client.deadline import Deadline
@@ -63,10 +64,13 @@ def is_open(log_dir: BrokerLogDir) -> bool:
 
 
 def room_of(log_dir: BrokerLogDir) -> int | None:
-    """What its volume takes until only the reserve is free; None if that is not reported."""
+    """What its volume takes until only the reserve is free, or for as long as the volume has ample room for the
+    directory's data; None if that is not reported."""
     if log_dir.total_bytes is None or log_dir.usable_bytes is None:
         return None
-    return log_dir.usable_bytes - log_dir.total_bytes * RESERVE_PERCENT // 100
+    above_reserve = log_dir.usable_bytes - log_dir.total_bytes * RESERVE_PERCENT // 100
+    spare = spare_bytes(log_dir, log_dir.size_bytes)
+    return max(above_reserve, spare) if spare > 0 else above_reserve
 
 
 def room_bytes(log_dirs: Iterable[BrokerLogDir]) -> dict[int, int]:
@@ -90,6 +94,15 @@ def reported_log_dirs(
         return tuple(describe_log_dirs(cluster, deadline.at_most(deadline.timeout_s / 3), brokers, topics).found)
     except LogctlError:
         return ()
+
+
+def present_room_bytes(cluster: Cluster, deadline: Deadline) -> dict[int, int]:
+    """`room_bytes` as the brokers report it now. The sizes of replicas are read only if they can change the result,
+    which is on a volume with less than twice the reserve free."""
+    log_dirs = reported_log_dirs(cluster, deadline, {})
+    if any((one.used_share or 0.0) > 1 - 2 * RESERVE_PERCENT / 100 for one in log_dirs):
+        log_dirs = reported_log_dirs(cluster, deadline)
+    return room_bytes(log_dirs)
 
 
 def observe_facts(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:

@@ -26,7 +26,7 @@ from logctl.admin.balance.waves import ReplicaMove, Wave, busiest_bytes, ingress
 from logctl.admin.changes.executor import Event, ItemFailed, Outcomes, Progressed
 from logctl.admin.moves.auto_throttle import ADJUST_EVERY_S, ClusterStrain, measure_strain, next_rate
 from logctl.admin.moves.estimate import STUCK_AFTER_S
-from logctl.admin.moves.facts import reported_log_dirs, room_bytes
+from logctl.admin.moves.facts import present_room_bytes
 from logctl.admin.moves.gates import disk_gate
 from logctl.admin.moves.monitor import MoveMonitor, RunningMoves
 from logctl.admin.moves.owned_throttles import WaveThrottle
@@ -118,7 +118,7 @@ class _WaveRun:
         self._deadline.extend(_DELETION_DELAY_S)
         backoff = Backoff()
         while True:
-            fitting, never = stages(wave, room_bytes(reported_log_dirs(self._cluster, self._deadline, {})))
+            fitting, never = stages(wave, present_room_bytes(self._cluster, self._deadline))
             closed = next(disk_gate([*never, *(one for later in fitting[1:] for one in later)]), None)
             if closed is None:
                 self._deadline.renew()

@@ -24,6 +24,7 @@ from logctl.admin.moves.throttles import Throttles
 from logctl.admin.nodes.health import LONG_TRANSACTION_MS, RIGHTS, ClusterView, look, missing, unanswered
 from logctl.admin.nodes.quorum import Quorum, QuorumReplica
 from logctl.admin.nodes.rack_spread import crowded_partitions
+from logctl.admin.topics.disk_room import FULL_SHARE, has_ample_room
 from logctl.admin.topics.logdirs import BrokerLogDir
 from logctl.admin.transactions.blocking import BlockingTransaction
 from logctl.admin.wording import NEEDS_RIGHT, counted
@@ -62,7 +63,7 @@ class HealthFinding(NamedTuple):
 class HealthThresholds(NamedTuple):
     """Where a figure becomes a finding."""
 
-    full_share: float = 0.85
+    full_share: float = FULL_SHARE
     critical_share: float = 0.95
     behind_ms: int = 10_000
     behind_records: int = 1_000
@@ -343,25 +344,24 @@ def _missing_brokers(view: ClusterView, limits: HealthThresholds) -> Iterator[_F
 def _log_dirs(view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]:
     yield from _not_looked_at(view)
     unreported = False
-    for broker, directories in sorted(view.log_dirs.items()):
+    for _, directories in sorted(view.log_dirs.items()):
         for one in directories:
             share = one.used_share
             unreported = unreported or (share is None and one.error is None)
             if share is not None and share >= limits.full_share:
-                yield _full(broker, one, share, limits)
+                yield _full(view, one, share, limits)
     if unreported:
         sentence = "not every broker reports how full its disk volumes are; Apache Kafka does so since version 3.3"
         yield _Finding(Severity.INFO, _CLUSTER, sentence)
 
 
-def _full(broker: int, one: BrokerLogDir, share: float, limits: HealthThresholds) -> _Finding:
+def _full(view: ClusterView, one: BrokerLogDir, share: float, limits: HealthThresholds) -> _Finding:
+    subject, sentence = f"broker {one.broker}", f"the volume of {one.path} is {share:.0%} full"
+    if has_ample_room(one, view.log_dirs, limits.full_share):
+        return _Finding(Severity.INFO, subject, f"{sentence}, but has ample room for the cluster's data")
     severity = Severity.CRITICAL if share >= limits.critical_share else Severity.WARNING
-    return _Finding(
-        severity,
-        f"broker {broker}",
-        f"the volume of {one.path} is {share:.0%} full",
-        "a full volume stops the broker: shorten retention, move replicas, or enlarge the volume",
-    )
+    hint = "a full volume stops the broker: shorten retention, move replicas, or enlarge the volume"
+    return _Finding(severity, subject, sentence, hint)
 
 
 def _offline_log_dirs(view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]:
