@@ -23,6 +23,7 @@ _RETRIES: Final = {
 }
 """Enough for a closed connection or a single 503. The broker repeats failed jobs with its own backoff."""
 _NO_TIMEOUT: Final = timedelta(days=7)
+_CHECKSUM_VARIABLE: Final = "AWS_CHECKSUM_ALGORITHM"
 
 
 class BucketClients:
@@ -42,6 +43,9 @@ class BucketClients:
             if "-----BEGIN CERTIFICATE-----" not in self._options["root_certificate"]:
                 message = f"the ca_file {path} in the remote store's URL holds no certificate"
                 raise UsageError(message, "set ca_file to a CA certificate file in PEM format")
+        if url.parameters.get("checksum") == "none" and os.environ.get(_CHECKSUM_VARIABLE):
+            message = f"the remote store's URL has checksum=none, but {_CHECKSUM_VARIABLE} asks for a checksum"
+            raise UsageError(message, f"unset {_CHECKSUM_VARIABLE}, or remove the parameter")
         self._account = url.parameters.get("account") or os.environ.get("AZURE_STORAGE_ACCOUNT_NAME")
         if url.scheme == "az" and not self._account:
             message = f"the remote store's URL {url.place} lacks the Azure storage account name"
@@ -63,7 +67,9 @@ class BucketClients:
         is_virtual, endpoint = parameters.get("path_style") == "false", self.endpoint
         if is_virtual:
             endpoint = endpoint.replace("://", f"://{self._url.bucket}.", 1)
+        checksum = parameters.get("checksum") or os.environ.get(_CHECKSUM_VARIABLE) or "sha256"
         arguments |= {
+            "checksum_algorithm": None if checksum == "none" else checksum,
             "region": parameters.get("region") or arguments["region"] or "us-east-1",
             "endpoint": endpoint,
             "aws_endpoint_url_s3": endpoint,  # or else the environment variable of this name would win

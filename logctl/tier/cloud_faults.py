@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections.abc import Sequence
+from html import unescape
 from typing import Final, NamedTuple
 
 from obstore.exceptions import PermissionDeniedError, UnauthenticatedError
@@ -12,6 +13,8 @@ from logctl.tier.store import StoreFault
 
 _STATUS: Final = re.compile(r"status(?: code)?: (\d{3})\b")
 _CODE: Final = re.compile(r"<Code>([\w.]{1,64})</Code>|\(code: (\w{1,64})\)")
+_MESSAGE: Final = re.compile(r"<Message>([^<\n]+)|([^:\n]+) \(code: \w{1,64}\)")
+_MESSAGE_CHARACTERS: Final = 300
 _NETWORK: Final = (
     (r"TimedOut|timed out|kind: Timeout", "the request timed out"),
     (r"ConnectionRefused|Connection refused", "the connection was refused"),
@@ -47,7 +50,7 @@ class CloudFailure(NamedTuple):
     def is_timeout(self) -> bool:
         return re.search(_NETWORK[0][0], self.text) is not None
 
-    def fault(self, store: str, action: str, secrets: Iterable[str]) -> StoreFault:
+    def fault(self, store: str, action: str, secrets: Sequence[str]) -> StoreFault:
         """`store`: its URL and endpoint. `action`: a noun, such as "an upload"."""
         answer = " ".join(filter(None, (f"HTTP {self.status}" if self.status else "", self.code)))
         if self.code in ("NoSuchBucket", "ContainerNotFound"):
@@ -59,12 +62,15 @@ class CloudFailure(NamedTuple):
         if self.code == "RequestTimeTooSkewed":
             hint = "Set this machine's clock to the correct time"
             return StoreFault(f"The clocks of this machine and of the remote store {store} differ too much", hint)
+        said = self._service_message(secrets)
         if self.is_refusal:
             hint = "Check that the remote store's credentials are valid and may read, write, list and delete objects"
-            return StoreFault(f"The remote store {store} refused {action} ({answer})", hint)
+            return StoreFault(f"The remote store {store} refused {action} ({answer}){said}", hint)
         if answer:
             hint = "Check the remote store's " + ("service status" if self.status >= 500 else "URL and endpoint")
-            return StoreFault(f"The remote store {store} answered {action} with {answer}", hint)
+            if "checksum" in f"{self.code}{said}".lower():
+                hint = "Choose a checksum that the service accepts, in the URL: checksum=sha256, crc64nvme or none"
+            return StoreFault(f"The remote store {store} answered {action} with {answer}{said}", hint)
         for pattern, reason in _NETWORK:
             if re.search(pattern, self.text):
                 hint = "Check the remote store's endpoint, the network, and that the storage service is running"
@@ -72,9 +78,21 @@ class CloudFailure(NamedTuple):
         hint = "Check the remote store's URL and credentials"
         return StoreFault(f"The remote store {store} cannot be used for {action}: {self._first_line(secrets)}", hint)
 
-    def _first_line(self, secrets: Iterable[str]) -> str:
-        text = self.text
-        for secret in secrets:
-            text = text.replace(secret, "...")
+    def _service_message(self, secrets: Sequence[str]) -> str:
+        """The first line of the service's own explanation, behind a colon; empty without one."""
+        found = _MESSAGE.search(self.text)
+        line = _without(unescape(found[1] or found[2].strip()), secrets) if found else ""
+        line = re.sub(r"\?\S+|[\w+/=]{40,}", "...", line)  # signatures and tokens that are not in the settings
+        line = "".join(filter(str.isprintable, line))[:_MESSAGE_CHARACTERS].strip(" .")
+        return f": {line}" if line else ""
+
+    def _first_line(self, secrets: Sequence[str]) -> str:
+        text = _without(self.text, secrets)
         line = re.sub(r"\?\S+|\"[^\"]*\"|<.*", "...", text.partition("\n")[0])  # signatures, values and response bodies
         return "".join(filter(str.isprintable, re.sub(r"^Generic \w+ error: ", "", line)))[:200]
+
+
+def _without(text: str, secrets: Sequence[str]) -> str:
+    for secret in secrets:
+        text = text.replace(secret, "...")
+    return text

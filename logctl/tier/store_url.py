@@ -17,7 +17,7 @@ from logctl.tier import names
 _OF_BUCKETS: Final = ("endpoint", "ca_file", "key_prefix")
 PARAMETERS: Final = {
     "file": ("key_prefix",),
-    "s3": ("region", "path_style", "sse", "sse_kms_key_id", *_OF_BUCKETS),
+    "s3": ("region", "path_style", "sse", "sse_kms_key_id", "checksum", *_OF_BUCKETS),
     "gs": _OF_BUCKETS,
     "az": ("account", *_OF_BUCKETS),
 }
@@ -33,6 +33,7 @@ _VALUES: Final = {
     "path_style": ("true|false", "true or false"),
     "sse": ("AES256|aws:kms|aws:kms:dsse", "AES256, aws:kms or aws:kms:dsse"),
     "sse_kms_key_id": (r"[\w:/-]+", "the id, alias or ARN of a KMS key"),
+    "checksum": ("sha256|crc64nvme|none", "sha256, crc64nvme or none"),
     "ca_file": ("/.+", "the absolute path of a PEM file"),
     "account": ("[a-z0-9]+", "the name of a storage account, in lower-case letters and digits"),
     "key_prefix": (r"(?!(.*/)?(\.\.?)?/)[\w.=:+@/-]+", "a relative path of letters, digits and . _ - = : + @"),

@@ -41,6 +41,8 @@ def _no_cloud(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     ("response", "words"),
     [
         (error(403, "InvalidAccessKeyId", "own-secret\n\x1b[31m"), "refused a read (HTTP 403 InvalidAccessKeyId)"),
+        (error(403, "AccessDenied", "Key own-secret may not read."), "(HTTP 403 AccessDenied): Key ... may not read"),
+        (error(400, "InvalidRequest", "Objects &amp; locks\x1b"), "HTTP 400 InvalidRequest: Objects & locks"),
         (error(400, "ExpiredToken"), "refused a read (HTTP 400 ExpiredToken)"),
         (error(400, "AuthorizationHeaderMalformed"), "is in another region"),
         (error(301, "PermanentRedirect"), "is in another region"),
@@ -53,6 +55,28 @@ def test_an_error_response_becomes_one_sentence(response: Response, words: str) 
         open_store(bucket.url, KEYS).get("key")
     assert type(raised.value) is StoreFault
     assert raised.value.message.endswith(words)
+
+
+@pytest.mark.parametrize("size_bytes", [1, PART_BYTES + 1])
+@pytest.mark.parametrize(
+    ("parameter", "headers"),
+    [("", ["x-amz-checksum-sha256"]), ("&checksum=crc64nvme", ["x-amz-checksum-crc64nvme"]), ("&checksum=none", [])],
+)
+def test_every_part_of_an_upload_has_a_checksum(size_bytes: int, parameter: str, headers: list[str]) -> None:
+    def respond(request: BucketRequest) -> Response | None:
+        is_end = request.method == "POST" and "uploadId" in request.path
+        return (200, b"<Result><ETag>e</ETag></Result>") if is_end else None
+
+    with scripted_bucket(respond) as bucket:
+        open_store(bucket.url + parameter, KEYS).put("key", [bytes(size_bytes)], size_bytes)
+    sent = [[name for name in one.headers if "checksum" in name] for one in bucket.requests if one.method == "PUT"]
+    assert sent == [headers] * (1 + size_bytes // PART_BYTES)
+
+
+def test_a_refused_deletion_keeps_the_message_of_the_service() -> None:
+    refusal = b"<R><Error><Key>prefix/a</Key><Code>AccessDenied</Code><Message>Object is locked</Message></Error></R>"
+    with scripted_bucket(lambda request: (200, refusal)) as bucket, pytest.raises(StoreFault, match="Object is locked"):
+        open_store(bucket.url, KEYS).delete(["a"])
 
 
 def test_a_server_error_is_tried_three_times() -> None:
