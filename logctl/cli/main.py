@@ -43,6 +43,7 @@ COMMANDS: Final = {
     "group": "logctl.cli.group.group",
     "config": "logctl.cli.config.config",
     "connector": "logctl.cli.connector",
+    "tier": "logctl.cli.tier",
     "audit": "logctl.cli.audit",
     "completion": "logctl.cli.completion.completion",
     "context": "logctl.cli.context",

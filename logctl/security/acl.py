@@ -175,6 +175,7 @@ _ROWS: Final[dict[int, tuple[str, str]]] = {
         "DESCRIBE:TOPIC",
         "the response omits unauthorized topics; the remote store's URL and errors need DESCRIBE_CONFIGS:CLUSTER",
     ),
+    20004: ("ALTER:TOPIC", "the text of a storage error needs DESCRIBE_CONFIGS:CLUSTER"),
 }
 
 

@@ -45,7 +45,7 @@ class PartitionSegments:
 
     def apply(self, segment_id: bytes, state: int, segment: RemoteSegment | None) -> None:
         if segment is not None:
-            if segment_id not in self.deleting and not self._is_finished(segment):
+            if segment_id not in self.deleting and not self.is_finished(segment):
                 self.copying[segment_id] = segment
         elif state == _COPY_FINISHED:
             self._finish(segment_id)
@@ -54,7 +54,7 @@ class PartitionSegments:
         elif state == SegmentState.DELETE_FINISHED:
             self.deleting.pop(segment_id, None)
 
-    def _is_finished(self, segment: RemoteSegment) -> bool:
+    def is_finished(self, segment: RemoteSegment) -> bool:
         if not self.finished or self.finished[-1].end_offset < segment.end_offset:
             return False
         first = bisect_left(self.finished, segment.end_offset, key=_END)

@@ -36,3 +36,4 @@ class TierTask(IntEnum):
     DELETION = 4
     METADATA = 5
     SETTINGS = 6
+    CONTINUATION = 7

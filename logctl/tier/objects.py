@@ -5,7 +5,8 @@
     TOPIC-TOPICID/PARTITION/OFFSET-SEGMENTID.rsm-manifest    JSON: where each index lies, and the segment's metadata
 
 The manifest is written last and deleted first, so a segment with a manifest is complete. The plugin's compression and
-encryption are neither written nor read.
+encryption are neither written nor read. The checksums of the indexes lie among the segment's metadata, which the plugin
+writes but never reads; its own manifests, and those of earlier releases, have none.
 """
 
 from __future__ import annotations
@@ -14,11 +15,13 @@ import json
 import re
 from collections.abc import Iterable, Mapping
 from enum import Enum
+from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
 from logctl.tier.names import VERIFY_COMMAND
 from logctl.tier.segment import RemotePartition, RemoteSegment
 from logctl.tier.store import ObjectDamaged, ObjectStore
+from logctl.wire.checksum import crc32c
 from logctl.wire.primitives import uuid_from_text, uuid_text
 
 LOG: Final = ".log"
@@ -28,6 +31,7 @@ CHUNK_BYTES: Final = 4 << 20
 """The unit in which the plugin reads the batches; plain objects have no such structure."""
 VERIFY_HINT: Final = f"Find all damaged objects in the remote store with {VERIFY_COMMAND}"
 _MANIFEST_MAX_BYTES: Final = 4 << 20
+_CHECKSUMS: Final = "indexesCrc32c"
 _TOPIC_FOLDER: Final = re.compile(r"([a-zA-Z0-9._-]+)-([\w-]{22})", re.ASCII)
 
 
@@ -50,6 +54,7 @@ class Manifest(NamedTuple):
 
     segment: RemoteSegment
     indexes: Mapping[IndexKind, tuple[int, int]]
+    checksums: Mapping[IndexKind, int] = MappingProxyType({})
 
 
 def topic_folder(topic: str, topic_id: bytes) -> str:
@@ -78,13 +83,18 @@ def put_segment(
     store: ObjectStore, segment: RemoteSegment, batches: Iterable[bytes], indexes: Mapping[IndexKind, bytes]
 ) -> None:
     """Upload the three objects. Only the transaction index may be absent from `indexes`. Raises StoreFault."""
+    store.put(key_of(segment, LOG), batches, segment.size_bytes)
+    put_indexes(store, segment, indexes)
+
+
+def put_indexes(store: ObjectStore, segment: RemoteSegment, indexes: Mapping[IndexKind, bytes]) -> None:
+    """Upload the joined indexes, and then the manifest. Raises StoreFault."""
     joined, places = b"", {}
     for kind in IndexKind:
         if kind in indexes:
             places[kind] = len(joined), len(indexes[kind])
             joined += indexes[kind]
-    manifest = encode_manifest(Manifest(segment, places))
-    store.put(key_of(segment, LOG), batches, segment.size_bytes)
+    manifest = encode_manifest(Manifest(segment, places, {kind: crc32c(indexes[kind]) for kind in places}))
     store.put(key_of(segment, INDEXES), [joined], len(joined))
     store.put(key_of(segment, MANIFEST), [manifest], len(manifest))
 
@@ -96,12 +106,10 @@ def delete_segments(store: ObjectStore, segments: Iterable[RemoteSegment]) -> No
     store.delete([stem + suffix for stem in stems for suffix in (LOG, INDEXES)])
 
 
-def check_complete(store: ObjectStore, segment: RemoteSegment) -> None:
-    """Raises StoreFault unless the three objects exist with their sizes."""
-    places = manifest_of(store, segment).indexes.values()
-    for suffix, expected in (LOG, segment.size_bytes), (INDEXES, max(map(sum, places))):
-        if (size := store.size(key := key_of(segment, suffix))) != expected:
-            raise damaged(store, key, f"it has {size} bytes instead of {expected}")
+def check_size(store: ObjectStore, key: str, expected_bytes: int) -> None:
+    """Raises StoreFault unless the object exists with this size."""
+    if (size := store.size(key)) != expected_bytes:
+        raise damaged(store, key, f"it has {size} bytes instead of {expected_bytes}")
 
 
 def read_range(store: ObjectStore, key: str, position: int, length: int) -> bytes | memoryview:
@@ -112,17 +120,24 @@ def read_range(store: ObjectStore, key: str, position: int, length: int) -> byte
     return data
 
 
-def read_index(store: ObjectStore, manifest: Manifest, kind: IndexKind) -> bytes:
-    """Empty where the segment has none. Raises StoreFault."""
-    return bytes(read_range(store, key_of(manifest.segment, INDEXES), *manifest.indexes.get(kind, (0, 0))))
+def read_index(store: ObjectStore, manifest: Manifest, kind: IndexKind, *, is_hint: bool = False) -> bytes:
+    """Empty where the segment has none. `is_hint`: the caller checks the entries against the batches, so it can use an
+    index with a wrong checksum. Raises StoreFault."""
+    key = key_of(manifest.segment, INDEXES)
+    data = bytes(read_range(store, key, *manifest.indexes.get(kind, (0, 0))))
+    if not is_hint and kind in manifest.checksums and crc32c(data) != manifest.checksums[kind]:
+        raise damaged(store, key, f"its {kind.value} index does not match its checksum")
+    return data
 
 
-def manifest_of(store: ObjectStore, segment: RemoteSegment) -> Manifest:
-    """Raises StoreFault, also for a manifest that contradicts the segment's metadata."""
+def manifest_of(store: ObjectStore, segment: RemoteSegment, *, is_strict: bool = False) -> Manifest:
+    """Raises StoreFault, also for a manifest that contradicts the segment's metadata. `is_strict`: also in the fields
+    that only a restore needs."""
     manifest = read_manifest(store, key := key_of(segment, MANIFEST))
     stored = manifest.segment
     lacks_aborted = segment.has_aborted and stored.has_aborted and IndexKind.TRANSACTION not in manifest.indexes
-    if (stored.end_offset, stored.size_bytes) != (segment.end_offset, segment.size_bytes) or lacks_aborted:
+    differs = (stored.end_offset, stored.size_bytes) != (segment.end_offset, segment.size_bytes)
+    if differs or lacks_aborted or (is_strict and tuple(stored.epochs) != tuple(segment.epochs)):
         raise damaged(store, key, "it does not match the segment's record in the topic __remote_log_metadata")
     return manifest
 
@@ -168,7 +183,9 @@ def _manifest_in(document: Any) -> Manifest:
         int(metadata["brokerId"]),
         int(metadata["eventTimestampMs"]),
     )
-    return Manifest(segment, {kind: (_count(at["position"]), _count(at["size"])) for kind, at in places.items()})
+    indexes = {kind: (_count(at["position"]), _count(at["size"])) for kind, at in places.items()}
+    checksums = {IndexKind(name): _count(value) for name, value in metadata.get(_CHECKSUMS, {}).items()}
+    return Manifest(segment, indexes, checksums)
 
 
 def _count(value: object) -> int:
@@ -181,6 +198,7 @@ def encode_manifest(manifest: Manifest) -> bytes:
     segment, partition = manifest.segment, manifest.segment.partition
     places = {kind.value: {"position": position, "size": size} for kind, (position, size) in manifest.indexes.items()}
     named = {"topic": partition.topic, "partition": partition.partition}
+    checksums = {kind.value: value for kind, value in manifest.checksums.items()}
     document = {
         "version": "1",
         "chunkIndex": {
@@ -204,6 +222,7 @@ def encode_manifest(manifest: Manifest) -> bytes:
             "eventTimestampMs": segment.event_ms,
             "segmentLeaderEpochs": {str(epoch): first for epoch, first in segment.epochs},
             "txnIdxEmpty": not segment.has_aborted,
+            **({_CHECKSUMS: checksums} if checksums else {}),
         },
     }
     return json.dumps(document, separators=(",", ":")).encode()

@@ -203,15 +203,6 @@ def test_a_crash_during_an_upload_leaves_one_copy(node, jobs):
     assert (starts(node), len(node.store.content), node.read()) == ((0, 3, [0]), 3, values)
 
 
-def test_a_local_segment_stays_while_its_object_is_missing(node):
-    node.tiered(local_retention_bytes="-2")
-    values = node.write(10)
-    del node.store.content[node.store.named(".indexes")[1]]
-    node.configure(local_retention_bytes="1")
-    assert (node.log().local_start_offset, node.read()) == (3, values)
-    assert [failure.task for failure in node.state().failures] == [TierTask.LOCAL_RETENTION]
-
-
 def test_a_full_disk_is_one_error_of_the_local_retention(node):
     node.tiered(local_retention_bytes="-2")
     node.write(4)

@@ -327,6 +327,7 @@ CASES: Final = (
     PermissionCase(
         "ALTER TOPIC orders", TOPIC, "CompactPartitions", 0, {"topics": [{"name": "orders", "partitions": [0]}]}
     ),
+    PermissionCase("ALTER TOPIC orders", TOPIC, "RepairRemoteSegment", 0, {"topic": "orders"}),
 )
 
 

@@ -20,7 +20,7 @@ from support.assembled import Assembled
 from support.group_node import GroupNode
 
 from logctl.engine.simulation.disk import SimulatedDisk
-from logctl.tier.store import ObjectMissing, StoreFault
+from logctl.tier.store import ObjectMissing, StoredObject, StoreFault
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 from logctl.wire.messages.describe_tiered_storage import DescribeTieredStorageRequest
@@ -65,6 +65,9 @@ class DictStore:
         for key in keys:
             self.content.pop(key, None)
 
+    def objects(self, folder):
+        return (StoredObject(key, self.size(key), 0) for key in self.content if key.startswith(f"{folder}/"))
+
     def named(self, suffix=".log"):
         return sorted(key for key in self.content if key.endswith(suffix))
 
@@ -105,6 +108,8 @@ class TierNode(GroupNode):
     def _open(self) -> None:
         self.jobs.clear()
         super()._open()
+        if any(replica.is_held for replica in self.broker.replicas):
+            self.run()  # a client would repeat its request until the remote segments are known
 
     def run(self, ms: int = 0) -> None:
         self.now_ms += ms

@@ -7,6 +7,7 @@ metadata topic of seven partitions.
 from __future__ import annotations
 
 import json
+import re
 from contextlib import suppress
 from pathlib import Path
 from random import Random
@@ -71,7 +72,9 @@ def test_objects_have_the_names_and_the_manifest_that_the_plugin_gives_them(stor
     assert LeaderEpochs.decode(indexes[IndexKind.LEADER_EPOCH]).entries == [(0, 0)]
     assert len(producer_snapshot.decode(indexes[IndexKind.PRODUCER_SNAPSHOT])) == 0
     objects.put_segment(ours := DictStore(), segment, [b"batches"], indexes)
-    assert ours.content == store.content | {APACHE["key"] + objects.LOG: b"batches"}
+    key = APACHE["key"] + objects.MANIFEST
+    ours.content[key], count = re.subn(rb',"indexesCrc32c":{[^}]+}', b"", ours.content[key])
+    assert (ours.content, count) == (store.content | {APACHE["key"] + objects.LOG: b"batches"}, 1)
 
 
 @pytest.mark.parametrize("change", [{"compression": True}, {"encryption": {"dataKey": "k"}}])

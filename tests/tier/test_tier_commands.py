@@ -84,6 +84,7 @@ def test_other_brokers_give_the_same_offsets_and_no_remote_size(logctl, request)
     exact = logctl.tier("orders", "--partitions")
     request.getfixturevalue("without_own_request")
     unknown = ("remote_bytes", "remote_only_bytes", "remote_segments", "backlog_bytes", "backlog_segments")
+    unknown += ("local_only_bytes", "local_only_since_ms")
     assert logctl.tier("orders", "--partitions") == exact | dict.fromkeys(unknown) | {"state": "enabled"}
     assert "records (size not reported) only in remote storage" in logctl.text("topic delete orders --dry-run")
     assert "bytes" not in logctl.text("topic trim orders --before-offset 50 --dry-run")
@@ -328,3 +329,9 @@ def test_a_missing_object_is_an_error_of_every_reader(logctl, bucket) -> None:
         assert "CORRUPT_MESSAGE: the stored records are damaged, or missing in remote storage" in failed.err
     assert logctl("group lag late -o json", code=None).json["groups"][0]["partitions"][0]["lag"] == 40
     assert logctl.tier("holed")["errors"][0]["task"] == "read"
+
+
+def test_enable_warns_of_a_local_size_below_the_segment_size(logctl: TierCommands) -> None:
+    logctl("topic create coarse --config segment.bytes=4MiB")
+    assert "segment.bytes (4.0 MiB)" in logctl.text("tier enable coarse --local-size 2MiB --dry-run")
+    assert "segment.bytes" not in logctl.text("tier enable coarse --local-size 4MiB --dry-run")

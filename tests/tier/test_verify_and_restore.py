@@ -39,7 +39,7 @@ from logctl.admin.tier.restore_writer import PartitionAppender
 from logctl.admin.tier.store_access import reported_url
 from logctl.admin.topics import tier_metadata
 from logctl.errors import OperationFailed, UsageError
-from logctl.tier.objects import MANIFEST
+from logctl.tier.objects import MANIFEST, key_of
 from logctl.tier.store import ObjectStore
 from logctl.wire import records
 
@@ -92,6 +92,46 @@ def test_verify_finds_missing_damaged_and_orphaned_objects(logctl: TierCommands,
     assert re.search("checked: 3 findings.*\nFINDING", logctl.text("tier verify", code=1))
     assert orphan.exists()
     assert "did you mean the topic checked" in logctl.text("tier verify checket", code=1)
+
+
+def test_repair_uploads_local_segments_and_names_the_rest(logctl: TierCommands, address: str, bucket: Path) -> None:
+    values = logctl.fill("mended", 60)
+    logctl("tier enable mended --local-size 1GiB -y")
+    count = len(stored_files(bucket, "mended"))
+    write_values(address, "mended", more := numbered(60, 60))
+    wait_until(lambda: logctl.tier("mended")["remote_segments"] > count + 2, "three more uploads")
+    remote_only, *_, gone, flipped = stored_files(bucket, "mended")[: count + 2]
+    sound = {path: path.read_bytes() for path in (remote_only, gone, flipped)}
+    gone.unlink()
+    flip_byte(flipped, 100)
+    assert "--dry-run requires --repair" in logctl.text("tier verify mended --dry-run", code=2)
+    preview = logctl.text("tier verify mended --repair --dry-run")
+    assert (gone.name in preview, flipped.name in preview, gone.exists()) == (True, True, False)
+    assert "repaired 2 remote segments" in logctl.text("tier verify mended --repair")
+    assert "repair remote segments" in logctl.text("audit list")
+    assert findings(logctl, "mended --read-all") == []
+    assert "no missing or damaged object" in logctl.text("tier repair mended")
+
+    gone.unlink()
+    remote_only.unlink()
+    assert remote_only.name in logctl.text("tier repair mended", code=4)
+    assert remote_only.name in logctl.text("tier repair mended", code=1)
+    remote_only.write_bytes(sound[remote_only])
+    assert {path: path.read_bytes() for path in sound} == sound
+    assert read_values(address, "mended") == values + more
+
+
+def test_repair_believes_only_the_objects_that_it_reads(
+    logctl: TierCommands, address: str, bucket: Path, tmp_path: Path
+) -> None:
+    """The broker's store is sound, and the command reads a copy of it."""
+    create_tiered(address, "copied", local_retention_bytes="-2")
+    write_values(address, "copied", numbered(60))
+    wait_until(lambda: (row := logctl.tier("copied"))["remote_segments"] and not row["backlog_bytes"], "the uploads")
+    folder = stored_files(bucket, "copied")[0].parents[1]
+    shutil.copytree(folder, tmp_path / "copy" / folder.name)
+    (gone := stored_files(tmp_path / "copy", "copied")[0]).unlink()
+    assert gone.name in logctl.text(f"tier repair copied --tier {tmp_path / 'copy'}", code=1)
 
 
 def test_uploads_and_deletions_during_verify_are_no_findings(
@@ -292,3 +332,14 @@ def test_a_restore_that_was_killed_continues(logctl: TierCommands, address: str,
     assert subprocess.run([sys.executable, "-c", program, *line.split()], env=env).returncode == -signal.SIGKILL
     logctl(line)
     assert read_values(address, "killed") == values
+
+
+def test_restore_names_replaced_records_and_can_select_them(logctl: TierCommands, address: str, tmp_path: Path) -> None:
+    made = MadeTopic(tmp_path / "store", "forked")
+    made.put_range(0, 4)
+    key, restore = key_of(made.put_range(4, 8), ""), f"tier restore forked --tier {made.root}"
+    made.put_range(0, 3, [(2, 0)])
+    assert f"--up-to-segment {key}" in logctl.text(f"{restore} --dry-run")
+    logctl(f"{restore} --up-to-segment {key}x", code=2)
+    logctl(f"{restore} --up-to-segment {key}")
+    assert read_values(address, "forked") == [value_of(offset) for offset in range(8)]

@@ -27,6 +27,12 @@ _STORE_HELP = "The remote storage: a folder, or a URL such as s3://BUCKET/PREFIX
 _Store = Annotated[
     str, Argument(_STORE_HELP, "URL", missing="no remote storage was named", missing_hint="add --tier URL")
 ]
+_ReportedStore = Annotated[
+    str | None, Argument("URL or folder of the remote storage. Default: the location that the brokers report.", "URL")
+]
+_ReadAll = Annotated[
+    bool, Argument("Also read the remote segments in full, and check their checksums, offsets and indexes.")
+]
 _StoreSettings = Annotated[
     Mapping[str, str] | None,
     Argument(
@@ -61,20 +67,15 @@ def verify(
     session: Session,
     topics: TieredTopics = (),
     *,
-    tier: Annotated[
-        str | None,
-        Argument("URL or folder of the remote storage. Default: the location that the brokers report.", "URL"),
-    ] = None,
+    tier: _ReportedStore = None,
     tier_config: _StoreSettings = None,
-    read_all: Annotated[
-        bool, Argument("Also read the remote segments in full, and check their checksums, offsets and indexes.")
-    ] = False,
+    read_all: _ReadAll = False,
 ) -> View:
     """Find missing, damaged and orphaned objects, and offsets that are neither local nor in a remote segment.
 
     Compares the store's listing, sizes and manifests with the topic __remote_log_metadata. Uploads and deletions may
-    run meanwhile. Nothing is changed or deleted. The command reads the store itself, with your credentials; a store
-    with its own endpoint, or in Azure, must be named with --tier. --timeout limits each wait, not the whole check.
+    run meanwhile. Nothing is changed without --repair. The command reads the store itself, with your credentials; a
+    store with its own endpoint, or in Azure, must be named with --tier. --timeout limits each wait.
 
     Exits with 0 if nothing was found, 1 after a finding, and 4 if a part could not be checked.
     """
@@ -149,6 +150,27 @@ def disable(
     return _for_each("disable", [DisableTier(topic, delete) for topic in dict.fromkeys(topics)])
 
 
+@change(example={"topics": ["orders"]}, restricted_by=("topics",))
+def repair(
+    topics: TieredTopics = (),
+    *,
+    tier: _ReportedStore = None,
+    tier_config: _StoreSettings = None,
+    read_all: _ReadAll = False,
+) -> Unresolved:
+    """Upload missing and damaged objects again from any replica that still has the segment.
+
+    Verifies the store as `logctl tier verify` does, and reads every segment in full that a broker still has. A broker
+    replaces only faulty objects, and only from an undamaged copy. The command then reads the objects back. It deletes
+    nothing, and cannot be undone. --timeout limits each wait, not the whole repair.
+
+    Exits with 0 if no fault remains, 1 if nothing could be repaired, and 4 if some faults remain.
+    """
+    from logctl.admin.tier.repair import RepairRequest
+
+    return RepairRequest(topics, tier, tier_config or {}, read_all)
+
+
 @change(example={"topic": "orders", "tier": "/mnt/kafka-tier", "name": "orders-restored"})
 def restore(
     topic: Annotated[
@@ -180,6 +202,10 @@ def restore(
     skip_damaged: Annotated[
         bool, Argument("Skip and report missing or damaged remote segments, and offsets that are in no segment.")
     ] = False,
+    up_to_segment: Annotated[
+        tuple[str, ...],
+        Argument("Restore a partition as it was when this segment was uploaded. Default: its newest segment.", "KEY"),
+    ] = (),
 ) -> Unresolved:
     """Copy the uploaded records of a topic from a store into a new topic, in any cluster.
 
@@ -196,14 +222,15 @@ def restore(
     from logctl.admin.topics.changes import CreateTopic
 
     if topic is None:
-        if config or skip_damaged or any(one is not None for one in (name, topic_id, partitions, replication_factor)):
+        others = name, topic_id, partitions, replication_factor
+        if config or skip_damaged or up_to_segment or any(one is not None for one in others):
             raise UsageError(
                 "no topic was named",
                 "name the topic to restore; to list the topics in the remote storage, give only --tier URL",
             )
         return UnnamedRestore(tier, tier_config or {})
     create = CreateTopic(topic if name is None else name, partitions, replication_factor, plain_settings(config or {}))
-    return RestoreRequest(topic, topic_id, tier, tier_config or {}, create, skip_damaged)
+    return RestoreRequest(topic, topic_id, tier, tier_config or {}, create, skip_damaged, up_to_segment)
 
 
 def _for_each(verb: str, operations: list[Operation]) -> Operation:

@@ -61,6 +61,10 @@ _TASKS: Final = {
             "metadata", "reading or writing the metadata of remote segments fails", "Remote log metadata has errors",
             f"check that {METADATA_TOPIC} has leaders, and that the brokers may read and write it",
         ),
+        (
+            "continuation", "a log lacks its remote segments", "Logs cannot continue behind their remote segments",
+            _CHECK_STORE,
+        ),
         ("other", "a task of tiered storage fails", "Tiered storage fails", _CHECK_STORE),
     )
 }  # fmt: skip
@@ -147,7 +151,7 @@ def _failure_findings(subject: str, problems: Sequence[TierProblem]) -> Iterator
         event, first = _TASKS.get(task, _TASKS["other"]), failed[0]
         count = len({problem.place for problem in failed if problem.place is not None})
         where = f" in {counted(count, 'partition')} on {brokers_text({one.broker for one in failed})}" if count else ""
-        is_unreadable = task == "read" or (task == "metadata" and bool(count))
+        is_unreadable = task in ("read", "continuation") or (task == "metadata" and bool(count))
         yield _finding(event, subject, f"{where}: {first.message}", count)._replace(
             severity=Severity.CRITICAL if is_unreadable else Severity.WARNING, hint=first.hint or event.hint
         )

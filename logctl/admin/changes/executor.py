@@ -236,6 +236,7 @@ MODULES: Final = {
     "definition": "logctl.admin.sql.definition_actions",
     "mirror": "logctl.admin.mirrors.actions",
     "restore": "logctl.admin.tier.restore_run",
+    "repair": "logctl.admin.tier.repair",
     "rows": "logctl.admin.sql.insert_values",
     "vote": "logctl.admin.remote.votes",
     "certificate": "logctl.admin.remote.renewal",

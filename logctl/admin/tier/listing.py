@@ -18,8 +18,8 @@ class ListedTierError(TypedDict):
     partition: Annotated[int | None, "the partition whose tiered storage task fails; null: a task of the whole broker"]
     task: Annotated[
         str,
-        "the tiered storage task that fails: upload, local retention, read, follower, deletion, metadata, settings or "
-        "other",
+        "the tiered storage task that fails: upload, local retention, read, follower, deletion, metadata, settings, "
+        "continuation (a leader compares its log with the remote segments) or other",
     ]
     message: Annotated[str, "the last error of the failing tiered storage task"]
     hint: Annotated[str, "how to fix the tiered storage task's error; may be empty"]
@@ -52,6 +52,12 @@ class ListedTier(TypedDict):
     remote_segments: Annotated[int | None, "number of segments in remote storage; null: not reported"]
     backlog_bytes: Annotated[int | None, "size of closed segments not yet in remote storage; null: not reported"]
     backlog_segments: Annotated[int | None, "number of closed segments not yet in remote storage; null: not reported"]
+    local_only_bytes: Annotated[
+        int | None, "size of all segments not yet in remote storage, the active ones included; null: not reported"
+    ]
+    local_only_since_ms: Annotated[
+        int | None, "timestamp of the first batch not yet in remote storage, in ms since 1970; null: none is reported"
+    ]
     waiting_since_ms: Annotated[
         int | None,
         "when the pending upload to remote storage last made progress, in ms since 1970; "
@@ -105,8 +111,9 @@ class OfTieredCluster(OfCluster):
 
 _SUMS: Final = (
     *("local_bytes", "remote_bytes", "remote_only_bytes", "remote_only_records", "remote_segments"),
-    *("backlog_bytes", "backlog_segments"),
+    *("backlog_bytes", "backlog_segments", "local_only_bytes"),
 )
+_EARLIEST: Final = ("waiting_since_ms", "local_only_since_ms")
 _OFFSETS: Final = {
     "START": "start_offset",
     "LOCAL-START": "local_start_offset",
@@ -169,6 +176,8 @@ def _columns(*, of_partitions: bool) -> tuple[Column, ...]:
         count("BACKLOG-SEGMENTS", "backlog_segments", wide=True),
         moment("WAITING-SINCE", "waiting_since_ms", wide=True),
         Column("ERROR", _last_error, wide=True, prose=True),
+        size("LOCAL-ONLY", "local_only_bytes"),
+        moment("LOCAL-ONLY-SINCE", "local_only_since_ms", spare=DETAIL),
     )
 
 
@@ -196,7 +205,7 @@ def _listed(topic: TopicTier, partitions: Sequence[PartitionTier]) -> dict[str, 
         "state": _state(part),
         "uploads": topic.uploads,
         **{field: part.total(field) for field in _SUMS},
-        "waiting_since_ms": min((one.waiting_since_ms for one in partitions if one.waiting_since_ms), default=None),
+        **{field: min(filter(None, (getattr(one, field) for one in partitions)), default=None) for field in _EARLIEST},
         **dict.fromkeys(_OFFSETS.values()),
         **{field: getattr(topic, field) for field in _LIMITS},
         "errors": [_listed_error(problem) for problem in part.problems],

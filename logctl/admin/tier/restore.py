@@ -13,6 +13,7 @@ from logctl.admin.tier.restore_run import KEPT_SETTINGS, check_target, refuse_fa
 from logctl.admin.tier.restore_selection import PartitionSelection, select_records
 from logctl.admin.tier.restore_target import RestoreCheckpoint, TargetRecords, other_records
 from logctl.admin.tier.store_access import open_named_store
+from logctl.admin.tier.store_contents import replaced_text, segment_name
 from logctl.admin.topics.changes import CreateTopic, create
 from logctl.admin.wording import counted, listed
 from logctl.client.names import check_name, near_names
@@ -35,7 +36,8 @@ _WARNINGS_SHOWN: Final = 20
 
 
 class RestoreRequest(NamedTuple):
-    """`create` has the name of the new topic, and the options that were given for it."""
+    """`create` has the name of the new topic, and the options that were given for it. `last_segments`: keys of the
+    segments with which partitions end."""
 
     topic: str
     topic_id: str | None
@@ -43,6 +45,7 @@ class RestoreRequest(NamedTuple):
     store_settings: Mapping[str, str]
     create: CreateTopic
     skip_damaged: bool
+    last_segments: Sequence[str] = ()
 
     def check(self) -> None:
         """Check the arguments without a request to the cluster. Raises UsageError."""
@@ -59,10 +62,7 @@ class RestoreRequest(NamedTuple):
     def resolve(self, session: Session) -> RestoreTopic:
         store = open_named_store(self.url, self.store_settings)
         folder = self._folder(store)
-        with session.front_end.progress() as show:
-            selections = select_records(
-                store, folder, lambda done, of: show(f"read {done:,} of {of:,} manifests of remote segments")
-            )
+        selections = self._select(session, store, folder)
         session.deadline.renew()
         if not self.skip_damaged:
             refuse_faults(selections)
@@ -85,6 +85,24 @@ class RestoreRequest(NamedTuple):
                 self._compare_start(session, store, selection, end)
         session.deadline.renew()
         return RestoreTopic(self, store.url, folder, selections, {}, sum(end for _, end in held.values()))
+
+    def _select(self, session: Session, store: ObjectStore, folder: str) -> list[PartitionSelection]:
+        names = [segment_name(f"{key}.") for key in self.last_segments]
+        chosen = {name.partition: name.stem for name in names if name is not None}
+        with session.front_end.progress() as show:
+            selections = select_records(
+                store,
+                folder,
+                lambda done, of: show(f"read {done:,} of {of:,} manifests of remote segments"),
+                chosen=chosen,
+            )
+        for key, name in zip(self.last_segments, names, strict=True):
+            if name is None or all(one.newest != name.stem for one in selections):
+                raise UsageError(
+                    f"--up-to-segment: {key} is no usable segment in {folder}, or its partition was named twice",
+                    "give the key of one segment for a partition, as the warning of a restore names it",
+                )
+        return selections
 
     def _folder(self, store: ObjectStore) -> str:
         stored = [found for found in map(topic_of_folder, store.folders()) if found is not None]
@@ -208,6 +226,8 @@ def _partition_warnings(selection: PartitionSelection) -> Iterator[str]:
             "because the remote store has no commit or abort marker for them; "
             f"first offset of each transaction: {listed(sorted(one[1] for one in undecided))}"
         )
+    if selection.replaced:
+        yield f"not restored: {replaced_text(selection.replaced)}"
     yield from selection.warnings
 
 

@@ -15,6 +15,7 @@ from logctl.admin.tier import store_contents as contents
 from logctl.admin.tier.store_contents import AbortedRange, SegmentName
 from logctl.tier import objects
 from logctl.tier.objects import Manifest
+from logctl.tier.segment import RemoteSegment
 from logctl.tier.store import ObjectDamaged, ObjectStore
 
 
@@ -38,7 +39,8 @@ class SelectedRange(NamedTuple):
 class PartitionSelection:
     """`undecided`: transactions without a known outcome; their `marker_offset` is where the stored records end.
     `faults`: sentences about records that are lost. `newest`: the stem of the segment whose history counts.
-    `unusable`: the first offset and the end of each segment in `faults`; None if no manifest gives the end."""
+    `unusable`: the first offset and the end of each segment in `faults`; None if no manifest gives the end.
+    `replaced`: the segments with records that the selected history does not have."""
 
     number: int
     newest: str = ""
@@ -49,6 +51,7 @@ class PartitionSelection:
     unusable: list[tuple[int, int | None]] = field(default_factory=list)
     faults: list[str] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
+    replaced: list[RemoteSegment] = field(default_factory=list)
 
     @property
     def size_bytes(self) -> int:
@@ -84,10 +87,15 @@ class _ReadSegment(NamedTuple):
 
 
 def select_records(
-    store: ObjectStore, folder: str, on_read: Callable[[int, int], None], newest: Mapping[int, str] | None = None
+    store: ObjectStore,
+    folder: str,
+    on_read: Callable[[int, int], None],
+    newest: Mapping[int, str] | None = None,
+    chosen: Mapping[int, str] | None = None,
 ) -> list[PartitionSelection]:
-    """For each partition with objects. `newest` repeats an earlier selection in spite of later uploads. `on_read` is
-    called with the number of manifests read, and their total. Raises StoreFault if the store fails."""
+    """For each partition with objects. `newest` repeats an earlier selection in spite of later uploads. `chosen`:
+    the segments with which some partitions end, instead of their newest. `on_read` is called with the number of
+    manifests read, and their total. Raises StoreFault if the store fails."""
     sizes = contents.sizes_in(store, folder)
     names = {one for one in map(contents.segment_name, sizes) if one and (newest is None or one.partition in newest)}
     complete = sorted(name for name in names if name.stem + objects.MANIFEST in sizes)
@@ -95,7 +103,8 @@ def select_records(
     for count, segment in enumerate(contents.in_parallel(lambda name: _read(store, name, sizes), complete), 1):
         read[segment.name.partition].append(segment)
         on_read(count, len(complete))
-    selections = {number: _select(store, number, found, (newest or {}).get(number)) for number, found in read.items()}
+    pinned = newest or chosen or {}
+    selections = {number: _select(store, number, found, pinned.get(number)) for number, found in read.items()}
     for name in sorted(names.difference(complete)):
         # When a selection is repeated, a new segment without a manifest is a later upload.
         if newest is None and name.stem + objects.LOG in sizes:
@@ -152,6 +161,7 @@ def _fill(
         except ObjectDamaged as fault:
             return newest, fault
         selection.ranges, start_offset = _chain(sound.values(), history, end_offset)
+        selection.replaced = contents.replaced((one.segment for one in sound.values()), history, newest.segment)
         if start_offset < selection.extent[0]:
             selection.gaps.append((start_offset, selection.extent[0]))
     aborted = {one.name.stem: one.aborted for one in read}

@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import re
 from collections import deque
-from collections.abc import Callable, Generator, Iterable
+from collections.abc import Callable, Generator, Iterable, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from struct import Struct
 from typing import Final, NamedTuple, TypeVar
 
+from logctl.admin.wording import counted
 from logctl.tier import objects
 from logctl.tier.objects import IndexKind, Manifest
-from logctl.tier.segment import RemoteSegment
+from logctl.tier.segment import Epochs, RemoteSegment
 from logctl.tier.store import ObjectDamaged, ObjectMissing, ObjectStore
 from logctl.wire import records
 from logctl.wire.checksum import crc32c
@@ -211,3 +212,19 @@ def recency(segment: RemoteSegment) -> tuple[int, int, int]:
     """The highest value marks the newest segment. After an unclean election that need not have the highest offset."""
     last_epoch = max((epoch for epoch, first in segment.epochs if first < segment.end_offset), default=-1)
     return last_epoch, segment.end_offset, segment.event_ms
+
+
+def replaced(segments: Iterable[RemoteSegment], history: Epochs, newest: RemoteSegment) -> list[RemoteSegment]:
+    """The segments before `newest` with records that its history does not have, oldest first."""
+    earlier = sorted((one for one in segments if recency(one) < recency(newest)), key=recency)
+    return [one for one in earlier if one.shared_end(history, newest.end_offset) < one.end_offset]
+
+
+def replaced_text(segments: Sequence[RemoteSegment]) -> str:
+    """Of what `replaced` has returned for one partition."""
+    last, first = segments[-1], min(one.start_offset for one in segments)
+    return (
+        f"partition {last.partition.partition} of topic {last.partition.topic} has {counted(len(segments), 'segment')} "
+        f"within offsets {first} to {max(one.end_offset for one in segments) - 1} whose records a later leader has "
+        f"replaced; `logctl tier restore` selects them with --up-to-segment {objects.key_of(last, '')}"
+    )

@@ -11,6 +11,7 @@ from logctl.admin.changes.snapshot import Snapshot, Wants
 from logctl.admin.changes.tier_undo import CONFIGURE, TOTAL_LIMITS
 from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.configs.losses import inherited
+from logctl.admin.listings.units import size_text
 from logctl.admin.tier.listing import limits_text
 from logctl.admin.tier.settings import AS_TOTAL, LOCAL_LIMITS, STORES, tier_of, tier_state
 from logctl.admin.topics.tier_status import COPY_DISABLE, is_true, topic_tier
@@ -171,7 +172,7 @@ class EnableTier(NamedTuple):
         deleted = f"records beyond the total retention ({total}) are deleted from the disks and from remote storage"
         return (
             f"topic {self.topic}: closed segments are uploaded to remote storage; the brokers' disks keep "
-            f"{'all records' if local == 'unlimited' else f'{local} of each partition'}; "
+            f"{'all records' if local == 'unlimited' else f'{local} of each partition, in whole segments'}; "
             f"{'no record is deleted' if total == 'unlimited' else deleted}"
         )
 
@@ -181,6 +182,14 @@ class EnableTier(NamedTuple):
             yield (
                 f"the local retention of topic {self.topic} equals its total retention, "
                 "so uploads to remote storage free no disk space; give --local-retention or --local-size"
+            )
+        segment_bytes = int(after.get("segment.bytes") or 0)
+        if tier.local_retention_bytes is not None and 0 <= tier.local_retention_bytes < segment_bytes:
+            yield (
+                f"the local size of topic {self.topic} ({size_text(tier.local_retention_bytes)}) is below its "
+                f"segment.bytes ({size_text(segment_bytes)}): only closed segments are uploaded and removed, so each "
+                f"partition can keep up to {size_text(segment_bytes)} on the disks alone; lower the segment size with "
+                f"`logctl config set --topic {self.topic} segment.bytes=SIZE`"
             )
 
 

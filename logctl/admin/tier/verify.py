@@ -38,7 +38,7 @@ from logctl.errors import Cancelled, LogctlError, OperationFailed
 from logctl.tier import objects
 from logctl.tier.catalogue import PartitionSegments
 from logctl.tier.names import EARLIEST_LOCAL
-from logctl.tier.segment import RemotePartition, RemoteSegment
+from logctl.tier.segment import Epochs, RemotePartition, RemoteSegment
 from logctl.tier.store import ObjectDamaged, ObjectMissing, ObjectStore
 from logctl.wire.primitives import uuid_text
 
@@ -73,7 +73,7 @@ def verify_tier(
 ) -> View:
     store = open_named_store(url or reported_url(session), settings)
     with session.front_end.progress() as show:
-        verifier = _TierVerifier(session, store, show, read_all)
+        verifier = TierVerifier(session, store, show, lambda segment: read_all)
         items = verifier.verify(patterns)
     not_checked = [] if read_all else [_NOT_READ]
     if verifier.in_progress:
@@ -85,6 +85,8 @@ def verify_tier(
             f"the remote store {store.url} also has {counted(len(others), 'folder')} for topic ids that are not in "
             f"this cluster's metadata, possibly another cluster's: {listed(others)}"
         )
+    if verifier.faulty:
+        session.front_end.note("with --repair, brokers that still have these segments upload the objects again")
     session.deadline.renew()
     also = {"url": store.url, "read_all": read_all, "not_checked": not_checked, "other_folders": others}
     view = VERIFIED_TIERS.view(items, verifier.failures, **also)
@@ -97,15 +99,20 @@ def _is_tiered(topic: Topic) -> bool:
     return (topic.configs or {}).get("remote.storage.enable", "").strip().lower() == "true"
 
 
-class _TierVerifier:
-    def __init__(self, session: Session, store: ObjectStore, show: Callable[[str], None], read_all: bool) -> None:
+class TierVerifier:
+    """`reads` tells whether to read all bytes of a segment. `faulty`: the segments with missing or damaged objects."""
+
+    def __init__(
+        self, session: Session, store: ObjectStore, show: Callable[[str], None], reads: Callable[[RemoteSegment], bool]
+    ) -> None:
+        self.faulty: list[tuple[RemoteSegment, ObjectFaults]] = []
         self.failures: dict[str, LogctlError] = {}
         self.other_folders: list[str] = []
         self.in_progress = 0
         self._session = session
         self._store = store
         self._show = show
-        self._read_all = read_all
+        self._reads = reads
         self._metadata = MetadataFollower(session.cluster, session.deadline, session.timeout_s, show)
         self._partitions: dict[_TopicKey, list[PartitionSegments]] = {}
         self._lock = Lock()
@@ -172,7 +179,7 @@ class _TierVerifier:
     def _check_store(self, checks: Mapping[_TopicKey, _TopicCheck]) -> None:
         partitions = [known for key in checks for known in self._partitions.get(key, ())]
         self._total_segments = sum(len(known.finished) for known in partitions)
-        self._total_bytes = sum(known.size_bytes for known in partitions)
+        self._total_bytes = sum(one.size_bytes for known in partitions for one in known.finished if self._reads(one))
         try:
             for key, check in sorted(checks.items()):
                 self._check_topic(check, self._partitions.get(key, ()))
@@ -191,7 +198,7 @@ class _TierVerifier:
 
         def examine(segment: RemoteSegment) -> ObjectFaults | LogctlError:
             try:
-                return check_segment(self._store, segment, sizes, self._advance if self._read_all else None)
+                return check_segment(self._store, segment, sizes, self._advance if self._reads(segment) else None)
             except objects.TransformedSegment as error:
                 return OperationFailed(error.message, "verify the topic with the tools of its remote storage plugin")
 
@@ -214,7 +221,7 @@ class _TierVerifier:
             self._done_bytes += size_bytes
             if time.monotonic() - self._shown_s >= _PROGRESS_S:
                 self._shown_s = time.monotonic()
-                read = f", {size_text(self._done_bytes)} of {size_text(self._total_bytes)}" if self._read_all else ""
+                read = f", {size_text(self._done_bytes)} of {size_text(self._total_bytes)}" if self._total_bytes else ""
                 self._show(f"checked {self._done_segments:,} of {self._total_segments:,} remote segments{read}")
 
     # -- findings ------------------------------------------------------------------------------------------------------
@@ -224,6 +231,7 @@ class _TierVerifier:
         if topic is not None and _is_tiered(topic) and check.local_starts:
             findings += self._uncovered(check, topic)
         findings += self._orphans(check)
+        self._warn_of_replaced(check)
         if check.error is not None:
             self.failures[check.name] = check.error
         return VerifiedTier(
@@ -245,6 +253,7 @@ class _TierVerifier:
                 check.segments -= 1
                 check.size_bytes -= segment.size_bytes
                 continue
+            self.faulty.append((segment, faults))
             for key, error in faults.items():
                 kind: TierFindingKind = "missing" if isinstance(error, ObjectMissing) else "damaged"
                 problem = error.message.replace(f" in {self._store.url} ", " ")
@@ -275,14 +284,25 @@ class _TierVerifier:
                 start = max(start, end)
 
     def _valid_ranges(self, segments: Sequence[RemoteSegment]) -> list[tuple[int, int]]:
-        """Without the records that an unclean election has replaced."""
+        """Without the records that a later leader has replaced."""
         ends = [segment.end_offset for segment in segments]
+        if (found := self._history(segments)) is not None:
+            ends = [segment.shared_end(found[0], found[1].end_offset) for segment in segments]
+        return [(one.start_offset, end) for one, end in zip(segments, ends, strict=True) if one.start_offset < end]
+
+    def _history(self, segments: Sequence[RemoteSegment]) -> tuple[Epochs, RemoteSegment] | None:
+        """The leader epochs of a partition's newest segment, and that segment; None if all segments have one epoch."""
         if len({segment.last_epoch for segment in segments}) > 1:
             newest = max(segments, key=contents.recency)
             with suppress(ObjectDamaged):  # a finding of its own
-                history = contents.epoch_history(self._store, objects.manifest_of(self._store, newest))
-                ends = [segment.shared_end(history, newest.end_offset) for segment in segments]
-        return [(one.start_offset, end) for one, end in zip(segments, ends, strict=True) if one.start_offset < end]
+                return contents.epoch_history(self._store, objects.manifest_of(self._store, newest)), newest
+        return None
+
+    def _warn_of_replaced(self, check: _TopicCheck) -> None:
+        for known in self._partitions.get((check.name, check.topic_id), ()):
+            found = self._history(known.finished)
+            if found is not None and (replaced := contents.replaced(known.finished, *found)):
+                self._session.front_end.warn(contents.replaced_text(replaced))
 
 
 def _finding(

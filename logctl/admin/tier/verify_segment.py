@@ -28,7 +28,7 @@ def check_segment(
     """`sizes`: the listing. With `on_read` all bytes are read, and it is called with the size of each batch. Raises
     StoreFault if the store fails, and TransformedSegment."""
     try:
-        manifest = objects.manifest_of(store, segment)
+        manifest = objects.manifest_of(store, segment, is_strict=True)
     except objects.TransformedSegment:
         raise
     except ObjectDamaged as error:

@@ -39,7 +39,8 @@ _TASKS: Final = {task.value: task.name.lower().replace("_", " ") for task in Tie
 
 class TierProblem(NamedTuple):
     """A task whose last attempt has failed. `task`: upload, local retention, read, follower, deletion, metadata,
-    settings or other. `place`: None for a task of the whole broker. `since_ms`: the first failure of the series."""
+    settings, continuation or other. `place`: None for a task of the whole broker. `since_ms`: the first failure of the
+    series."""
 
     broker: int
     place: TopicPartition | None
@@ -53,7 +54,8 @@ class PartitionTier(NamedTuple):
     """A partition as its leader reports it. `tiered_end_offset`: the first offset that is not uploaded. `remote_bytes`:
     all uploaded segments; `remote_only_bytes`: those below the local start. The backlog is the closed segments that are
     not uploaded. `is_exact`: the leader reports errors too. `problems`: of all replicas, the leader's first.
-    `shortest`: the highest local start of all replicas, and the bytes below it; None unless all have reported."""
+    `shortest`: the highest local start of all replicas, and the bytes below it; None unless all have reported.
+    `local_only_bytes`: the backlog and the active segment."""
 
     place: TopicPartition
     leader: int | None
@@ -71,6 +73,8 @@ class PartitionTier(NamedTuple):
     is_exact: bool = False
     problems: tuple[TierProblem, ...] = ()
     shortest: tuple[int, int | None] | None = None
+    local_only_bytes: int | None = None
+    local_only_since_ms: int | None = None
 
     def on_shortest_replica(self) -> PartitionTier:
         """With the local start of the replica that has the least on its disk, where that is known."""
@@ -279,7 +283,8 @@ def _reported(
     if all(node in replicas and replicas[node].error_code == errors.NONE for node in assigned):
         least = max(replicas.values(), key=lambda replica: replica.local_start_offset)
         shortest = least.local_start_offset, _known(least.remote_only_bytes)
-    return PartitionTier._make((place, leader, *map(_known, figures), True, problems, shortest))
+    local_only = map(_known, (entry.local_only_bytes, entry.local_only_since_ms))
+    return PartitionTier._make((place, leader, *map(_known, figures), True, problems, shortest, *local_only))
 
 
 def _known(number: int) -> int | None:

@@ -91,6 +91,7 @@ SERVED: Final = (
     20001,  # CompactPartitions
     20002,  # DescribeQuotaUsage
     20003,  # DescribeTieredStorage
+    20004,  # RepairRemoteSegment
 )
 
 SERVED_BY_CONTROLLER: Final = (

@@ -7,11 +7,13 @@ moment, before a segment is removed in favour of its remote copy. It is removed 
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from logctl.engine.log.checkpoints import format_lines, parse_lines
 from logctl.engine.log.disk import Disk
 from logctl.engine.log.producers import ProducerStates
+from logctl.engine.log.segment import Segment
 
 MARK: Final = "remote-log-start-offset"
 
@@ -43,3 +45,21 @@ def remove_mark(disk: Disk, directory: str) -> None:
     """Durable on return. Raises DiskFault."""
     disk.remove(f"{directory}/{MARK}")
     disk.sync_dir(directory)
+
+
+def set_aside_segments(segments: Sequence[Segment], fresh_id: bytes) -> str:
+    """Move the batches of a log that is about to restart into a `*-stray` folder beside it. Returns that folder, or an
+    empty text for a log without batches. A crash leaves the log shorter, without a gap. Raises DiskFault."""
+    filled = [segment for segment in segments if segment.size]
+    if not filled:
+        return ""
+    disk, directory = filled[0].open_files.disk, filled[0].path(".log").rpartition("/")[0]
+    target = f"{directory}.{fresh_id.hex()}-stray"
+    disk.mkdirs(target)
+    disk.sync_dir(directory.rpartition("/")[0])
+    for segment in reversed(segments):
+        segment.release()
+        if disk.exists(path := segment.path(".log")):
+            disk.rename(path, path.replace(directory, target, 1))
+    disk.sync_dir(target)
+    return target

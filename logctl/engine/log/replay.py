@@ -43,13 +43,25 @@ def replay(
 
 
 def replay_producers(
-    file: File, size: int, from_offset: int, producers: ProducerStates, rest: Callable[[int], None]
-) -> None:
-    """Apply the batches of one segment file from `from_offset` on. Raises DiskFault."""
+    file: File,
+    size: int,
+    from_offset: int,
+    producers: ProducerStates,
+    rest: Callable[[int], None],
+    end_offset: int | None = None,
+) -> list[AbortedTransaction]:
+    """Apply the batches of one segment file between these offsets. Returns the transactions that were found aborted.
+    Raises DiskFault."""
+    aborted: list[AbortedTransaction] = []
     for at, header in Scanner(file, 0, size, next_offset=0, check=False).resting(rest):
+        if end_offset is not None and header[0] >= end_offset:
+            break
         if header[0] + header[6] >= from_offset and header[9] >= 0:
-            _apply(producers, file, at, header)
+            completed = _apply(producers, file, at, header)
             producers.commit()
+            if completed is not None and completed.aborted:
+                aborted.append(aborted_entry(producers, completed))
+    return aborted
 
 
 def _apply(producers: ProducerStates, file: File, position: int, header: Header) -> CompletedTransaction | None:

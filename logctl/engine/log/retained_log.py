@@ -100,8 +100,9 @@ class RetainedLog(Appender):
             (large, f"beyond retention.bytes ({self._config.retention_bytes})"),
         ]
 
-    def _facts(self, now_ms: int, config: LogConfig) -> list[retention.SegmentFacts]:
-        """Segments behind the first one that retention.ms keeps count as new, and are not read."""
+    def _facts(self, now_ms: int, config: LogConfig, *, is_local: bool = False) -> list[retention.SegmentFacts]:
+        """Segments behind the first one that retention.ms keeps count as new, and are not read. `is_local`: no record
+        is lost with a segment, so one with a timestamp in the future ages by its file's time (KAFKA-20609)."""
         facts = []
         cutoff_ms = now_ms - config.retention_ms
         may_expire = config.deletes and config.retention_ms >= 0
@@ -109,6 +110,8 @@ class RetainedLog(Appender):
             latest_ms = now_ms
             if may_expire and (end > self.start_offset or segment is self._active):
                 latest_ms = self._latest_ms(segment, cutoff_ms)
+                if is_local and latest_ms > now_ms:
+                    latest_ms = segment.modified_ms()
                 may_expire = latest_ms < cutoff_ms
             facts.append(retention.SegmentFacts(end, segment.staged_size, latest_ms))
         return facts
@@ -179,10 +182,10 @@ class RetainedLog(Appender):
         An active segment that is too old is closed, so that it can be uploaded. Raises DiskFault.
         """
         config = self._config.local
-        facts = self._facts(now_ms, config)
+        facts = self._facts(now_ms, config, is_local=True)
         if retention.by_age(facts, config, now_ms, self.end_offset) == len(facts):
             self.roll(now_ms)
-            facts = self._facts(now_ms, config)
+            facts = self._facts(now_ms, config, is_local=True)
         count = max(retention.by_age(facts, config, now_ms, up_to), retention.by_size(facts, config, up_to))
         return self._history.bases[min(count, len(facts) - 1)]
 
@@ -199,6 +202,19 @@ class RetainedLog(Appender):
         self._remove_segments(count, now_ms)
         removed = f"local files of {count} uploaded segment{'s' * (count != 1)} removed"
         return f"{self.name}: {removed}; the local log now starts at offset {self.local_start_offset}"
+
+    def segments_between(self, start_offset: int, end_offset: int) -> list[tuple[Segment, int]]:
+        """The local segments with batches in this range, each with its end offset."""
+        history = self._history
+        numbers = range(history.index_of(start_offset), history.index_of(end_offset - 1) + 1)
+        found = [(history.segments[at], (history.bases[at + 1 : at + 2] or [self.written_end])[0]) for at in numbers]
+        return [(one, end) for one, end in found if one.size and one.base < end_offset and end > start_offset]
+
+    def producers_before(self, offset: int) -> tuple[int, bytes]:
+        """The offset and the content of the newest producer snapshot that is not above this offset. Raises
+        DiskFault."""
+        found, producers = self._snapshots.newest(offset) or (0, ProducerStates())
+        return found, encode_producers(producers)
 
     def _restore_snapshot(self, count: int) -> None:
         """The producers as of the new local start are needed for uploads and for copies of the log. Their snapshot was

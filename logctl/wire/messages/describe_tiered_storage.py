@@ -13,7 +13,8 @@ class DescribeTieredStorageRequest(Message, api_key=20003, versions="0", flexibl
 
 
 class TierFailure(Struct):
-    task: int = field(INT8, "0+")  # 0 upload, 1 local retention, 2 read, 3 follower, 4 deletion, 5 metadata, 6 settings
+    # 0 upload, 1 local retention, 2 read, 3 follower, 4 deletion, 5 metadata, 6 settings, 7 continuation:
+    task: int = field(INT8, "0+")       # what has failed
     message: str = field(STRING, "0+")  # the last error
     hint: str = field(STRING, "0+")     # what to do; may be empty
     since_ms: int = field(INT64, "0+")  # the first failure of the series; -1 unknown
@@ -35,6 +36,9 @@ class TieredPartitionState(Struct):
     backlog_segments: int = field(INT32, "0+", default=-1)         # their number
     waiting_since_ms: int = field(INT64, "0+", default=-1)         # last progress of the due upload; -1 none is due
     failures: list[TierFailure] = field(array(TierFailure), "0+")  # tasks whose last attempt failed
+    # The local segments that are not uploaded, the active one included, and the timestamp of their first batch:
+    local_only_bytes: int = field(INT64, "0+", tagged="0+", tag=0, default=-1)     # -1 not loaded
+    local_only_since_ms: int = field(INT64, "0+", tagged="0+", tag=1, default=-1)  # -1 none
 
 
 class TieredTopicState(Struct):

@@ -107,6 +107,14 @@ def _stalled_upload(partition: TieredPartition) -> list[TierFailure]:
     return [TierFailure(TierTask.UPLOAD, message, hint, since_ms)]
 
 
+def _awaited_metadata(partition: TieredPartition) -> list[TierFailure]:
+    fault = partition.tier.metadata_fault
+    if not partition.replica.is_held or not fault.message:
+        return []
+    message = f"{partition.key.name} is not served until its log is compared with its remote segments. {fault.message}"
+    return [TierFailure(TierTask.CONTINUATION, message, fault.hint, fault.since_ms)]
+
+
 def _described(broker: Broker, replica: Replica) -> TieredPartitionState:
     try:
         if replica.fenced:
@@ -130,8 +138,9 @@ def _add_remote(state: TieredPartitionState, partition: TieredPartition) -> None
         (TierTask.LOCAL_RETENTION, partition.removal_fault),
         (TierTask.READ, partition.read_fault),
         (TierTask.FOLLOWER, partition.restart_fault),
+        (TierTask.CONTINUATION, partition.continuation.fault),
     ])
-    state.failures += _stalled_upload(partition)
+    state.failures += _stalled_upload(partition) + _awaited_metadata(partition)
     if known is None:
         return
     if remote.holes and partition.replica.is_leader:
@@ -141,3 +150,6 @@ def _add_remote(state: TieredPartitionState, partition: TieredPartition) -> None
     state.tiered_end_offset, state.remote_only_bytes = remote.end_offset, remote.size_below(log.local_start_offset)
     state.remote_bytes, state.remote_segments = known.size_bytes, len(known.finished)
     state.backlog_bytes, state.backlog_segments = sum(backlog), len(backlog)
+    pending = [one for one, _ in log.segments_between(remote.end_offset, log.end_offset)]
+    state.local_only_bytes = sum(one.size for one in pending)
+    state.local_only_since_ms = max(pending[0].earliest_timestamp(), -1) if pending else -1

@@ -69,6 +69,7 @@ class Replica(WatchKey):
         "flush_every_batch",
         "followers",
         "high_watermark",
+        "is_held",
         "isr",
         "known_mark",
         "leader_epoch",
@@ -130,6 +131,8 @@ class Replica(WatchKey):
         self.isr: tuple[int, ...] = ()
         self.size = 1
         self.refusal = errors.NOT_LEADER_OR_FOLLOWER
+        self.is_held = False
+        """This node is the leader, but serves nothing yet (`tiering/continuation.py`)."""
         self.flush_every_batch = flush_every_batch
         self._appends = appends
         self._waiting = waiting
@@ -179,7 +182,7 @@ class Replica(WatchKey):
         self.isr, self.size = partition.isr, len(partition.replicas)
         if begins:
             self._begin_reign()
-        if self.refusal != errors.KAFKA_STORAGE_ERROR:
+        if self.refusal != errors.KAFKA_STORAGE_ERROR and not self.is_held:
             self.refusal = errors.NONE
         self._know_followers(partition, now_ms)
         self.configure()
@@ -208,12 +211,22 @@ class Replica(WatchKey):
         """Another node leads (or none: -1)."""
         if self.leader_epoch != partition.leader_epoch:
             self.followers, self.leader_high_watermark = None, UNKNOWN
-        self.leader_id, self.leader_epoch = partition.leader, partition.leader_epoch
+        self.leader_id, self.leader_epoch, self.is_held = partition.leader, partition.leader_epoch, False
         self.isr, self.size = partition.isr, len(partition.replicas)
         if self.refusal != errors.KAFKA_STORAGE_ERROR:
             self.refusal = errors.NOT_LEADER_OR_FOLLOWER
         self._fail_pending(errors.NOT_LEADER_OR_FOLLOWER)
         self._waiting.stir(self)
+
+    def hold(self) -> None:
+        """Refuse the requests to this leader until `release`, with an error that every client retries."""
+        self.is_held, self.refusal = True, self.refusal or errors.NOT_LEADER_OR_FOLLOWER
+
+    def release(self) -> None:
+        if self.is_held and self.refusal == errors.NOT_LEADER_OR_FOLLOWER:
+            self.refusal = errors.NONE
+            self._waiting.stir(self)
+        self.is_held = False
 
     def _drop_staged(self) -> None:
         """Copies of an earlier leader's that are not in the file yet: nothing was acknowledged for them."""
@@ -279,7 +292,8 @@ class Replica(WatchKey):
 
     def follows_in_sync(self, node_id: int) -> bool:
         """Whether another node leads, and this one (`node_id`) has what its members have."""
-        return self.refusal == errors.NOT_LEADER_OR_FOLLOWER and {self.leader_id, node_id} <= set(self.isr)
+        follows = self.refusal == errors.NOT_LEADER_OR_FOLLOWER and not self.is_held
+        return follows and {self.leader_id, node_id} <= set(self.isr)
 
     @property
     def is_leader(self) -> bool:
@@ -485,10 +499,12 @@ class Replica(WatchKey):
         self.high_watermark = offset
 
     def restart_behind(self, part: RemotePart, now_ms: int) -> None:
-        """The leader has these records only in remote storage. Durable on return. Raises DiskFault."""
+        """The log continues behind these records in remote storage. Durable on return. Raises DiskFault."""
         self._drop_staged()
         self.log.restart_behind(part, self._appends.wall.at(now_ms))
-        self.high_watermark = part.end_offset
+        self.high_watermark = self.epoch_start = part.end_offset
+        if self.followers is not None:
+            self.log.begin_epoch(self.leader_epoch)
 
     # Reading.
 

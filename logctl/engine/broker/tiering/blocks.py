@@ -1,7 +1,7 @@
 """Reading a remote segment in *blocks*: runs of whole, checked batches of about 2 MiB.
 
-The segment's offset index gives the positions at which blocks begin, so several can be read at once. The index has no
-checksum, and is only a hint: each block that is read corrects the offsets of its two boundaries. A block ends early
+The segment's offset index gives the positions at which blocks begin, so several can be read at once. The index may have
+no checksum, and is a hint: each block that is read corrects the offsets of its two boundaries. A block ends early
 where the index is too sparse, or before a damaged batch; the rest becomes a block of its own.
 
 The functions run in jobs; a `SegmentLayout` belongs to the broker's thread once it is read.
@@ -161,7 +161,8 @@ def read_layout(store: ObjectStore, segment: RemoteSegment, rest: Rest) -> Segme
 
 def _layout(store: ObjectStore, manifest: objects.Manifest) -> SegmentLayout:
     segment = manifest.segment
-    offset_index = objects.read_index(store, manifest, IndexKind.OFFSET) if segment.size_bytes > BLOCK_BYTES else b""
+    has_blocks = segment.size_bytes > BLOCK_BYTES
+    offset_index = objects.read_index(store, manifest, IndexKind.OFFSET, is_hint=True) if has_blocks else b""
     layout = SegmentLayout(segment, offset_index, objects.read_index(store, manifest, IndexKind.TRANSACTION))
     if not layout.aborted.fits(segment.start_offset, segment.end_offset):
         raise objects.damaged(store, objects.key_of(segment, objects.INDEXES), "its transaction index is invalid")
@@ -218,7 +219,7 @@ def find_timestamp(
 ) -> Stamp | None:
     """The first record from `start_offset` on whose timestamp is not below this one. Raises StoreFault."""
     manifest = objects.manifest_of(store, segment)
-    layout, times = _layout(store, manifest), objects.read_index(store, manifest, IndexKind.TIMESTAMP)
+    layout, times = _layout(store, manifest), objects.read_index(store, manifest, IndexKind.TIMESTAMP, is_hint=True)
     entries = range(0, len(times) - TIME_ENTRY.size + 1, TIME_ENTRY.size)
     at = bisect_left(entries, timestamp_ms, key=lambda at: TIME_ENTRY.unpack_from(times, at)[0])
     earlier_ms, relative = TIME_ENTRY.unpack_from(times, entries[at - 1]) if at else (-1, -1)
@@ -229,6 +230,11 @@ def find_timestamp(
         if indexed is not None and indexed.max_timestamp == earlier_ms:  # or the index is damaged
             return _search(batches, timestamp_ms, start_offset)
     return _search(_batches_from(store, layout, start_offset, rest), timestamp_ms, start_offset)
+
+
+def batch_at(store: ObjectStore, segment: RemoteSegment, offset: int, rest: Rest) -> memoryview | None:
+    """The first batch with this offset or a later one. Raises StoreFault."""
+    return next(_batches_from(store, read_layout(store, segment, rest), offset, rest), None)
 
 
 def _search(batches: Iterator[memoryview], timestamp_ms: int, start_offset: int) -> Stamp | None:

@@ -39,6 +39,7 @@ class SegmentDeletion:
         self._tier = tier
         self._deleting: set[RemotePartition] = set()
         self._discarded: list[RemoteSegment] = []
+        self._repaired: dict[bytes, RemoteSegment] = {}
         self._discard_fault = TaskFault("Deleting cancelled segment uploads from remote storage", tier.log_event)
         self._noted: dict[RemotePartition, list[RemoteSegment]] = {}
         self._barrier: int | None = None
@@ -110,6 +111,20 @@ class SegmentDeletion:
         """Delete the objects of this node's cancelled upload, which the metadata topic may not list any more."""
         self._discarded.append(segment)
         self.wake()
+
+    def note_repair(self, segment: RemoteSegment) -> None:
+        """This node has put objects of a finished segment, which another node may just have deleted."""
+        self._repaired[segment.segment_id] = segment
+
+    def discard_late_repairs(self) -> None:
+        """Delete the objects of repaired segments once more, after the deletion of these segments has begun."""
+        for segment in list(self._repaired.values()):
+            known = self._tier.reader.segments_of(segment.partition)
+            if known is None or known.is_finished(segment):
+                continue
+            has_topic = segment.partition.topic_id in self._tier.broker.image.topic_names
+            if not has_topic or segment.end_offset <= known.deleted_end:
+                self.discard(self._repaired.pop(segment.segment_id))
 
     def _delete_discarded(self, now_ms: int) -> None:
         fault, store = self._discard_fault, self._tier.store

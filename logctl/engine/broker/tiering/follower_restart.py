@@ -6,16 +6,19 @@ of the end of a remote segment, which that segment's indexes hold:
 1. ListOffsets: where the leader's local log starts.
 2. The first remote segment that ends there or later; with follower.fetch.last.tiered.offset.enable the last one.
 3. OffsetForLeaderEpoch: whether the leader's log has the whole segment. If not, the next segment is tried.
-4. The two indexes are read, and the log restarts behind the segment.
+4. The objects of the follower's own records are checked, and repaired from them: they may be the last good copy.
+5. The two indexes are read, and the log restarts behind the segment.
 
 Any failure ends the attempt; the follower's next fetch begins another.
 """
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.engine.broker.request import TIER_WRITE_LANE
+from logctl.engine.broker.tiering.segment_check import OtherRecords
 from logctl.engine.log import producer_snapshot
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.log.epochs import LeaderEpochs
@@ -24,6 +27,7 @@ from logctl.errors import LogctlError
 from logctl.tier import objects
 from logctl.tier.names import EARLIEST_LOCAL
 from logctl.tier.objects import IndexKind
+from logctl.tier.store import ObjectDamaged
 from logctl.wire import errors
 from logctl.wire.messages.list_offsets import ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic
 from logctl.wire.messages.offset_for_leader_epoch import (
@@ -33,10 +37,10 @@ from logctl.wire.messages.offset_for_leader_epoch import (
 )
 
 if TYPE_CHECKING:
-    from logctl.engine.broker.jobs import Rest
     from logctl.engine.broker.metadata.quorum_channel import Done
     from logctl.engine.broker.tiering.partition import TieredPartition
     from logctl.tier.segment import RemoteSegment
+    from logctl.tier.store import ObjectStore
     from logctl.wire.schema import Message
 
 _TIMEOUT_MS: Final = 30_000
@@ -108,19 +112,28 @@ class FollowerRestart:
         if answer.leader_epoch != segment.last_epoch or answer.end_offset < segment.end_offset:
             self._try_next()
         else:
-            self._partition.tier.checks.submit(lambda rest: self._read(segment, rest), self._restart, self._failed)
+            self._check_from(self._start_offset, segment)
 
-    def _read(self, segment: RemoteSegment, rest: Rest) -> RemotePart:
-        store = self._partition.tier.store
-        manifest = objects.manifest_of(store, segment)
-        try:
-            epochs = LeaderEpochs.decode(objects.read_index(store, manifest, IndexKind.LEADER_EPOCH))
-            producers = producer_snapshot.decode(objects.read_index(store, manifest, IndexKind.PRODUCER_SNAPSHOT))
-            if epochs.at(segment.end_offset - 1) != segment.last_epoch:
-                raise ValueError("the leader epoch index does not match the segment's last leader epoch")
-        except ValueError as problem:
-            raise objects.damaged(store, objects.key_of(segment, objects.INDEXES), str(problem)) from None
-        return RemotePart(self._start_offset, segment.end_offset, epochs.below(segment.end_offset), producers)
+    def _check_from(self, offset: int, behind: RemoteSegment) -> None:
+        """An object that this replica cannot repair does not keep the replica from following."""
+        partition = self._partition
+        if not self._is_current() or partition.refresh() is None:
+            partition.is_restarting = False
+            return
+
+        def checked(end_offset: int, error: LogctlError | None) -> None:
+            if error is None or isinstance(error, ObjectDamaged | OtherRecords):
+                self._check_from(end_offset, behind)
+            else:
+                self._failed(error)
+
+        offset = max(offset, self._replica.log.local_start_offset)
+        piece = next(partition.remote.pieces(offset, behind.end_offset), None)
+        if piece is not None and piece.segment is not None:
+            partition.objects.check(piece.segment, partial(checked, piece.end_offset))
+        else:
+            work = partial(read_remote_part, partition.tier.store, behind, self._start_offset)
+            partition.tier.checks.submit(lambda rest: work(), self._restart, self._failed)
 
     def _restart(self, part: RemotePart) -> None:
         partition, replica, replication = self._partition, self._replica, self._broker.isr_manager
@@ -142,3 +155,16 @@ class FollowerRestart:
     def _failed(self, error: LogctlError) -> None:
         self._partition.is_restarting = False
         self._partition.restart_fault.failed(error, self._broker.clock())
+
+
+def read_remote_part(store: ObjectStore, segment: RemoteSegment, start_offset: int) -> RemotePart:
+    """What a log needs to begin behind this segment. Raises StoreFault."""
+    manifest = objects.manifest_of(store, segment)
+    try:
+        epochs = LeaderEpochs.decode(objects.read_index(store, manifest, IndexKind.LEADER_EPOCH))
+        producers = producer_snapshot.decode(objects.read_index(store, manifest, IndexKind.PRODUCER_SNAPSHOT))
+        if epochs.at(segment.end_offset - 1) != segment.last_epoch:
+            raise ValueError("the leader epoch index does not match the segment's last leader epoch")
+    except ValueError as problem:
+        raise objects.damaged(store, objects.key_of(segment, objects.INDEXES), str(problem)) from None
+    return RemotePart(start_offset, segment.end_offset, epochs.below(segment.end_offset), producers)

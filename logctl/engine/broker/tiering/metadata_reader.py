@@ -2,7 +2,8 @@
 
 Every broker reads all partitions of the topic, as a consumer would: from its own log where it leads, else with one
 fetch at a time for each leader. A partition is *loaded* once it was read up to the high watermark that an established
-leader reported after this node's start. The catalogue then has every event that this node has ever acted on.
+leader reported after this node's start. The catalogue then has every event that this node has ever acted on. It is
+*current* once it has reached a high watermark that was reported after the last call of `catch_up`.
 
 A partition whose log was truncated below what was read, after an unclean election, is read again from its beginning.
 """
@@ -46,13 +47,14 @@ _HINT: Final = f"Check topic {METADATA_TOPIC} with `logctl cluster health`; the 
 
 
 class MetadataPartition:
-    """`position` and `loaded_at` are None until the leader has reported them."""
+    """`position`, `loaded_at` and `current_at` are None until the leader has reported them."""
 
     def __init__(self, number: int) -> None:
         self.number = number
         self.catalogue = SegmentCatalogue()
         self.position: int | None = None
         self.loaded_at: int | None = None
+        self.current_at: int | None = None
         self.last_epoch = -1
         self.retry_ms = 0
         self.failing_since_ms: int | None = None
@@ -64,9 +66,13 @@ class MetadataPartition:
     def is_loaded(self) -> bool:
         return self.position is not None and self.loaded_at is not None and self.position >= self.loaded_at
 
+    @property
+    def is_current(self) -> bool:
+        return self.is_loaded and self.current_at is not None and (self.position or 0) >= self.current_at
+
     def forget(self) -> None:
         self.catalogue = SegmentCatalogue()
-        self.position = self.loaded_at = None
+        self.position = self.loaded_at = self.current_at = None
         self.last_epoch = -1
 
 
@@ -101,6 +107,9 @@ class MetadataReader(Watcher):
         """None until they are loaded."""
         home = self.home_of(partition)
         return home.catalogue[partition] if home is not None and home.is_loaded else None
+
+    def catch_up(self, home: MetadataPartition) -> None:
+        home.current_at, self.due_ms = None, 0
 
     def leader_of(self, home: MetadataPartition) -> int:
         assert self.topic is not None
@@ -186,7 +195,7 @@ class MetadataReader(Watcher):
         assert self.topic is not None
         epochs = {home.number: self.topic.partitions[home.number].leader_epoch for home in homes}
         request: ListOffsetsRequest | FetchRequest
-        if unplaced := [home for home in homes if home.position is None or home.loaded_at is None]:
+        if unplaced := [home for home in homes if home.position is None or home.current_at is None]:
             asked = [
                 ListOffsetsPartition(home.number, epochs[home.number], _EARLIEST if home.position is None else _LATEST)
                 for home in unplaced
@@ -248,14 +257,16 @@ class MetadataReader(Watcher):
     # ---- events ----
 
     def _expect(self, home: MetadataPartition, high_watermark: int) -> None:
-        if home.loaded_at is None:
-            home.loaded_at = high_watermark
-            if home.is_loaded:
+        if home.current_at is None:
+            home.current_at = high_watermark
+            home.loaded_at = high_watermark if home.loaded_at is None else home.loaded_at
+            if home.is_current:
                 self._loaded()
 
     def _apply(self, home: MetadataPartition, batches: bytes | memoryview, end_offset: int | None = None) -> None:
         """Raises WireError for a damaged batch."""
         was_loaded, unconfirmed, apply = home.is_loaded, home.unconfirmed, home.catalogue.apply
+        was_current = home.is_current
         for offset, epoch, value in stored_values(batches, home.position or 0):
             home.position, home.last_epoch = offset + 1, epoch
             try:
@@ -271,7 +282,7 @@ class MetadataReader(Watcher):
                     self._changed(event[0])
         if end_offset is not None:
             home.position = end_offset
-        if home.is_loaded and not was_loaded:
+        if (home.is_loaded, home.is_current) != (was_loaded, was_current):
             self._loaded()
 
     def _report_garbage(self, home: MetadataPartition, offset: int, problem: MalformedMessage) -> None:

@@ -1,8 +1,8 @@
 """One replica of a tiered topic: its remote log, and what its owner does about it from time to time.
 
 The leader uploads (`uploader.py`), applies the total retention, and marks remote segments for deletion. Every replica
-applies the local retention. It removes local segments only after it has seen their objects in the store itself: a node
-with other settings for the store, or without the shared volume, keeps its segments and reports an error.
+applies the local retention. It removes local segments only after it has itself read their records in the store, and
+repairs the objects first if necessary (`object_checks.py`).
 
 A remote segment is marked for deletion only when all in-sync replicas have reported a start offset above it. So no new
 leader needs it, and a leader that was replaced without noticing deletes nothing.
@@ -15,25 +15,25 @@ from functools import partial
 from itertools import islice, takewhile
 from typing import TYPE_CHECKING, Final
 
+from logctl.engine.broker.tiering.continuation import LogContinuation
 from logctl.engine.broker.tiering.faults import TaskFault
+from logctl.engine.broker.tiering.object_checks import ObjectChecks
 from logctl.engine.broker.tiering.remote_log import RemoteLog
 from logctl.engine.broker.tiering.uploader import Uploader
 from logctl.engine.log.disk import DiskFault
 from logctl.errors import LogctlError
 from logctl.tier.events import SegmentState
 from logctl.tier.names import METADATA_TOPIC
-from logctl.tier.objects import check_complete
 from logctl.tier.segment import RemotePartition
 
 if TYPE_CHECKING:
-    from logctl.engine.broker.jobs import Rest
     from logctl.engine.broker.partitions.replica import Replica
     from logctl.engine.broker.tiering.remote_log import RemotePiece
     from logctl.engine.broker.tiering.tiered_storage import TieredStorage
     from logctl.tier.catalogue import PartitionSegments
     from logctl.tier.segment import RemoteSegment
 
-_CHECKED_AT_ONCE: Final = 100
+_CHECKED_AT_ONCE: Final = 10
 _DELETED_AT_ONCE: Final = 1000
 
 
@@ -45,6 +45,8 @@ class TieredPartition:
         self.key = RemotePartition(replica.topic, replica.topic_id, replica.partition)
         self.remote = RemoteLog()
         self.uploader = Uploader(self)
+        self.objects = ObjectChecks(self)
+        self.continuation = LogContinuation(self)
         self.removal_fault = self.new_fault("Removing uploaded local segments of")
         self.read_fault = self.new_fault("Reading remote segments of")
         self.unreadable: tuple[RemoteSegment, Hashable] | None = None
@@ -111,9 +113,10 @@ class TieredPartition:
         if not replica.is_leader or not self.uploads:
             self.uploader.stop()
         known = self.refresh()
-        if known is None or self.tier.writer.is_publishing(self.key):
+        if known is None or replica.is_held or self.tier.writer.is_publishing(self.key):
             return
         if replica.is_leader:
+            self.continuation.abort_lost_transactions()
             if (expired_end := self.remote.expired_end(replica.log, self._wall.at(now_ms))) > replica.log.start_offset:
                 self._begin_at(expired_end, "the earlier remote segments exceed retention.ms or retention.bytes")
                 self.wake()
@@ -161,10 +164,8 @@ class TieredPartition:
         if first is not None and first[1] <= checked_end:
             self._remove_checked(min(end_offset, checked_end), now_ms)
         elif not self._is_checking and not self.wait_for(self.removal_fault, now_ms):
-            pieces = list(islice(remote.pieces(checked_end, end_offset), _CHECKED_AT_ONCE))
             self._is_checking = True
-            done = partial(self._on_checked, remote.generation)
-            self.tier.checks.submit(partial(self._check, pieces), done, self._on_check_failed)
+            self._check(list(islice(remote.pieces(checked_end, end_offset), _CHECKED_AT_ONCE)), 0, remote.generation)
 
     def _remove_checked(self, end_offset: int, now_ms: int) -> None:
         broker, log = self.tier.broker, self.replica.log
@@ -177,26 +178,23 @@ class TieredPartition:
             broker.replicas.retention.purge_later(log)
             self.wake()
 
-    def _check(self, pieces: list[RemotePiece], rest: Rest) -> int:
-        """Returns the end of the pieces before the first incomplete one. Raises StoreFault if that is the first."""
-        for piece in pieces:
-            rest(0)
-            try:
-                if piece.segment is None:
-                    raise self.hole_error(piece)
-                check_complete(self.tier.store, piece.segment)
-            except LogctlError:
-                if piece is pieces[0]:
-                    raise
-                return piece.start_offset
-        return pieces[-1].end_offset
+    def _check(self, pieces: list[RemotePiece], number: int, generation: int) -> None:
+        """Check the pieces from this number on, one after the other, up to the first faulty one."""
+        piece, done = pieces[number], partial(self._on_checked, pieces, number, generation)
+        if piece.segment is None:
+            done(self.hole_error(piece))
+        else:
+            self.objects.check(piece.segment, done)
 
-    def _on_checked(self, generation: int, end_offset: int) -> None:
-        self._is_checking, self._checked = False, (generation, end_offset)
-        self.removal_fault.succeeded()
-        self.wake()
-
-    def _on_check_failed(self, error: LogctlError) -> None:
-        self._is_checking = False
-        self.removal_fault.failed(error, self.tier.broker.clock())
-        self.wake()
+    def _on_checked(self, pieces: list[RemotePiece], number: int, generation: int, error: LogctlError | None) -> None:
+        if error is None:
+            self._checked = generation, pieces[number].end_offset
+            self.removal_fault.succeeded()
+        elif not number:  # otherwise the checked segments are removed first, and the next check begins here
+            self.removal_fault.failed(error, self.tier.broker.clock())
+        is_same_log = self.replica.awake and self.refresh() is not None and self.remote.generation == generation
+        if error is None and is_same_log and number + 1 < len(pieces):
+            self._check(pieces, number + 1, generation)
+        else:
+            self._is_checking = False
+            self.wake()

@@ -8,6 +8,8 @@ compare the two and take the next step, so after a crash or a change of leader n
 - `metadata_reader.py` keeps the catalogue of remote segments, `metadata_writer.py` adds events to it.
 - `remote_log.py` picks the segments of the catalogue that belong to a replica's log.
 - `partition.py` and `uploader.py` upload, and apply the two retentions. `deletion.py` deletes objects.
+- `segment_check.py` compares objects with local segments, and repairs them.
+- `continuation.py` lets a leader's log continue behind the remote segments that it lacks.
 - `remote_reader.py` and `offset_lookup.py` serve clients; `follower_restart.py` starts a new replica.
 
 A partition is visited every remote.log.manager.task.interval.ms, and at once when its events, its leader or its configs
@@ -98,6 +100,8 @@ class TieredStorage:
         self._create_ms = 0
         self._moved_starts: dict[Replica, None] = {}
         self.reader.follow(image.topics.get(METADATA_TOPIC))
+        for replica in filter(self._is_tiered, broker.replicas):
+            self.partition_of(replica).continuation.begin()
 
     def log_event(self, message: str) -> None:
         self.broker.log_event("tier", message)
@@ -132,7 +136,17 @@ class TieredStorage:
                 replica = self.broker.replicas.get(name, number)
                 if replica is not None and (replica in self.partitions or self._is_tiered(replica)):
                     self.wake(replica)
+                    self._note_leader(replica, delta.old)
         self._due.update((replica, None) for replica in self.partitions if replica.removed)
+
+    def _note_leader(self, replica: Replica, old: Image) -> None:
+        """Called before any request can reach a new leader."""
+        if self._is_tiered(replica):
+            topic = old.topic_by_id(replica.topic_id)
+            before = None if topic is None else topic.partitions.get(replica.partition)
+            is_new = before is None and not replica.leader_epoch
+            is_unclean = before is not None and self.broker.node_id not in (*before.isr, *before.elr)
+            self.partition_of(replica).continuation.begin(is_new=is_new, is_unclean=is_unclean)
 
     def _is_tiered(self, replica: Replica) -> bool:
         return not replica.removed and self.broker.replicas.config_of(replica.topic).remote_storage_enable
@@ -202,6 +216,7 @@ class TieredStorage:
 
     def _round(self, now_ms: int) -> None:
         self._due.update(dict.fromkeys([*filter(self._is_tiered, self.broker.replicas), *self.partitions]))
+        self.deletion.discard_late_repairs()
         self.deletion.forget_deleted_topics()
         self.deletion.wake()
         self.remote_reader.blocks.expire(now_ms)
@@ -212,18 +227,22 @@ class TieredStorage:
         if replica.fenced or not self._is_tiered(replica):
             if (partition := self.partitions.pop(replica, None)) is not None:
                 partition.uploader.stop()
+            replica.release()
             return
-        if self.reader.topic is None:
-            self._create_metadata_topic(replica, now_ms)
-        elif self.broker.replicas.retention.may_have_records(replica) or self._has_segments(replica):
-            partition = self.partition_of(replica)
-            _forget_old_faults(partition, now_ms)
-            try:
+        partition = self.partition_of(replica)
+        partition.continuation.begin()
+        try:
+            if replica.is_held:
+                partition.continuation.advance(now_ms)
+            if self.reader.topic is None:
+                self._create_metadata_topic(replica, now_ms)
+            elif self.broker.replicas.retention.may_have_records(replica) or self._has_segments(replica):
+                _forget_old_faults(partition, now_ms)
                 partition.visit(now_ms)
-            except DiskFault as fault:
-                partition.uploader.fault.failed(fault, now_ms)
-            except WireError:
-                pass  # the failure to open the log is in the node's log already
+        except DiskFault as fault:
+            (partition.continuation if replica.is_held else partition.uploader).fault.failed(fault, now_ms)
+        except WireError:
+            pass  # the failure to open the log is in the node's log already
 
     def _has_segments(self, replica: Replica) -> bool:
         known = self.reader.segments_of(self.partition_of(replica).key)
@@ -255,5 +274,7 @@ def _forget_old_faults(partition: TieredPartition, now_ms: int) -> None:
     elif partition.unreadable[0].end_offset <= partition.remote.start_offset:
         partition.unreadable = None
         partition.read_fault.forget()
+    if partition.replica.leader_id != partition.tier.broker.node_id:
+        partition.continuation.fault.forget()
     if partition.tier.broker.node_id in partition.replica.isr:
         partition.restart_fault.forget()
