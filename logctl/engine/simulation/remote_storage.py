@@ -41,11 +41,16 @@ class SimulatedBucket:
         self.deletions = 0
         self.late: dict[str, SimulatedJobs] = {}
         """The segments that got an object after their deletion had begun, and the process that has put it."""
+        self.harmed: dict[str, bytes] = {}
+        """The objects that are lost or damaged, with their former content."""
+        self.read_stems: set[str] = set()
+        """The segments of which a node has asked for an object."""
         self._deleted: set[str] = set()
         self._changed = changed
 
     def put(self, jobs: SimulatedJobs, key: str, content: bytes) -> None:
         self.objects[key] = content
+        self.harmed.pop(key, None)
         if stem_of(key) in self._deleted:
             self.late[stem_of(key)] = jobs
         self._changed(jobs.node_id, f"put {key}")
@@ -54,8 +59,23 @@ class SimulatedBucket:
         self.deletions += 1
         self._deleted.update(map(stem_of, keys))
         for key in keys:
+            self.harmed.pop(key, None)
             if self.objects.pop(key, None) is not None:
                 self._changed(jobs.node_id, f"deleted {key}")
+
+    def harm(self, key: str, random: Random) -> str:
+        """Lose an object, shorten it, or change a byte. Returns which of these it was."""
+        content = self.harmed[key] = self.objects.pop(key)
+        how, at = random.choice(("loses", "shortens", "changes", "changes")), random.randrange(len(content))
+        if how == "shortens":
+            self.objects[key] = content[:at]
+        elif how == "changes":
+            self.objects[key] = content[:at] + bytes([content[at] ^ 0x80]) + content[at + 1 :]
+        return how
+
+    def restore(self, key: str) -> None:
+        """Put a harmed object back, as from a backup."""
+        self.objects[key] = self.harmed.pop(key)
 
 
 class _RequestPending(BaseException):
@@ -174,6 +194,7 @@ class SimulatedJobs:
         return (StoredObject(key, len(content), 0) for key, content in listed if key.startswith(prefix))
 
     def _content(self, key: str) -> bytes:
+        self._bucket.read_stems.add(stem_of(key))
         if key not in self._bucket.objects:
             raise ObjectMissing(self.url, key)
         return self._bucket.objects[key]

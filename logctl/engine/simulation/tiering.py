@@ -2,7 +2,8 @@
 their records in a failing object store (`remote_storage.py`).
 
 Many seeds keep every guarantee, and have transactions. The others may lose committed records, by unclean
-elections or with log.flush.policy=os. The invariants are in `tiering_invariants.py`; two more are checked here:
+elections or with log.flush.policy=os. In any seed, objects may be lost or damaged, and the only replica of a partition
+may lose its folder. The invariants are in `tiering_invariants.py`; two more are checked here:
 
 - *producers*: in the end all replicas have the same sequence numbers, also those that began behind remote segments;
 - *idle*: a node never ticks without pause, and seldom once the clients have stopped.
@@ -24,15 +25,18 @@ from logctl.engine.simulation.client_ledger import InvariantViolation, ensure
 from logctl.engine.simulation.clients import SimulatedClient
 from logctl.engine.simulation.faults import EVENTS
 from logctl.engine.simulation.machine import Machine
-from logctl.engine.simulation.remote_storage import STORE_FAULTS, STORE_URL, SimulatedBucket
+from logctl.engine.simulation.remote_storage import STORE_FAULTS, STORE_URL, SimulatedBucket, stem_of
 from logctl.engine.simulation.storage_clients import IdempotentKeyedProducer
 from logctl.engine.simulation.tiering_clients import BulkProducer, HistoryReader, TieredTopicKeeper, TieringOperator
-from logctl.engine.simulation.tiering_invariants import TieringLedger
+from logctl.engine.simulation.tiering_invariants import TieringLedger, has_whole
 from logctl.engine.simulation.transaction_clients import CommittedReader, TransactionWriter
 from logctl.engine.simulation.transactions import TransactionSimulation
 from logctl.tier.names import METADATA_TOPIC, URL_SETTING
+from logctl.tier.objects import INDEXES, LOG, MANIFEST, key_of
+from logctl.tier.segment import RemotePartition
 
 if TYPE_CHECKING:
+    from logctl.engine.broker.broker import Broker
     from logctl.engine.controller.image import Image
 
 _EVENTS: Final = {**EVENTS, "quiet": 80, "lose logs": 15}
@@ -70,6 +74,8 @@ class TieringSimulation(TransactionSimulation):
         self._crash_after = choose(({}, {"retention": 0.03, "tier": 0.05, "move": 0.05, "store": 0.01}))
         self._crash_at_commit = 0.0
         self._suspend_at_request = choose((0.0, 0.02))
+        self._harm_at_upload = choose((0.0, 0.05, 0.2))
+        self._folder_loss = choose((0.0, 0.3, 1.0))
         self._is_resting = False
         self._block_bytes = choose((400, blocks.BLOCK_BYTES))
         self._ticks: Counter[tuple[int, int]] = Counter()
@@ -79,6 +85,7 @@ class TieringSimulation(TransactionSimulation):
         for machine in self.machines.values():
             machine.bucket = self.bucket
         self.loop.call_later(self.random.uniform(*_STORE_EVENT_S), self._fail_store)
+        self.loop.call_later(self.random.uniform(*_STORE_EVENT_S), self._lose_folder)
 
     def _create_clients(self) -> list[SimulatedClient]:
         self.reassigner = TieringOperator(self, "operator", self.node_ids)
@@ -121,8 +128,49 @@ class TieringSimulation(TransactionSimulation):
     def _store_changed(self, node_id: int, change: str) -> None:
         self.trace.note(self.machines[node_id].name, "store", change)
         self.node_logged(self.machines[node_id], "store")
+        if change.endswith(MANIFEST) and self.random.random() < self._harm_at_upload:
+            delay_s = self.random.choice((0.0, 0.0, 0.3))
+            self.loop.call_later(delay_s, self._harm_object, stem_of(change.rpartition(" ")[2]))
         if self.random.random() < self._suspend_at_request:
             self.machines[node_id].later(0, partial(self._suspend, self.machines[node_id]))
+
+    def _harm_object(self, stem: str) -> None:
+        """Only before a node has read the segment: no node can notice harm between its check and the removal."""
+        key = stem + self.random.choice((LOG, LOG, INDEXES, MANIFEST))
+        if self.recovering or stem in self.bucket.read_stems or key in self.bucket.harmed:
+            return
+        for known in self.ledger.catalogue.values():
+            for segment in (*known.copying.values(), *known.finished[-2:]):
+                if key_of(segment, "") == stem and self.bucket.objects.get(key):
+                    self.ledger.note_harm(segment)
+                    self.trace.note("store", self.bucket.harm(key, self.random), key)
+
+    def _lose_folder(self) -> None:
+        """Of a partition with one replica, and with remote segments."""
+        if self.recovering:
+            return
+        self.loop.call_later(self.random.uniform(*_STORE_EVENT_S), self._lose_folder)
+        image, catalogue = self.invariants.newest, self.ledger.catalogue
+        topics = [] if image is None or self.faults.is_paused else image.topics.values()
+        alone = [one for one in topics if len(one.partitions[0].replicas) == 1 and not one.name.startswith("__")]
+        stored = [one for one in alone if catalogue[RemotePartition(one.name, one.topic_id, 0)].finished]
+        if stored and self.random.random() < self._folder_loss:
+            topic = self.random.choice(stored)
+            machine, folders = self.machines[topic.partitions[0].replicas[0]], [f"{topic.name}-0"]
+            if machine.is_idle:
+                machine.lose(folders)
+                self.invariants.lost(machine.node_id, folders)
+                self.ledger.lost_log((topic.topic_id, 0))
+
+    def _restore_objects(self, brokers: list[Broker]) -> None:
+        """The nodes must repair the segments that all replicas still have. The others come back from a backup."""
+        replicas = [replica for broker in brokers for replica in broker.replicas if replica.awake]
+        for replica in replicas:
+            for segment in self.ledger.harmed_segments(self.ledger.segments_of(replica)):
+                if not has_whole(segment, replica.log):
+                    for key in [key for key in self.bucket.harmed if stem_of(key) == key_of(segment, "")]:
+                        self.bucket.restore(key)
+                        self.trace.note("store", "restores", key)
 
     def _suspend(self, machine: Machine) -> None:
         """Between two requests to the store, often for so long that another node leads when the job goes on."""
@@ -150,13 +198,15 @@ class TieringSimulation(TransactionSimulation):
         super().node_ticked(machine)
 
     def _uneven(self, image: Image) -> str:
+        brokers = [machine.node.broker for machine in self.machines.values() if machine.node is not None]
+        self._restore_objects(brokers)
         if uneven := super()._uneven(image) or self.ledger.leftover(image):
             return uneven
-        for broker in (machine.node.broker for machine in self.machines.values() if machine.node is not None):
+        for broker in brokers:
             for replica in broker.replicas:
                 if replica.log.config.remote_storage_enable:
                     partition = broker.tier.partition_of(replica)
-                    if partition.refresh() is None:
+                    if partition.refresh() is None or replica.is_held:
                         return f"node {broker.node_id} has not loaded the remote segments of {replica.log.name}"
                     if backlog := self.ledger.backlog(replica, partition.remote.end_offset):
                         return f"on node {broker.node_id} {backlog}"
@@ -185,12 +235,13 @@ class TieringSimulation(TransactionSimulation):
         compare()
 
     def _compare_producers(self) -> None:
-        """Only of logs that start at 0: a replica that began later lacks the earlier producers."""
+        """Only of logs from 0 on that have lost nothing: a replica that began later lacks the earlier producers."""
         first: dict[bytes, object] = {}
         nodes = [machine.node for machine in self.machines.values() if machine.node is not None]
         for replica in (replica for node in nodes for replica in node.broker.replicas):
-            log = replica.log
-            if log.config.remote_storage_enable and not self.ledger.start_offset((replica.topic_id, 0)):
+            log, partition = replica.log, (replica.topic_id, 0)
+            is_complete = not self.ledger.start_offset(partition) and not self.ledger.is_lossy(partition)
+            if log.config.remote_storage_enable and is_complete:
                 states = {key: (one.epoch, one.batches[-1][:3]) for key, one in log.producers.items() if one.batches}
                 ensure(
                     first.setdefault(replica.topic_id, states) == states,

@@ -174,7 +174,7 @@ class HistoryReader(SimulatedClient):
         is_kept = any(topic.topic_id == partition[0] for topic in ledger.certain())
         is_kept = is_kept and offset >= max(ledger.start_offset(partition), ledger.cut_at_most.get(partition, 0))
         ensure(
-            code != errors.CORRUPT_MESSAGE or not is_kept,
+            code != errors.CORRUPT_MESSAGE or not is_kept or offset < ledger.harmed_end(partition),
             f"readable: a fetch at offset {offset} of {ledger.name_of(partition)} failed with CORRUPT_MESSAGE",
         )
         return bool(code)

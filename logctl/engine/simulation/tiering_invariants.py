@@ -5,7 +5,10 @@ message of `InvariantViolation` begins with the invariant's name:
 
 - *copied*: each offset that a replica has only remotely is in a finished segment with all three objects, in a batch of
   the replica's own leader epoch;
-- *readable*: a fetch gets the batches that were written, without a gap, and never CORRUPT_MESSAGE;
+- *kept*: a replica that has a whole segment does not remove it while one of its objects is lost or damaged;
+- *continued*: the log of a serving leader does not end below an uploaded segment, so it reuses no stored offset;
+- *readable*: a fetch gets the batches that were written, without a gap, and CORRUPT_MESSAGE only before an object that
+  was lost or damaged;
 - *lookup*: a search by timestamp passes over no record;
 - *early*: the start offset moves only by retention.ms, retention.bytes, DeleteRecords, or when tiering is disabled;
 - *liveness*: after the last fault every closed segment is uploaded, local retention is applied, and the store has
@@ -17,6 +20,7 @@ and its process has ended before it could delete them.
 
 from __future__ import annotations
 
+from collections import ChainMap
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final
 
@@ -45,15 +49,21 @@ _SIZE_ERROR_BYTES: Final = 2 * SEGMENT_BYTES
 @dataclass(slots=True)
 class _Written:
     """Of one partition. `batches`: by leader epoch and base offset. `start_offset`: the highest of all replicas.
-    `forfeited_end`: of the segments that existed while tiering was disabled."""
+    `forfeited_end`: of the segments that existed while tiering was disabled. `harmed_end`: of those with an object that
+    was lost or damaged. `newest`: the last segment that was finished before a later `leader_epoch` was seen."""
 
     batches: dict[tuple[int, int], bytes] = field(default_factory=dict)
     start_offset: int = 0
     forfeited_end: int = 0
+    harmed_end: int = 0
+    leader_epoch: int = -1
+    newest: RemoteSegment | None = None
+    has_lost_log: bool = False
 
 
 class TieringLedger(TransactionLedger):
-    """`loses_records`: unclean elections or flush=os may take committed records of any topic but the internal ones."""
+    """`loses_records`: unclean elections or flush=os may take committed records of any topic but the internal ones. The
+    loss of the only replica's folder takes them from one partition."""
 
     bucket: SimulatedBucket
 
@@ -66,12 +76,31 @@ class TieringLedger(TransactionLedger):
         self._written: dict[Partition, _Written] = {}
         self._noted: dict[Log, tuple[int, int]] = {}
         """The count of truncations and the end offset, when a leader's batches were last noted."""
+        self._removable: dict[Log, tuple[int, int]] = {}
+        """The count of truncations and the first local offset, when the log was last seen."""
         self._checked: dict[Log, object] = {}
         self._contents: dict[bytes, list[tuple[int, int, int]]] = {}
         """By segment id: the leader epoch, base offset and end offset of each batch."""
 
     def is_lossy(self, partition: Partition) -> bool:
-        return self.loses_records and partition[0] in self.topic_ids
+        return (self.loses_records or self._of(partition).has_lost_log) and partition[0] in self.topic_ids
+
+    def lost_log(self, partition: Partition) -> None:
+        """Only what was uploaded is left. Later records may take the offsets of the rest."""
+        self._of(partition).has_lost_log = True
+        self._committed.pop(partition, None)
+        self._markers = {place: kind for place, kind in self._markers.items() if place[0] != partition}
+
+    def note_harm(self, segment: RemoteSegment) -> None:
+        written = self._of((segment.partition.topic_id, segment.partition.partition))
+        written.harmed_end = max(written.harmed_end, segment.end_offset)
+
+    def harmed_end(self, partition: Partition) -> int:
+        return self._of(partition).harmed_end
+
+    def harmed_segments(self, known: PartitionSegments) -> list[RemoteSegment]:
+        stems = set(map(stem_of, self.bucket.harmed))
+        return [segment for segment in known.finished if key_of(segment, "") in stems] if stems else []
 
     def start_offset(self, partition: Partition) -> int:
         return self._of(partition).start_offset
@@ -109,7 +138,7 @@ class TieringLedger(TransactionLedger):
             self.leader_starts[partition] = log.start_offset
         if replica.topic_id in self.gone:
             return
-        if not self.loses_records:
+        if not self.is_lossy(partition):
             super().observe(replica, cleaner_offset)
         elif replica.is_leader:
             self.shown_end[partition] = replica.high_watermark
@@ -122,6 +151,8 @@ class TieringLedger(TransactionLedger):
                 )
         written.start_offset = max(written.start_offset, log.start_offset)
         known = self.segments_of(replica)
+        self._check_continued(replica, known, written)
+        self._check_kept(log, known, max(written.start_offset, written.forfeited_end))
         state = log.local_start_offset, log.cut_count, known.removals, self.bucket.deletions
         if log.has_remote_mark and self._checked.get(log) != state:
             self._checked[log] = state
@@ -145,6 +176,36 @@ class TieringLedger(TransactionLedger):
         else:
             super()._check_expiry(partition, log, committed)
 
+    def _check_continued(self, replica: Replica, known: PartitionSegments, written: _Written) -> None:
+        """A deposed leader may finish an upload after the next leader has begun; such a segment does not count."""
+        log, newest = replica.log, written.newest
+        written.leader_epoch = max(written.leader_epoch, replica.leader_epoch)
+        if not replica.is_leader or replica.leader_epoch < written.leader_epoch or not known.finished:
+            return
+        if newest is not None and newest.end_offset > max(log.end_offset, written.forfeited_end):
+            ensure(
+                not known.is_finished(newest),
+                f"continued: {log.path} is served and ends at offset {log.end_offset}, but remote storage has its "
+                f"records up to offset {newest.end_offset}",
+            )
+        if _is_in(known.finished[-1], log):
+            written.newest = known.finished[-1]
+
+    def _check_kept(self, log: Log, known: PartitionSegments, start_offset: int) -> None:
+        cut_count, base = self._removable.get(log, (-1, 0))
+        self._removable[log] = log.cut_count, log.segments[0].base
+        if cut_count != log.cut_count or base == log.segments[0].base:
+            return
+        whole = [one for one in known.finished if _is_in(one, log)]
+        harmed = self.harmed_segments(known)
+        for segment in (one for one in harmed if one in whole and max(base, start_offset) <= one.start_offset):
+            offset = segment.start_offset
+            has_other = any(one.start_offset <= offset < one.end_offset and one not in harmed for one in whole)
+            ensure(
+                offset >= log.segments[0].base or has_other,
+                f"kept: {log.path} has removed its copy of {key_of(segment, '')}, which has a lost or damaged object",
+            )
+
     def _check_copies(self, log: Log, known: PartitionSegments, offset: int) -> None:
         if not any(topic.topic_id == known.partition.topic_id for topic in self.certain()):
             return
@@ -159,8 +220,8 @@ class TieringLedger(TransactionLedger):
         )
 
     def _content_of(self, segment: RemoteSegment) -> list[tuple[int, int, int]]:
-        """Empty for an incomplete segment."""
-        stem, objects = key_of(segment, ""), self.bucket.objects
+        """Empty for an incomplete segment. An object that the simulation has harmed counts as it was."""
+        stem, objects = key_of(segment, ""), ChainMap(self.bucket.harmed, self.bucket.objects)
         if any(stem + suffix not in objects for suffix in (LOG, INDEXES, MANIFEST)):
             return []
         if segment.segment_id not in self._contents:
@@ -233,3 +294,12 @@ class TieringLedger(TransactionLedger):
         listed.update(stem for stem, jobs in self.bucket.late.items() if not jobs.loop.alive)
         orphans = (key for key in self.bucket.objects if stem_of(key) not in listed)
         return next((f"object {key}, which belongs to no remote segment, was not deleted" for key in orphans), "")
+
+
+def _is_in(segment: RemoteSegment, log: Log) -> bool:
+    return segment.shared_end(log.epochs.entries, log.end_offset) == segment.end_offset
+
+
+def has_whole(segment: RemoteSegment, log: Log) -> bool:
+    """Whether the log has all records of the segment on its disk."""
+    return log.segments[0].base <= segment.start_offset and _is_in(segment, log)
