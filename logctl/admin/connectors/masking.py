@@ -23,7 +23,8 @@ _SECRET_NAME: Final = re.compile(
 )
 _QUANTITIES: Final = """
 attempts backoff bytes capacity count days delay factor hours interval length level limit max millis min minutes ms
-partitions port records requests retries rows s scale sec seconds secs size tasks threads threshold timeout version
+partitions port rate records requests retries rows s scale sec seconds secs size tasks threads threshold timeout
+version
 """
 _PLAIN_SETTINGS: Final = """
 acks action behavior blacklist bucket catalog charset class classes codec collection collections column columns
