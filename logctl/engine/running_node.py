@@ -10,12 +10,11 @@ import socket
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from random import randrange
-from threading import Event, Thread
+from threading import Thread
 from typing import TYPE_CHECKING, Final
 
 from logctl.engine.broker.metadata.broker_lifecycle import Stage
 from logctl.engine.broker.metadata.snapshot_policy import SnapshotTask
-from logctl.engine.broker.partitions.damaged_replicas import DamagedReplica, look_over_all
 from logctl.engine.broker.partitions.log_cleaner import CleaningTask, Outcome
 from logctl.engine.components import NodeComponents
 from logctl.engine.config.settings import ListenerAddress, Settings
@@ -29,6 +28,7 @@ from logctl.engine.network.port_owner import port_owner
 from logctl.engine.network.server import Server
 from logctl.engine.quorum.voters import VoterEndpoint
 from logctl.engine.storage.cleaner_thread import CleanerThread
+from logctl.engine.storage.job_threads import JobThreads
 from logctl.errors import LogctlError, UsageError
 
 if TYPE_CHECKING:
@@ -38,15 +38,12 @@ if TYPE_CHECKING:
     from logctl.engine.monitoring.node_monitor import NodeMonitor
     from logctl.engine.network.clock import NodeClock
     from logctl.engine.network.poller import TickLoop
-    from logctl.engine.storage.job_threads import JobThreads
     from logctl.engine.storage.meta_properties import Identity
     from logctl.tier.store import ObjectStore
 
 _LEAVE_S: Final = 5.0
 _LOOK_S: Final = 1.0
 """Between two looks at the files of certificates."""
-_PIECE_PAUSE_S: Final = 0.05
-"""Between two pieces of what is looked over: 20 MB/s."""
 
 
 class RunningNode:
@@ -71,10 +68,8 @@ class RunningNode:
         self._bound: list[ListenerAddress] = []
         self._access: PeerAccess | None = None
         self._snapshot: Thread | None = None
-        self._reader: Thread | None = None
         self._cleaner: CleanerThread
         self._jobs: JobThreads | None = None
-        self._ends = Event()
         self._serves = False
 
     def open(
@@ -144,8 +139,6 @@ class RunningNode:
                 self._serves = True
                 self._server.admit_clients()
                 on_serving(self._for_clients(self._bound))
-                if self._parts.is_clustered:
-                    self._look_over_aside()
 
         self._parts.start(
             self._peers,
@@ -157,14 +150,13 @@ class RunningNode:
             remote_storage=None if self._store is None else (self._store, self._job_threads()),
         )
         self._parts.metadata.snapshots.run = self._snapshot_aside
+        self._parts.broker.scrubber.start(self._job_threads())
         self._parts.broker.directory_watch.run = self._probe_aside
         self._cleaner = CleanerThread(self._parts.broker.cleaner, self._loop.call_soon_threadsafe, self._cleaned)
         self._server.tick_soon()
 
     def _job_threads(self) -> JobThreads:
-        from logctl.engine.storage.job_threads import JobThreads
-
-        self._jobs = JobThreads(self._loop.call_soon_threadsafe, self._server.on_peer_response)
+        self._jobs = self._jobs or JobThreads(self._loop.call_soon_threadsafe, self._server.on_peer_response)
         return self._jobs
 
     def _connect_peers(self) -> Peers:
@@ -241,25 +233,6 @@ class RunningNode:
         self._parts.broker.cleaner.returned(task, outcome, self._clock.now_ms())
         self._server.ring()
 
-    def _look_over_aside(self) -> None:
-        """Check in a thread of its own the logs that other nodes hold, too: a damaged replica can be copied anew."""
-        damages = self._parts.replicas.damages
-        folders = damages.folders()
-
-        def found(finding: DamagedReplica) -> None:
-            damages.found(finding)
-            self._server.ring()
-
-        def read() -> None:
-            for finding in look_over_all(self._disk, folders):
-                if self._ends.wait(_PIECE_PAUSE_S):
-                    return
-                if finding is not None:
-                    self._loop.call_soon_threadsafe(found, finding)
-
-        self._reader = Thread(target=read, name="look-over", daemon=True)
-        self._reader.start()
-
     def _probe_aside(self, probe: Callable[[], Probed]) -> None:
         """Probe the log directories in a thread of its own, which a disk that hangs may keep for ever."""
 
@@ -302,9 +275,6 @@ class RunningNode:
 
     def release(self) -> None:
         """End the threads that run without being asked."""
-        self._ends.set()
-        if self._reader is not None:
-            self._reader.join()
         if self._jobs is not None:
             self._jobs.close()
 

@@ -6,6 +6,7 @@ from types import SimpleNamespace
 from typing import Any
 
 from logctl.engine.broker.replication.fetcher import Fetcher, FetchLimits
+from logctl.engine.log.config import LogConfig
 from logctl.wire.messages.fetch import (
     EpochEndOffset,
     FetchableTopicResponse,

@@ -20,6 +20,7 @@ from logctl.engine.broker.groups.coordinator import GroupCoordinator
 from logctl.engine.broker.metadata.controller_tasks import ControllerTasks
 from logctl.engine.broker.metadata.forwarding import FORWARDED, Forwarding
 from logctl.engine.broker.partitions.log_cleaner import LogCleaner
+from logctl.engine.broker.partitions.scrubber import Scrubber
 from logctl.engine.broker.producer_ids import ProducerIds
 from logctl.engine.broker.quotas.client_quotas import ClientQuotas
 from logctl.engine.broker.replication.directory_assignments import AssignmentsManager
@@ -90,7 +91,8 @@ class Broker:
         self.settings = settings
         self.metadata = metadata
         self.replicas = replicas
-        self.cleaner = LogCleaner(replicas, log_event)
+        self.scrubber = Scrubber(self)
+        self.cleaner = LogCleaner(replicas, log_event, self.scrubber.ensure_checked)
         self.appends = appends
         self.wall = appends.wall
         self.waiting = waiting
@@ -122,7 +124,7 @@ class Broker:
         """Raises UsageError where this node's listeners cannot take these dynamic settings."""
         self._here: dict[Request[Any], Done] = {}
         self.components = ComponentList()
-        for component in (appends, waiting, replicas, self.cleaner, *self.coordinators, metadata):
+        for component in (appends, waiting, replicas, self.scrubber, self.cleaner, *self.coordinators, metadata):
             self.components.add(component)
         self.components.add(AssignmentsManager(self))
 

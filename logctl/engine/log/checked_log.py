@@ -39,7 +39,14 @@ class CheckedLog(RetainedLog):
         return self._history.checked_from <= self._history.bases[0]
 
     def is_checked_from(self, offset: int) -> bool:
+        """Whether the entries of the markers from this offset on are in memory."""
         return self._history.checked_from <= max(offset, self._history.bases[0])
+
+    def may_abort_remote_records(self) -> bool:
+        """False if no transaction was open at the beginning of the first local segment. Raises DiskFault."""
+        base = self._history.bases[0]
+        offset, producers = self._snapshots.newest(base) or (-1, None)
+        return producers is None or offset < base or producers.first_unstable_offset is not None
 
     @property
     def had_abort_index(self) -> bool:

@@ -1,7 +1,7 @@
 """One process of a node: the production components and server, on a simulated disk.
 
-Only what would touch the machine is replaced: listening sockets, and the threads for flushes, snapshots and compaction.
-Connections, ticks, held responses, group commit and recovery are the production code.
+Only what would touch the machine is replaced: listening sockets, and the threads for flushes, snapshots, scrubs and
+compaction. Connections, ticks, held responses, group commit and recovery are the production code.
 
 A process ends by `finish` and `close` (in order), or by `end`, after which none of its callbacks runs. Until then it
 may be suspended (`ProcessLoop.suspend`): its callbacks are kept, and run when it resumes.
@@ -14,6 +14,7 @@ from functools import partial
 from random import Random
 from typing import Any, cast
 
+from logctl.engine.broker.jobs import PooledJob
 from logctl.engine.broker.metadata.broker_lifecycle import Stage
 from logctl.engine.broker.metadata.snapshot_policy import SnapshotTask
 from logctl.engine.broker.partitions.directory_watch import Reopenings
@@ -199,6 +200,25 @@ class SimulatedServer(Server):
             self.after_tick()
 
 
+class SimulatedScrubJobs:
+    """The `JobRunner` of the scrubber: a job runs as a whole after a delay, and is reported after another."""
+
+    def __init__(self, loop: ProcessLoop, random: Random, server: Server) -> None:
+        self._loop = loop
+        self._random = random
+        self._server = server
+
+    def start(self, job: PooledJob[Any]) -> None:
+        self._later(lambda: self._later(partial(self._report, job.run(lambda size_bytes: None))))
+
+    def _report(self, report: Callable[[], None]) -> None:
+        report()
+        self._server.on_peer_response()
+
+    def _later(self, step: Callable[[], None]) -> None:
+        self._loop.call_later(self._random.random() * 0.05, step)
+
+
 class SimulatedNode:
     """A running process. `random` decides delays, partial writes and ids."""
 
@@ -260,6 +280,7 @@ class SimulatedNode:
             raise
         self.parts.metadata.snapshots.run = self._snapshot_aside
         self.broker.cleaner.run = self._clean_aside
+        self.broker.scrubber.start(SimulatedScrubJobs(self._process, random, self.server))
         self.broker.cleaner.offsets_segment_bytes = _OFFSETS_SEGMENT_BYTES
         self.broker.replicas.moves.pause_ms = _MOVE_PAUSE_MS
         self.server.tick_soon()

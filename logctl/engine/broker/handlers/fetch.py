@@ -43,6 +43,7 @@ from logctl.engine.broker.partitions.purgatory import DelayedOperation
 from logctl.engine.broker.partitions.replica import Replica
 from logctl.engine.broker.rack_aware_selector import FOLLOWERS_SINCE, chooses_by_rack, nearest
 from logctl.engine.broker.request import PARKED, Answer, Request
+from logctl.engine.controller.names import TRANSACTION_TOPIC
 from logctl.engine.log.disk import DiskFault
 from logctl.security.acl import CLUSTER_NAME, AclOperation, AclResource
 from logctl.wire import errors
@@ -272,7 +273,9 @@ class Fetching:
             if nearer is not None:
                 result.preferred_read_replica, self._urgent = nearer, True
             return result
-        aborted = _aborted(replica, asked.fetch_offset, up_to, found.length) if committed else None
+        aborted = _aborted(self.broker, replica, asked.fetch_offset, up_to, found.length) if committed else None
+        if committed and aborted is None:
+            return _partition_data(replica, asked.partition, stable, [], None)
         self._bytes += found.length
         return _partition_data(replica, asked.partition, stable, aborted, found)
 
@@ -318,6 +321,9 @@ class Fetching:
             return result
         self._bytes += found.length
         self._full += 1
+        followers = replica.followers if self._now_ms is not None else None  # once for a request
+        if followers is not None and followers.members[self.follower].note_sent(asked.fetch_offset):
+            self.broker.replicas.damages.check_sent(replica, asked.fetch_offset, found.length)
         return _partition_data(replica, asked.partition, stable, None, found)
 
     def _batches(self, asked: FetchPartition, replica: Replica, up_to: int) -> FileRange | None:
@@ -482,7 +488,18 @@ def _diverging(replica: Replica, last_fetched_epoch: int, fetch_offset: int) -> 
     return None
 
 
-def _aborted(replica: Replica, first: int, up_to: int, length_bytes: int) -> list[AbortedTransaction]:
-    """The aborted transactions with records among those returned."""
-    found = replica.log.aborted_transactions(first, up_to, length_bytes)
-    return [AbortedTransaction(one.producer_id, one.first_offset) for one in found]
+def _aborted(
+    broker: Broker, replica: Replica, first: int, up_to: int, length_bytes: int
+) -> list[AbortedTransaction] | None:
+    """The aborted transactions with records among those returned; None until the scrub has found them."""
+    log = replica.log
+    if log.is_checked_from(first):
+        found = log.aborted_transactions(first, up_to, length_bytes)
+        return [AbortedTransaction(one.producer_id, one.first_offset) for one in found]
+    if not log.had_abort_index and TRANSACTION_TOPIC not in broker.image.topics:
+        return []
+    broker.scrubber.request(replica)
+    marked = log.aborted_by_markers(first, length_bytes)
+    if marked is not None:
+        return [AbortedTransaction(*entry) for entry in marked]
+    return _aborted(broker, replica, first, up_to, length_bytes) if broker.scrubber.ensure_checked(replica) else None

@@ -2,7 +2,8 @@
 
 Theory of operation
 -------------------
-After its start a node checks its logs in the background (`look_over`). A damaged replica must neither lead nor be in
+Damage is found by the scrub (`scrubber.py`), by compaction and uploads, and by a leader whose follower fetches one
+offset again and again, as a follower does that refuses a batch. A damaged replica must neither lead nor be in
 sync, because others would copy the damage, or miss what is gone. So as soon as another member is in sync, the broker
 reports the directory LOST for the replica (as `lost_replicas.py` does). The controller removes it from the in-sync set
 and elects another leader. Then the folder is set aside, with everything in it, and the replica copies from the new
@@ -14,33 +15,38 @@ lost at once, and not served until then.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from logctl.engine.broker.partitions.log_dirs import LogPosition
 from logctl.engine.controller.image import LOST_DIRECTORY, NO_LEADER, PartitionRegistration
-from logctl.engine.log.disk import Disk, DiskFault
-from logctl.engine.log.scrub import Scrub, ScrubPlan, SegmentFindings, Suspicion
+from logctl.engine.log.disk import DiskFault
+from logctl.engine.log.scrub import Suspicion
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 
 if TYPE_CHECKING:
     from logctl.engine.broker.partitions.replica import Replica
     from logctl.engine.broker.partitions.replica_manager import ReplicaManager
-    from logctl.engine.log.config import LogConfig
+    from logctl.engine.log.log import Log
+    from logctl.engine.log.segment import Segment
 
 _GONE: Final = errors.UNKNOWN_TOPIC_OR_PARTITION
 """What a replica answers that is not held here any more."""
 _SHORT: Final = "is shorter than at the last clean shutdown"
+_COPIED_AGAIN: Final = "The log is copied again from the leader once another replica is in sync"
+_ONLY_COPY: Final = "There is no other replica, so the log stays in use; `logctl cluster health` has the remedies"
 
 
-class LogFolder(NamedTuple):
-    """A log to look over."""
+class Damage(NamedTuple):
+    """Records that cannot be read, from `offset` on."""
 
-    replica: Replica
-    path: str
-    compacts: bool
-    end_offset: int
+    offset: int
+    description: str
+    segment: Segment
+
+    def is_in(self, log: Log) -> bool:
+        """False once these records are deleted or truncated."""
+        return log.segment_at(self.segment.base) is self.segment and log.start_offset <= self.offset < log.end_offset
 
 
 class DamagedReplica(NamedTuple):
@@ -51,50 +57,44 @@ class DamagedReplica(NamedTuple):
 class DamagedReplicas:
     """What is known of one node's replicas."""
 
-    def __init__(
-        self,
-        node_id: int,
-        replicas: ReplicaManager,
-        config_of: Callable[[str], LogConfig],
-        log_event: Callable[[str, str], None],
-    ) -> None:
-        """`config_of` answers what holds for the logs of a topic."""
+    def __init__(self, node_id: int, replicas: ReplicaManager, log_event: Callable[[str, str], None]) -> None:
         self._node_id = node_id
         self._replicas = replicas
-        self._config_of = config_of
         self._log_event = log_event
-        self._waiting: dict[Replica, None] = {}
-        """No other replica is in sync yet."""
-        self._reported: dict[Replica, None] = {}
-
-    def folders(self) -> list[LogFolder]:
-        """What may be looked over: the logs that others hold, too."""
-        found = []
-        for replica in self._replicas:
-            log_dir = self._replicas.log_dir_of(replica)
-            if replica.size > 1 and not log_dir.failed:
-                place = LogPosition(replica.topic, replica.partition)
-                compacts = self._config_of(replica.topic).compacts
-                found.append(LogFolder(replica, log_dir.path_of(place), compacts, log_dir.recovery_point(place)))
-        return found
+        self._waiting: dict[Replica, dict[int, Damage]] = {}
+        """Replicas that stay in use because no other replica is in sync, with their damage by offset."""
+        self._reported: dict[Replica, list[Damage]] = {}
 
     def found(self, finding: DamagedReplica) -> None:
-        """The check of a folder has found damage, unless the log has changed there since."""
+        """Confirm a suspicion, and act on the damage."""
         replica, suspicion = finding
-        if replica in self._reported or replica in self._waiting or replica.refusal == _GONE:
+        if replica in self._reported or replica.refusal == _GONE:
             return
         try:
-            damage = replica.log.damage_at(*suspicion)
+            log = replica.log
+            description, segment = log.damage_at(*suspicion), log.segment_at(suspicion.base)
         except (DiskFault, WireError):
-            return  # its directory fails: that is said, and done about, elsewhere
-        if damage:
-            self._waiting[replica] = None
-            self._log_event(
-                "recovery",
-                f"{replica.log.name} is damaged: {damage}. The log is copied again from the leader once another "
-                "replica is in sync",
-            )
-            self.tell()
+            return  # the replica manager reports and handles a failing directory
+        if not description or segment is None:
+            return
+        damage = Damage(max(suspicion.offset, suspicion.base), description, segment)
+        known = self._waiting.setdefault(replica, {})
+        if damage.is_in(log) and known.get(damage.offset) != damage:
+            known[damage.offset] = damage
+            remedy = _COPIED_AGAIN if replica.size > 1 else _ONLY_COPY
+            self._log_event("recovery", f"{log.name} is damaged at offset {damage.offset}: {description}. {remedy}")
+        self.tell()
+
+    def check_sent(self, replica: Replica, offset: int, length_bytes: int) -> None:
+        """Check batches that a follower fetches again and again. Raises DiskFault, WireError."""
+        if (suspicion := replica.log.suspicion_in(offset, length_bytes)) is not None:
+            self.found(DamagedReplica(replica, suspicion))
+
+    def known(self) -> dict[Replica, list[Damage]]:
+        """The damage in the logs that are in use, in the order of its offsets."""
+        self.tell()
+        found = {replica: [known[key] for key in sorted(known)] for replica, known in self._waiting.items()}
+        return found | {replica: known for replica, known in self._reported.items() if known and not replica.removed}
 
     def found_short(self, replica: Replica) -> None:
         """Its log was opened late, and lacks records."""
@@ -104,16 +104,17 @@ class DamagedReplicas:
         self._tell(replica)
 
     def tell(self) -> None:
-        """Tell of those that another may replace by now."""
-        for replica in list(self._waiting):
-            if replica.refusal == _GONE:
+        """Report the replicas that another may replace by now, and forget damage that is no longer in a log."""
+        for replica, known in list(self._waiting.items()):
+            is_open = replica.refusal != _GONE and replica.awake
+            self._waiting[replica] = {key: one for key, one in known.items() if is_open and one.is_in(replica.log)}
+            if not self._waiting[replica]:
                 del self._waiting[replica]
             elif set(replica.isr) - {self._node_id}:
                 self._tell(replica)
 
     def _tell(self, replica: Replica) -> None:
-        self._waiting.pop(replica, None)
-        self._reported[replica] = None
+        self._reported[replica] = list(self._waiting.pop(replica, {}).values())
         self._replicas.unreported[replica.topic_id, replica.partition] = LOST_DIRECTORY
 
     def is_reported(self, replica: Replica) -> bool:
@@ -129,16 +130,3 @@ class DamagedReplicas:
             return False
         del self._reported[replica]
         return True
-
-
-def look_over_all(disk: Disk, folders: list[LogFolder]) -> Iterator[DamagedReplica | None]:
-    """None after each piece read. What cannot be read is passed over: whoever uses it will say so."""
-    for replica, path, compacts, end_offset in folders:
-        try:
-            for step in Scrub(ScrubPlan(disk, path, compacts, 4096, end_offset)).steps():
-                if isinstance(step, SegmentFindings):
-                    yield from (DamagedReplica(replica, suspicion) for suspicion in step.suspicions)
-                else:
-                    yield None
-        except DiskFault:
-            continue

@@ -10,7 +10,7 @@ two requests, and takes a few renames.
 Left out are logs that move to another directory, and logs that could not be cleaned: after a disk fault such a log is
 tried again later and later, after damage not before the next start or trigger. A move also cancels a round under way,
 because the copy would keep records that the log's cleaner offset calls clean. While a log is cleaned, retention leaves
-it alone.
+it alone. A log that is due waits until the scrub has checked its abort index.
 
 `trigger` has a log cleaned whatever its dirty ratio, up to where it ends now. That takes a new segment, because the
 segment being written is never cleaned. Triggered logs are measured more often and cleaned first; while they must wait,
@@ -144,7 +144,9 @@ class _Survey:
 class LogCleaner:
     """The compaction of all logs of a node."""
 
-    def __init__(self, replicas: ReplicaManager, log_event: Callable[[str, str], None]) -> None:
+    def __init__(
+        self, replicas: ReplicaManager, log_event: Callable[[str, str], None], ensure_checked: Callable[[Replica], bool]
+    ) -> None:
         self.settings = CleanerSettings()
         self.run: Callable[[CleaningTask], None] = self._run_here
         """Lets a round go on, and tells `returned` about it."""
@@ -159,6 +161,7 @@ class LogCleaner:
         self._replicas = replicas
         self._wall = replicas.wall
         self._log_event = log_event
+        self._ensure_checked = ensure_checked
         self._triggered: dict[Replica, int] = {}
         """The offset up to which cleaning of a log was requested."""
         self._survey: _Survey | None = None
@@ -247,9 +250,15 @@ class LogCleaner:
                 del self._triggered[replica]
         elif found.is_due(replica.log.config.min_cleanable_dirty_ratio):
             rank = found.ratio
-        if rank > survey.best_rank:
+        if rank > survey.best_rank and self._is_checked(replica):
             survey.best, survey.best_rank = replica, rank
         return True
+
+    def _is_checked(self, replica: Replica) -> bool:
+        try:
+            return self._ensure_checked(replica)
+        except DiskFault:
+            return False
 
     def _prepare(self, replica: Replica, now_ms: int) -> Dirtiness | None:
         """Roll the log if that is due, and measure it; None if it may not be cleaned now."""
@@ -298,7 +307,7 @@ class LogCleaner:
 
     def _begin(self, replica: Replica, now_ms: int) -> None:
         found = self._prepare(replica, now_ms)  # again: a survey may take several ticks
-        if found is None:
+        if found is None or not self._is_checked(replica):
             return
         log, directory = replica.log, self._replicas.log_dir_of(replica)
         plan = plan_round(
@@ -387,7 +396,7 @@ class LogCleaner:
         self._triggered.pop(task.replica, None)
         self.failures[task.replica] = CleaningFailure(problem.message, now_ms + pause_ms, pause_ms)
         self._log_event("compaction", f"{task.log.name} cannot be compacted: {problem.message}; {again}")
-        if isinstance(problem, DamagedSegment) and task.replica.size > 1:
+        if isinstance(problem, DamagedSegment):
             self._replicas.damages.found(DamagedReplica(task.replica, problem.suspicion))
 
     def _abandon(self, task: CleaningTask) -> None:

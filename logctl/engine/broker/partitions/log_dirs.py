@@ -75,6 +75,8 @@ class LogDir:
         self.clean = checkpoints.was_clean_shutdown(disk, path)
         self._files = {name: checkpoints.read_offsets(disk, f"{path}/{name}", self.notes) for name in _FILES}
         """The lines of each checkpoint file; for the files in `_outdated`, the lines that are still to be written."""
+        if self.clean and any(self._files.values()):
+            self.notes += [f"{path}/{name} is missing or empty, and is rebuilt" for name in _lost_files(disk, path)]
         self._outdated: set[str] = set()
         self.needs_whole_checkpoint = True
         """Logs have come or gone since the last `checkpoint`, so `update_checkpoints` does not suffice."""
@@ -170,7 +172,7 @@ class LogDir:
     def bounds(self, place: tuple[str, int]) -> Bounds:
         """Of a log that has not been opened since the start. What an orderly stop left is on disk to its end."""
         end = self._recovery_points.get(place, 0)
-        return Bounds(place, self._files[LOG_START_OFFSETS].get(place, 0), end, min(self._marks.get(place, end), end))
+        return Bounds(place, self._files[LOG_START_OFFSETS].get(place, 0), end, min(self._marks.get(place, 0), end))
 
     def logs(self) -> Iterator[LogPosition]:
         """The logs that lie in the directory, without the metadata log."""
@@ -223,6 +225,12 @@ class LogDir:
     def mark_clean(self, broker_epoch: int) -> None:
         """Say that every log in it was closed in order. Raises DiskFault."""
         checkpoints.mark_clean_shutdown(self.disk, self.path, broker_epoch)
+
+
+def _lost_files(disk: Disk, path: str) -> list[str]:
+    """The checkpoints that an orderly stop always leaves with content, and that have none."""
+    names = RECOVERY_POINTS, HIGH_WATERMARKS, LOG_START_OFFSETS
+    return [name for name in names if not (disk.exists(f"{path}/{name}") and disk.file_size(f"{path}/{name}"))]
 
 
 def _epoch_of_the_last_stop(disk: Disk, path: str) -> int:

@@ -68,7 +68,7 @@ class ReplicaManager:
         self.directories = list(directories)
         self._node_id = node_id
         self._disk = disk
-        self._files = OpenFiles(disk)
+        self.files = OpenFiles(disk)
         self._rules = rules
         self._appends = appends
         self.wall = appends.wall
@@ -77,7 +77,7 @@ class ReplicaManager:
         self.new_id = new_id
         self._by_name: dict[tuple[str, int], ReplicaLocation] = {}
         self._by_id: dict[tuple[bytes, int], Replica] = {}
-        self._openings = LogLoader(disk, self._files, self._config, log_event, new_id)
+        self._openings = LogLoader(disk, self.files, self._config, log_event, new_id)
         self._now_ms = 0
         self._is_only_broker = True
         self._unmade: dict[Replica, None] = {}
@@ -86,12 +86,12 @@ class ReplicaManager:
         self._opener = self._open_log
         """One bound method for all replicas."""
         self.retention = LogRetention(self._by_name, self._openings, waiting, self.wall, log_event)
-        self.moves = LogDirMoves(disk, self._files, appends, log_event, new_id, self._moved)
+        self.moves = LogDirMoves(disk, self.files, appends, log_event, new_id, self._moved)
         self.unreported: dict[tuple[bytes, int], bytes] = {}
         """(topic id, partition) -> directory id of replicas that lie where the image does not have them yet."""
         self.losses = LostReplicas(node_id)
         self.config_of = self._openings.config
-        self.damages = DamagedReplicas(node_id, self, self.config_of, log_event)
+        self.damages = DamagedReplicas(node_id, self, log_event)
         self.changed_roles: dict[Replica, None] | None = None
         """Replicas with another leader than before, or removed ones, for the `IsrManager`."""
         self.notes = LogCheckpoints(self.directories, self._by_name, appends, log_event)

@@ -3,7 +3,8 @@
     inspect the segment  ->  COPY_STARTED  ->  put its objects  ->  COPY_FINISHED
 
 Each step begins when the one before is seen to be complete. A failed put is repeated under the same segment id, so a
-bucket that is away for hours leaves one unfinished segment. Only records below the last stable offset are uploaded.
+bucket that is away for hours leaves one unfinished segment. Only records below the last stable offset are uploaded,
+and only once the scrub has checked the log's abort index.
 """
 
 from __future__ import annotations
@@ -29,6 +30,7 @@ if TYPE_CHECKING:
     from logctl.tier.catalogue import PartitionSegments
 
 _DAMAGE_BACKOFF_MS: Final = 600_000
+_UNCHECKED_PAUSE_MS: Final = 200
 
 
 class _Upload(NamedTuple):
@@ -111,6 +113,9 @@ class Uploader:
         found = replica.log.closed_segment_at(self._partition.remote.end_offset)
         if found is None or found[1] > replica.last_stable_offset or not replica.is_established:
             return None
+        if not self._tier.broker.scrubber.ensure_checked(replica):
+            self._tier.wake_at(replica, now_ms + _UNCHECKED_PAUSE_MS)
+            return None
         return found if is_due(replica.log, found[0], self._tier.broker.wall.at(now_ms)) else None
 
     def _inspected(self, export: SegmentExport, found: ExportedIndexes) -> None:
@@ -171,7 +176,7 @@ class Uploader:
         self._tier.totals.upload_errors += 1
         is_damage = isinstance(error, DamagedExport)
         self.fault.failed(error, broker.clock(), _DAMAGE_BACKOFF_MS if is_damage else 0)
-        if isinstance(error, DamagedExport) and replica.size > 1:
+        if isinstance(error, DamagedExport):
             broker.replicas.damages.found(DamagedReplica(replica, Suspicion(error.start_offset, error.position)))
 
 
