@@ -82,7 +82,11 @@ ARROWS = {
     "logctl.client": {"logctl", "logctl.tier.names", "logctl.wire", "logctl.security", "logctl.errors", *UNITS},
     "logctl.schemas": {"logctl.errors", "logctl.extras"},
     "logctl.sql": {"logctl.client.partitioner", "logctl.wire", "logctl.errors", "logctl.extras", *UNITS},
-    "logctl.mirror": {"logctl.client", "logctl.tier.names", "logctl.wire", "logctl.errors", *UNITS},
+    "logctl.mirror": {
+        *("logctl.client", "logctl.tier.names", "logctl.wire", "logctl.errors"),
+        "logctl.security.acl_index",  # which ACLs cover a copy, as an authorizer decides it
+        *UNITS,
+    },
     "logctl.services": {*CLIENT_LIBRARIES, *SHARED, *UNITS},
     "logctl.admin": {*CLIENT_LIBRARIES, *SHARED, *UNITS},
     "logctl.cli": {

@@ -11,6 +11,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.access.acl_rules import Filter, Rule, code_of, ineffective, rule_from, word_of
 from logctl.admin.access.sql_service import reach_warnings
+from logctl.admin.changes.acl_ranges import RANGES, unmatched_ranges
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
 from logctl.admin.wording import counted
@@ -24,8 +25,6 @@ from logctl.wire import errors
 
 EVERY: Final = Resource("acl", "*")
 """Looking at it shows every rule: {'rules': [{'principal': ..., ...}]}."""
-RANGES: Final = Resource("acl", "ranges")
-"""Looking at it shows the cluster's `RangeSupport` as a mapping."""
 
 _ANY: Final = 1
 _AT_ONCE: Final = 500
@@ -90,12 +89,6 @@ def rules_seen(snapshot: Snapshot) -> list[Rule]:
     return [] if state is None else [rule_from(fields) for fields in state["rules"]]
 
 
-def restored_rules(plan: Plan) -> list[Rule]:
-    """The rules that the steps of an undo add."""
-    granted = [step for step in plan.steps if step.action == "acl.grant"]
-    return [rule_from(fields) for step in granted for fields in step.arguments["rules"]]
-
-
 # -- changing them -----------------------------------------------------------------------------------------------------
 
 
@@ -123,7 +116,7 @@ class Grant(NamedTuple):
         notes = tuple(f"the ACL '{rule}' already exists" for rule in wanted if rule in present)
         changes = tuple(Change(_resource(rule), None, _state(rule)) for rule in missing)
         doubts = (f"the ACL '{rule}' may have no effect: {reason}" for rule in missing if (reason := ineffective(rule)))
-        warnings = (*doubts, *unmatched_ranges(wanted, snapshot), *_lockouts(missing, present))
+        warnings = (*doubts, *unmatched_ranges((rule.host for rule in wanted), snapshot), *_lockouts(missing, present))
         warnings += tuple(reach_warnings(missing, sorted(present)))
         plan = Plan(f"add {_count(missing or self.rules)}", changes, (), notes, warnings, snapshot.cluster_id)
         return plan._replace(steps=(granting(missing),), wants=_looks(missing)) if missing else plan
@@ -132,13 +125,6 @@ class Grant(NamedTuple):
 def range_looks(rules: Iterable[Rule]) -> tuple[Resource, ...]:
     """RANGES if the host of any rule is a range; otherwise the brokers need not be asked."""
     return (RANGES,) if any(is_range(rule.host) for rule in rules) else ()
-
-
-def unmatched_ranges(rules: Iterable[Rule], snapshot: Snapshot) -> list[str]:
-    """A warning for each rule with a range that the brokers store, but do not match."""
-    support = snapshot.states.get(RANGES)
-    unmatched = [] if support is None or support["matched"] else [rule for rule in rules if is_range(rule.host)]
-    return [f"the ACL '{rule}' has no effect: brokers before Apache Kafka 4.4 match no ranges" for rule in unmatched]
 
 
 def _refuse_ranges(rules: Iterable[Rule]) -> None:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.changes.acl_ranges import with_range_warnings
 from logctl.admin.changes.history import FAILED, JournalledPlan, StepRecord
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, refuse_other_services
 from logctl.admin.changes.plan_files import secrets_missing
@@ -57,10 +58,7 @@ class TakeBack(NamedTuple):
             plan.cluster_id if plan.wants.needs_no_broker else snapshot.cluster_id,
             plan.wants,
         )
-        if any(one.resource.kind == "acl" for one in changes):
-            from logctl.admin.access.acls import restored_rules, unmatched_ranges
-
-            undo = undo._replace(warnings=(*undo.warnings, *unmatched_ranges(restored_rules(undo), snapshot)))
+        undo = with_range_warnings(undo, snapshot)
         return without_lower_retention(undo, snapshot) if any(one.resource.kind == "tier" for one in changes) else undo
 
     def _to_take_back(self, plan: Plan, sent: list[int], snapshot: Snapshot) -> set[Resource]:
