@@ -20,7 +20,7 @@ from logctl.wire.records import NewRecord, build_batch
 class SlowLog:
     """Its flush waits until it may end, and may fail."""
 
-    has_closed_files = False
+    has_closed_files = has_dropped_cache = False
 
     def __init__(self, fault: DiskFault | None = None) -> None:
         self.may_end = threading.Event()
@@ -37,6 +37,9 @@ class SlowLog:
         assert self.may_end.wait(10)
         if self.fault is not None:
             raise self.fault
+
+    def drop_cache(self) -> None:
+        self.has_dropped_cache = True
 
 
 def make() -> tuple[Flusher, SimpleQueue[Any], list[list[Flushed]]]:
@@ -71,6 +74,7 @@ def test_a_failure_is_told_of_its_log_alone() -> None:
     callback, *arguments = posts.get(timeout=10)
     callback(*arguments)
     assert {one.log: one.fault for one in rounds[0]} == {good: None, bad: fault}
+    assert (good.has_dropped_cache, bad.has_dropped_cache) == (False, True)
     flusher.close()
 
 

@@ -1,4 +1,5 @@
-"""A node whose disk is full, or takes no more: what lies there is led by others within moments, and nothing is lost."""
+"""A node whose disk is full, or takes no more: what lies there is led by others within moments, nothing is lost,
+and the node returns without a restart."""
 
 from __future__ import annotations
 
@@ -35,10 +36,10 @@ ROUNDS = int(os.environ.get("LOGCTL_CLUSTER_ROUNDS", "1"))
 
 
 class Trouble(NamedTuple):
-    """What is done to node 1, and how it is undone while the node is down."""
+    """What is done to node 1, and how it is undone."""
 
     begin: Callable[[Node], None]
-    end: Callable[[], None]
+    end: Callable[[Node], None]
 
 
 @contextmanager
@@ -51,7 +52,7 @@ def full_file_system(path: Path) -> Iterator[Trouble]:
         return
     more = ["mount", "-o", f"remount,size={16 * ROOM_BYTES}", str(path)]
     try:
-        yield Trouble(lambda node: None, lambda: subprocess.run(more, check=True) and None)
+        yield Trouble(lambda node: None, lambda node: subprocess.run(more, check=True) and None)
     finally:
         subprocess.run(["umount", "-l", str(path)], check=True)
 
@@ -59,8 +60,11 @@ def full_file_system(path: Path) -> Iterator[Trouble]:
 @contextmanager
 def limited_files(path: Path) -> Iterator[Trouble]:
     """No file of the node may grow beyond four megabytes."""
-    limits = ROOM_BYTES, ROOM_BYTES
-    yield Trouble(lambda node: resource.prlimit(node.pid, resource.RLIMIT_FSIZE, limits) and None, lambda: None)
+    yield Trouble(partial(limit_files, ROOM_BYTES), partial(limit_files, resource.RLIM_INFINITY))
+
+
+def limit_files(size_bytes: int, node: Node) -> None:
+    resource.prlimit(node.pid, resource.RLIMIT_FSIZE, (size_bytes, resource.RLIM_INFINITY))
 
 
 def describe(node: Node) -> dict[int, tuple[int, list[int]]]:
@@ -139,21 +143,21 @@ def test_a_directory_that_takes_no_more_gives_its_leaders_away(trouble: Any, tmp
             assert directory_errors(nodes[1]) == {str(log_dir): errors.NONE, str(extra): errors.KAFKA_STORAGE_ERROR}
             assert f"The log directory {extra} and its" in nodes[1].diary
             assert read(nodes, hit) == list(range(RECORDS))
-            nodes[1].kill()
-            given.end()
-            nodes[1].start()
+            given.end(nodes[1])
             wait_until(partial(all_in_sync, nodes), "node 1 to be in sync again")
             nodes[1].stop()
 
 
-def test_a_node_whose_only_directory_takes_no_more_stops_and_others_go_on(tmp_path: Path) -> None:
-    with running_nodes(tmp_path, 3) as nodes:
+def test_a_node_whose_only_directory_is_full_withdraws_and_returns_by_itself(tmp_path: Path) -> None:
+    log_dir = local_nodes.log_dir_of(tmp_path, 1)
+    log_dir.mkdir()
+    with full_file_system(log_dir) as given, running_nodes(tmp_path, 3) as nodes:
         create(nodes, 1)
-        resource.prlimit(nodes[1].pid, resource.RLIMIT_FSIZE, (ROOM_BYTES, ROOM_BYTES))
+        given.begin(nodes[1])
         produce(nodes, 0)
         wait_until(partial(has_left, nodes, 0), "others to lead and be in sync")
-        wait_until(lambda: "The metadata log cannot be written" in nodes[1].diary, "it to say why it stops")
         assert read(nodes, 0) == list(range(RECORDS))
-        nodes[1].kill()
-        nodes[1].start()
+        given.end(nodes[1])
         wait_until(partial(all_in_sync, nodes), "node 1 to be in sync again")
+        nodes[1].stop()
+        assert "fault of the node" not in nodes[1].diary

@@ -71,6 +71,26 @@ def test_faults_name_path_and_remedy(tmp_path: Path) -> None:
     assert "kernel log" in DiskFault("Flushing", "/x", errno.EIO).hint
 
 
+def test_a_file_on_a_read_only_disk_is_read_and_later_written(tmp_path: Path, monkeypatch) -> None:
+    (tmp_path / "file").write_bytes(b"kept")
+    genuine = os.open
+
+    def read_only(path, flags, *mode):
+        if flags & os.O_RDWR:
+            raise OSError(errno.EROFS, "read-only")
+        return genuine(path, flags, *mode)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(os, "open", read_only)
+        file = DISK.open(str(tmp_path / "file"))
+        assert file.pread(10, 0) == b"kept"
+        with pytest.raises(DiskFault) as caught:
+            file.pwritev([b" more"], 4)
+    assert caught.value.code == errno.EROFS
+    file.pwritev([b" more"], 4)
+    assert (tmp_path / "file").read_bytes() == b"kept more"
+
+
 def test_files_are_replaced_as_a_whole(tmp_path: Path) -> None:
     path = tmp_path / "file"
     DISK.write_file(str(path), b"old")

@@ -14,6 +14,7 @@ from itertools import count
 from pathlib import Path
 from typing import Any
 
+from logctl.engine.broker.partitions.directory_watch import Reopenings
 from logctl.engine.broker.request import PARKED, Peer
 from logctl.engine.broker.request_codec import read_request
 from logctl.engine.components import NodeComponents
@@ -54,6 +55,9 @@ class Assembled:
         self.now_ms = 1_700_000_000_000
         self.peer = Peer(1, "127.0.0.1", 50000)
         self._disk = disk or RealDisk()
+        self.fatal_reasons: list[str] = []
+        self.reopenings_asked = 0
+        self._reopenings = Reopenings()
         self._ids = count(0x1000)
         self._correlation = count(1)
         given = {"node.id": str(NODE), "log.dirs": str(self.log_dir), **(settings or {})}
@@ -73,9 +77,19 @@ class Assembled:
     def _open(self) -> None:
         self.parts = self.assemble()
         address = ListenerAddress("PLAINTEXT", "PLAINTEXT", "127.0.0.1", PORT)
-        callbacks = {"on_unfenced": lambda: None, "on_fatal": lambda reason: None}
-        self.parts.start(UnreachableNodes(), [address], **callbacks, remote_storage=self.remote_storage)
+        self.parts.start(
+            UnreachableNodes(),
+            [address],
+            on_unfenced=lambda: None,
+            on_fatal=self.fatal_reasons.append,
+            on_reopen=self._ask_to_reopen,
+            reopenings=self._reopenings,
+            remote_storage=self.remote_storage,
+        )
         self.broker = self.parts.broker
+
+    def _ask_to_reopen(self) -> None:
+        self.reopenings_asked += 1
 
     def assemble(self) -> NodeComponents:
         """The parts of another life, not opened yet."""

@@ -46,6 +46,7 @@ class StillMetadata:
     image: Image
     applied_offset: int = 1
     is_leader: bool = True
+    has_failed: bool = False
     log: Any = field(default_factory=lambda: SimpleNamespace(path="/elsewhere/__cluster_metadata-0"))
     voters: Any = field(default_factory=lambda: SimpleNamespace(are_in_the_log=False, voters=VoterSet()))
 

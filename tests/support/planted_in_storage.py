@@ -3,14 +3,16 @@ storage simulation finds them."""
 
 from __future__ import annotations
 
+import errno
 from collections import deque
 
 import pytest
 from support.planted import Plant
 
-from logctl.engine.broker.partitions import log_cleaner
+from logctl.engine.broker.partitions import directory_watch, log_cleaner
 from logctl.engine.broker.partitions.log_cleaner import CleaningTask, LogCleaner
 from logctl.engine.broker.partitions.log_dirs import LogDir
+from logctl.engine.log.disk import DiskFault
 from logctl.engine.log.log import Log
 from logctl.wire import records
 from logctl.wire.errors import KAFKA_STORAGE_ERROR
@@ -68,12 +70,23 @@ def keeps_the_trigger_of_a_removed_replica(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(log_cleaner, "_NOT_HERE", (KAFKA_STORAGE_ERROR,))
 
 
+def closes_a_directory_for_good_without_descriptors(patch: pytest.MonkeyPatch) -> None:
+    genuine = directory_watch._probe
+
+    def probe(directory: Any, fault: DiskFault | None) -> DiskFault | None:
+        return fault if fault is not None and fault.code == errno.EMFILE else genuine(directory, fault)
+
+    patch.setattr(DiskFault, "lacks_descriptors", False)
+    patch.setattr(directory_watch, "_probe", probe)
+
+
 STORAGE: dict[Plant, tuple[int, str]] = {
     keeps_the_checkpoints_of_a_deleted_topic: (20, "early"),
     trusts_the_max_timestamp_of_a_producer: (1, "early"),
     finishes_a_round_of_a_log_that_moves: (2, "clean"),
     removes_the_last_segment_file: (3, "offsets"),
     keeps_the_trigger_of_a_removed_replica: (3, "fault"),
+    closes_a_directory_for_good_without_descriptors: (0, "writable"),
 }
 """Each with the seed from which on it is looked for on one node, and the invariant that it violates."""
 

@@ -16,6 +16,8 @@ from logctl.engine.broker.transactions.shard import TransactionShard
 from logctl.engine.broker.transactions.transaction import TransactionState
 from logctl.engine.broker.transactions.verifier import TransactionVerifier
 from logctl.engine.log import producers
+from logctl.engine.log.appender import Appender
+from logctl.engine.log.disk import DiskFault
 from logctl.engine.log.log import Log
 from logctl.engine.log.producers import ProducerStates
 
@@ -122,6 +124,18 @@ def logs_only_the_first_partition(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(TransactionShard, "add_partitions", add_partitions)
 
 
+def fences_a_log_silently_when_its_abort_index_is_refused(patch: pytest.MonkeyPatch) -> None:
+    genuine = Appender._write_aborted
+
+    def write_aborted(self: Appender) -> None:
+        try:
+            genuine(self)
+        except DiskFault as fault:
+            self.failed, self._aborted_now = fault, {}
+
+    patch.setattr(Appender, "_write_aborted", write_aborted)
+
+
 HANGS = "liveness: the simulated cluster has not recovered 40 s after the last injected fault: a transaction hangs"
 TRANSACTIONS: dict[Plant, tuple[int, int, str]] = {
     lists_no_aborted_transactions: (1, 0, "aborted read:"),
@@ -137,5 +151,6 @@ TRANSACTIONS: dict[Plant, tuple[int, int, str]] = {
     calls_pending_offsets_stable: (3, 0, "atomic:"),
     has_no_timeouts: (1, 0, HANGS),
     logs_only_the_first_partition: (1, 0, "replay:"),
+    fences_a_log_silently_when_its_abort_index_is_refused: (1, 0, "writable:"),
 }
 """Each with the number of nodes, the seed from which on it is looked for, and the violation's first words."""

@@ -1,0 +1,116 @@
+"""Log directories that refuse writes or are closed: what a single node serves meanwhile, and how it comes back."""
+
+from __future__ import annotations
+
+import errno
+from pathlib import Path
+from random import Random
+
+import pytest
+from support.assembled import Assembled
+from support.logs import batch
+
+from logctl.engine.log.disk import DiskFault
+from logctl.engine.simulation.disk import Accident, SimulatedDisk
+from logctl.wire import errors
+from logctl.wire.errors import WireError
+from logctl.wire.messages.create_topics import CreatableTopic, CreateTopicsRequest
+from logctl.wire.messages.find_coordinator import FindCoordinatorRequest
+
+CHANGES = frozenset({"create", "write", "rename", "remove", "truncate"})
+
+
+@pytest.fixture
+def disk():
+    return SimulatedDisk(Random(1))
+
+
+def started(disk, **settings):
+    node = Assembled(Path("/data"), settings, disk)
+    node.ask(CreateTopicsRequest(topics=[CreatableTopic("orders", 1, 1)], timeout_ms=1000), 7)
+    append(node)
+    return node
+
+
+def append(node):
+    node.broker.replicas.get("orders", 0).append(batch(1), -1, node.now_ms)
+    node.settle()
+
+
+def close_directory(node, code):
+    log = node.broker.replicas.get("orders", 0).log
+    node.broker.log_dir_failed(log, DiskFault("Flushing", f"{log.path}/{0:020d}.log", code))
+    node.pass_time(0)
+
+
+def pass_seconds(node, seconds):
+    for _ in range(seconds):
+        node.pass_time(1000)
+
+
+@pytest.mark.parametrize("code", [errno.ENOSPC, errno.EDQUOT, errno.EROFS, errno.EACCES, errno.EMFILE])
+def test_a_log_that_cannot_be_created_leaves_the_others_served_and_is_created_later(disk, code):
+    node = started(disk, **{"offsets.topic.num.partitions": "1"})
+    disk.accident = Accident(code, frozenset({"create"}))
+    node.ask(FindCoordinatorRequest(coordinator_keys=["billing"]), 4)
+    pass_seconds(node, 3)
+    [directory] = node.parts.directories
+    assert (directory.failed, directory.fault.code) == (False, code)
+    with pytest.raises(WireError) as refused:
+        node.broker.groups.coordinator("billing")
+    assert refused.value.code == errors.NOT_COORDINATOR
+    append(node)
+    disk.heal()
+    pass_seconds(node, 2)
+    assert node.broker.groups.coordinator("billing").partition == 0
+    assert (directory.fault, node.reopenings_asked) == (None, 0)
+
+
+def test_a_closed_directory_is_reopened_once_it_has_room(disk):
+    node = started(disk)
+    disk.capacity_bytes = disk.used_bytes() + 10
+    close_directory(node, errno.ENOSPC)
+    pass_seconds(node, 100)
+    assert (node.reopenings_asked, node.fatal_reasons) == (0, [])
+    disk.capacity_bytes *= 2
+    pass_seconds(node, 3)
+    assert node.reopenings_asked == 1
+    node.restart()
+    append(node)
+    assert node.broker.replicas.get("orders", 0).high_watermark == 2
+
+
+def test_a_node_whose_only_disk_fails_exits_after_the_timeout(disk):
+    node = started(disk, **{"log.dir.failure.timeout.ms": "5000"})
+    disk.accident = Accident(errno.EIO, CHANGES)
+    close_directory(node, errno.EIO)
+    pass_seconds(node, 4)
+    assert node.fatal_reasons == []
+    pass_seconds(node, 3)
+    [reason] = node.fatal_reasons
+    assert "/data/node-1/orders-0" in reason
+
+
+def test_a_node_with_another_directory_outlasts_the_timeout(disk):
+    node = started(disk, **{"log.dirs": "/data/a,/data/b", "metadata.log.dir": "/data/m"})
+    failing = node.broker.replicas.log_dir_of(node.broker.replicas.get("orders", 0))
+    disk.accident = Accident(errno.EIO, CHANGES, failing.path)
+    close_directory(node, errno.EIO)
+    pass_seconds(node, 60)
+    assert (node.reopenings_asked, node.fatal_reasons) == (0, [])
+
+
+def test_the_pause_doubles_while_a_directory_closes_again_at_once(disk):
+    node = started(disk)
+
+    def seconds_until_reopened():
+        asked, begun_ms = node.reopenings_asked, node.now_ms
+        close_directory(node, errno.EIO)
+        while node.reopenings_asked == asked:
+            node.pass_time(1000)
+        node.restart()
+        return (node.now_ms - begun_ms) // 1000
+
+    assert [seconds_until_reopened() for _ in range(4)] == [1, 2, 4, 8]
+    pass_seconds(node, 10)
+    assert seconds_until_reopened() == 1
