@@ -176,6 +176,8 @@ _ROWS: Final[dict[int, tuple[str, str]]] = {
         "the response omits unauthorized topics; the remote store's URL and errors need DESCRIBE_CONFIGS:CLUSTER",
     ),
     20004: ("ALTER:TOPIC", "the text of a storage error needs DESCRIBE_CONFIGS:CLUSTER"),
+    20005: ("DESCRIBE:CLUSTER", ""),
+    20006: ("CLUSTER_ACTION:CLUSTER", ""),
 }
 
 

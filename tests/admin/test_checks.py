@@ -9,6 +9,7 @@ import pytest
 from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.moves.throttles import RATES, REPLICAS, Throttles
 from logctl.admin.nodes.checks import CHECKS, HealthFinding, Severity, judge, verdict
+from logctl.admin.nodes.damage import LogDamage
 from logctl.admin.nodes.health import ClusterView, ReassignmentProgress, _watched
 from logctl.admin.nodes.open_listeners import open_listeners
 from logctl.admin.nodes.quorum import Quorum, QuorumReplica
@@ -287,6 +288,13 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         "warning",
         "cluster",
         "min.insync.replicas differs between brokers: 2 on broker 1; 1 on brokers 2, 3",
+    ),
+    (
+        "damaged-logs",
+        changed(damage=(LogDamage(2, "orders", 0, 41, 42, "a record batch does not match its checksum"),)),
+        "critical",
+        "partition orders-0 on broker 2",
+        "offset 41",
     ),
     (
         "uncompacted-logs",

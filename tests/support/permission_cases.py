@@ -328,6 +328,8 @@ CASES: Final = (
         "ALTER TOPIC orders", TOPIC, "CompactPartitions", 0, {"topics": [{"name": "orders", "partitions": [0]}]}
     ),
     PermissionCase("ALTER TOPIC orders", TOPIC, "RepairRemoteSegment", 0, {"topic": "orders"}),
+    _cluster("DESCRIBE", "DescribeDamage", 0),
+    _cluster("CLUSTER_ACTION", "DescribeReplicatedOffset", 0),
 )
 
 

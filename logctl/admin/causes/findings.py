@@ -25,6 +25,7 @@ from logctl.admin.nodes.health import ClusterView, missing
 from logctl.admin.wording import listed
 
 _TITLES: Final = {
+    "damaged-logs": "A log has damaged records",
     "differing-settings": "Brokers have different settings",
     "group-coordinators": "Some groups have no coordinator",
     "lagging-quorum": "Observers lag behind the metadata quorum",

@@ -435,6 +435,11 @@ def _uncompacted(view: ClusterView, limits: HealthThresholds) -> Iterator[_Findi
         yield _Finding(Severity.WARNING, f"partition {name}", f"the partition cannot be compacted: {reason}", hint)
 
 
+def _damaged_logs(view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]:
+    for one in view.damage:
+        yield _Finding(Severity.INFO if one.is_replaced else Severity.CRITICAL, one.subject, one.sentence, one.hint)
+
+
 def _expiring_certificates(view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]:
     for broker, days in sorted(view.certificate_days.items()):
         left = counted(int(days), "day") if days >= 2 else counted(max(0, int(days * 24)), "hour")
@@ -508,6 +513,7 @@ CHECKS: Final[dict[str, Check]] = {
     "open-transactions": Check(("topics", "transactions"), _open_transactions),
     "rack-spread": Check(("topics",), _rack_spread, ("moves", "log_dirs")),
     "differing-settings": Check(("settings",), _differing_settings),
+    "damaged-logs": Check(("damage",), _damaged_logs, ("topics", "log_dirs")),
 }
 
 

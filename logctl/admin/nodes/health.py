@@ -17,6 +17,7 @@ A `ClusterView` is put together from parts, each of which costs a request or one
     settings   settings that should be equal on all brokers, and are not
     compaction DescribeCompaction of every broker: logs that cannot be compacted, with the reason. Not an API of Apache
                Kafka, whose clusters have nothing here
+    damage     DescribeDamage of every broker: logs with records that cannot be read. Only logctl has this API, too
     transactions  ListOffsets of all partitions; where the last stable offset is behind, the transaction at that offset
     tiers      settings of all topics, only in a cluster with the metadata topic of tiered storage. No check needs them
 
@@ -39,6 +40,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Topic, topics_of
 from logctl.admin.moves.throttles import NO_THROTTLES, Throttles, replication_throttles
+from logctl.admin.nodes.damage import LogDamage, read_damage
 from logctl.admin.nodes.open_listeners import open_listeners
 from logctl.admin.nodes.quorum import Quorum, describe_quorum
 from logctl.admin.nodes.reuse import Reuse
@@ -110,13 +112,14 @@ class ClusterView(NamedTuple):
     """A broker's settings enable tiered storage. They are read with the listeners."""
     tiers: Mapping[str, TopicTier | None] = MappingProxyType({})
     """The settings of tiered topics; None for a topic whose settings cannot be read."""
+    damage: tuple[LogDamage, ...] = ()
 
 
 _EXPIRING_DAYS: Final = 30
 LONG_TRANSACTION_MS: Final = 300_000
 PARTS: Final = (
     "topics", "min_isr", "moves", "log_dirs", "quorum", "fenced", "factors", "throttles", "listeners", "compaction",
-    "coordinators", "certificates", "transactions", "settings",
+    "coordinators", "certificates", "transactions", "settings", "damage",
 )  # fmt: skip
 RIGHTS: Final = dict.fromkeys(PARTS, "Describe on the cluster") | {
     "min_isr": "DescribeConfigs on the under-replicated topics",
@@ -133,6 +136,7 @@ _REUSED: Final = {
     "settings": ("differing_settings", 1000),
     "compaction": ("uncompacted", 1000),
     "transactions": ("transactions", 150),
+    "damage": ("damage", 150),
 }
 """Part that changes slowly -> its fields, and the multiple of its CPU time for which it is reused."""
 
@@ -363,6 +367,13 @@ def _with_compaction(cluster: Cluster, view: ClusterView, deadline: Deadline) ->
     )
 
 
+def _with_damage(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
+    if not cluster.offers("DescribeDamage"):
+        return view
+    answering = [broker for broker in view.brokers if broker not in view.silent or not unanswered(view.silent[broker])]
+    return view._replace(damage=read_damage(cluster, answering, view.topics, deadline))
+
+
 def _with_transactions(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
     """A cluster without __transaction_state never had a transaction, but a user may not see internal topics."""
     is_unused = OFFSETS_TOPIC in view.topics and TRANSACTIONS_TOPIC not in view.topics
@@ -400,6 +411,7 @@ _ASKS: Final[dict[str, Callable[[Cluster, ClusterView, Deadline], ClusterView]]]
     "settings": _with_settings,
     "certificates": _with_certificates,
     "compaction": _with_compaction,
+    "damage": _with_damage,
     "transactions": _with_transactions,
     "tiers": _with_tiers,
     "quorum": _with_quorum,

@@ -9,7 +9,7 @@ touches a socket.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from functools import cached_property
+from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Protocol
 
 from logctl.engine.broker import dispatch
@@ -25,6 +25,7 @@ from logctl.engine.broker.producer_ids import ProducerIds
 from logctl.engine.broker.quotas.client_quotas import ClientQuotas
 from logctl.engine.broker.replication.directory_assignments import AssignmentsManager
 from logctl.engine.broker.replication.isr_manager import IsrManager
+from logctl.engine.broker.replication.replicated_offsets import offset_for_round
 from logctl.engine.broker.replication.throttles import ReplicationQuotas
 from logctl.engine.broker.request import HERE, PARKED, Answer, Request
 from logctl.engine.broker.transactions.coordinator import TransactionCoordinator
@@ -92,7 +93,7 @@ class Broker:
         self.metadata = metadata
         self.replicas = replicas
         self.scrubber = Scrubber(self)
-        self.cleaner = LogCleaner(replicas, log_event, self.scrubber.ensure_checked)
+        self.cleaner = LogCleaner(replicas, log_event, self.scrubber.ensure_checked, partial(offset_for_round, self))
         self.appends = appends
         self.wall = appends.wall
         self.waiting = waiting

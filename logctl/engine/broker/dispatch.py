@@ -92,6 +92,8 @@ SERVED: Final = (
     20002,  # DescribeQuotaUsage
     20003,  # DescribeTieredStorage
     20004,  # RepairRemoteSegment
+    20005,  # DescribeDamage
+    20006,  # DescribeReplicatedOffset
 )
 
 SERVED_BY_CONTROLLER: Final = (

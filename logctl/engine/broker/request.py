@@ -72,7 +72,8 @@ MARKER_LANE: Final = "markers"
 TIER_READ_LANE: Final = "tier-reads"
 TIER_WRITE_LANE: Final = "tier-writes"
 """The connections for tiered storage: one waits for new metadata, the other has all other requests."""
-BROKER_LANES: Final = (VERIFICATION_LANE, MARKER_LANE, TIER_READ_LANE, TIER_WRITE_LANE)
+CLEANER_LANE: Final = "cleaner"
+BROKER_LANES: Final = (VERIFICATION_LANE, MARKER_LANE, TIER_READ_LANE, TIER_WRITE_LANE, CLEANER_LANE)
 """Beside replication, the connections that go to the inter-broker listener."""
 
 HERE: Final = Peer(-1, "here", 0, at_controller=True)

@@ -10,6 +10,7 @@ are for Apache Kafka, and for entries whose batches are gone; a scrub rewrites a
 from __future__ import annotations
 
 import errno
+from contextlib import suppress
 from itertools import pairwise
 
 from logctl.engine.log import transaction_index
@@ -20,7 +21,7 @@ from logctl.engine.log.epochs import EpochRange, LeaderEpochs
 from logctl.engine.log.gaps import Gaps
 from logctl.engine.log.index import GrowingIndex
 from logctl.engine.log.retained_log import RetainedLog
-from logctl.engine.log.scan import Scanner
+from logctl.engine.log.scan import Scanner, next_sound_batch
 from logctl.engine.log.scrub import Scrub, ScrubPlan, SegmentFindings, Suspicion
 from logctl.engine.log.segment import Segment
 from logctl.engine.log.transaction_index import AbortedTransaction, LoadedIndex
@@ -120,6 +121,18 @@ class CheckedLog(RetainedLog):
             return f"the last record batch of {segment.path('.log')} overlaps the next segment"
         is_loss = Gaps(self._disk, self.path, compacts=self._config.compacts).loss(base, offset, following)
         return f"the records between offset {offset} and {following} are missing" if is_loss else ""
+
+    def offset_behind_damage(self, segment: Segment, position: int) -> int:
+        """Where reading can continue: at the next batch, at an indexed batch soon behind, or at the next segment."""
+        with suppress(DiskFault):
+            if (sound := next_sound_batch(segment.file(), position, segment.size)) is not None:
+                return sound[1]
+            for start in (segment.boundary_before(position + (1 << bits)) for bits in range(13, 27)):
+                if start > position:
+                    for _, header in Scanner(segment.file(), start, segment.size, next_offset=segment.base):
+                        return header[0]
+        following = self._history.bases[self._history.index_of(segment.base) + 1 :]
+        return following[0] if following else self.written_end
 
     # ---- scrubbing ----
 

@@ -15,6 +15,7 @@ lost at once, and not served until then.
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -32,21 +33,36 @@ if TYPE_CHECKING:
 
 _GONE: Final = errors.UNKNOWN_TOPIC_OR_PARTITION
 """What a replica answers that is not held here any more."""
+_REMEMBERED_REPLACEMENTS: Final = 100
 _SHORT: Final = "is shorter than at the last clean shutdown"
 _COPIED_AGAIN: Final = "The log is copied again from the leader once another replica is in sync"
 _ONLY_COPY: Final = "There is no other replica, so the log stays in use; `logctl cluster health` has the remedies"
 
 
 class Damage(NamedTuple):
-    """Records that cannot be read, from `offset` on."""
+    """Records that cannot be read, from `offset` up to `end_offset`."""
 
     offset: int
+    end_offset: int
     description: str
     segment: Segment
 
     def is_in(self, log: Log) -> bool:
         """False once these records are deleted or truncated."""
-        return log.segment_at(self.segment.base) is self.segment and log.start_offset <= self.offset < log.end_offset
+        is_in_range = log.start_offset < self.end_offset and self.offset < log.end_offset
+        return is_in_range and log.segment_at(self.segment.base) is self.segment
+
+
+class DamageReport(NamedTuple):
+    """The first of the damaged `places` of a replica."""
+
+    topic_id: bytes
+    partition: int
+    offset: int
+    end_offset: int
+    description: str
+    places: int
+    is_replaced: bool = False
 
 
 class DamagedReplica(NamedTuple):
@@ -63,7 +79,8 @@ class DamagedReplicas:
         self._log_event = log_event
         self._waiting: dict[Replica, dict[int, Damage]] = {}
         """Replicas that stay in use because no other replica is in sync, with their damage by offset."""
-        self._reported: dict[Replica, list[Damage]] = {}
+        self._reported: dict[Replica, DamageReport | None] = {}
+        self._replaced: deque[DamageReport] = deque(maxlen=_REMEMBERED_REPLACEMENTS)
 
     def found(self, finding: DamagedReplica) -> None:
         """Confirm a suspicion, and act on the damage."""
@@ -77,12 +94,13 @@ class DamagedReplicas:
             return  # the replica manager reports and handles a failing directory
         if not description or segment is None:
             return
-        damage = Damage(max(suspicion.offset, suspicion.base), description, segment)
+        offset = max(suspicion.offset, suspicion.base)
+        damage = Damage(offset, log.offset_behind_damage(segment, suspicion.position), description, segment)
         known = self._waiting.setdefault(replica, {})
-        if damage.is_in(log) and known.get(damage.offset) != damage:
-            known[damage.offset] = damage
+        if damage.is_in(log) and offset not in known:
+            known[offset] = damage
             remedy = _COPIED_AGAIN if replica.size > 1 else _ONLY_COPY
-            self._log_event("recovery", f"{log.name} is damaged at offset {damage.offset}: {description}. {remedy}")
+            self._log_event("recovery", f"{log.name} is damaged at offset {offset}: {description}. {remedy}")
         self.tell()
 
     def check_sent(self, replica: Replica, offset: int, length_bytes: int) -> None:
@@ -90,11 +108,12 @@ class DamagedReplicas:
         if (suspicion := replica.log.suspicion_in(offset, length_bytes)) is not None:
             self.found(DamagedReplica(replica, suspicion))
 
-    def known(self) -> dict[Replica, list[Damage]]:
-        """The damage in the logs that are in use, in the order of its offsets."""
+    def reports(self) -> list[DamageReport]:
+        """The damaged logs that are in use, and those that were replaced since the start."""
         self.tell()
-        found = {replica: [known[key] for key in sorted(known)] for replica, known in self._waiting.items()}
-        return found | {replica: known for replica, known in self._reported.items() if known and not replica.removed}
+        in_use = [_report(replica, known) for replica, known in self._waiting.items()]
+        leaving = [report for replica, report in self._reported.items() if report and not replica.removed]
+        return [*in_use, *leaving, *self._replaced]
 
     def found_short(self, replica: Replica) -> None:
         """Its log was opened late, and lacks records."""
@@ -114,7 +133,8 @@ class DamagedReplicas:
                 self._tell(replica)
 
     def _tell(self, replica: Replica) -> None:
-        self._reported[replica] = list(self._waiting.pop(replica, {}).values())
+        known = self._waiting.pop(replica, None)
+        self._reported[replica] = _report(replica, known) if known else None
         self._replicas.unreported[replica.topic_id, replica.partition] = LOST_DIRECTORY
 
     def is_reported(self, replica: Replica) -> bool:
@@ -128,5 +148,11 @@ class DamagedReplicas:
             return False
         if partition.leader in (NO_LEADER, self._node_id):
             return False
-        del self._reported[replica]
+        if (report := self._reported.pop(replica)) is not None:
+            self._replaced.append(report._replace(is_replaced=True))
         return True
+
+
+def _report(replica: Replica, known: dict[int, Damage]) -> DamageReport:
+    offset, end_offset, description, _ = known[min(known)]
+    return DamageReport(replica.topic_id, replica.partition, offset, end_offset, description, len(known))

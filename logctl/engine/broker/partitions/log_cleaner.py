@@ -145,7 +145,11 @@ class LogCleaner:
     """The compaction of all logs of a node."""
 
     def __init__(
-        self, replicas: ReplicaManager, log_event: Callable[[str, str], None], ensure_checked: Callable[[Replica], bool]
+        self,
+        replicas: ReplicaManager,
+        log_event: Callable[[str, str], None],
+        ensure_checked: Callable[[Replica], bool],
+        replicated_offset: Callable[[Replica], int],
     ) -> None:
         self.settings = CleanerSettings()
         self.run: Callable[[CleaningTask], None] = self._run_here
@@ -162,6 +166,7 @@ class LogCleaner:
         self._wall = replicas.wall
         self._log_event = log_event
         self._ensure_checked = ensure_checked
+        self._replicated_offset = replicated_offset
         self._triggered: dict[Replica, int] = {}
         """The offset up to which cleaning of a log was requested."""
         self._survey: _Survey | None = None
@@ -321,6 +326,7 @@ class LogCleaner:
         if plan is None:
             self._triggered.pop(replica, None)
             return
+        plan = plan._replace(replicated_offset=self._replicated_offset(replica))
         log.is_being_cleaned = True
         self.task = CleaningTask(replica, log, directory, self.new_round(plan), plan.end_offset, now_ms, log.cut_count)
         self.run(self.task)

@@ -75,6 +75,7 @@ class Replica(WatchKey):
         "leader_epoch",
         "leader_high_watermark",
         "leader_id",
+        "learned_replicated",
         "log",
         "outline",
         "partition",
@@ -126,6 +127,8 @@ class Replica(WatchKey):
         """The high watermark that the checkpoint has from before the start."""
         self.leader_high_watermark = UNKNOWN
         """The high watermark of the leader, as of its last response to this follower."""
+        self.learned_replicated = -1, 0
+        """A leader epoch, and the `replicated_offset` that its leader has reported to this follower."""
         self.leader_id = NOBODY
         self.leader_epoch = -1
         self.isr: tuple[int, ...] = ()
@@ -475,6 +478,16 @@ class Replica(WatchKey):
         """The lowest log start offset of the leader and its unfenced followers; -1: one has not fetched yet."""
         members = self.followers.members.items() if self.followers is not None else ()
         return min([self.log.start_offset, *(one.start_offset for broker, one in members if broker in unfenced)])
+
+    @property
+    def replicated_offset(self) -> int:
+        """Below this offset every replica is known to have all records (`replication/replicated_offsets.py`)."""
+        if self.size == 1:
+            return self.high_watermark
+        if self.followers is not None:
+            return max(min(self.high_watermark, *(one.offset for one in self.followers.members.values())), 0)
+        leader_epoch, offset = self.learned_replicated
+        return offset if leader_epoch == self.leader_epoch else 0
 
     def watermark_may_move(self) -> None:
         """Fewer members count than before."""

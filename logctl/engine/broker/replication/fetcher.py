@@ -71,6 +71,7 @@ _BASE_OFFSET_BYTES: Final = 8
 _ANSWER_BYTES: Final = 3 << 20
 """More is not asked for at once, so that answers come into the same memory again and again (`FrameRoom`)."""
 _THROTTLED_BYTES: Final = 1 << 20
+_BEGUN_ELSEWHERE: Final = ", because it was an incomplete copy of a compacted log from an earlier leader"
 
 Key = tuple[bytes, int]
 
@@ -433,7 +434,7 @@ class Fetcher:
                 self._restart_at(replica, fetched.log_start_offset, now_ms)
             if replica.awake or fetched.records:
                 if _must_copy_again(replica, fetched.high_watermark):
-                    self._restart_at(replica, fetched.log_start_offset, now_ms)
+                    self._restart_at(replica, fetched.log_start_offset, now_ms, _BEGUN_ELSEWHERE)
                     return
                 _mark_first_copy(replica, fetched.high_watermark)
             if fetched.records:
@@ -484,13 +485,13 @@ class Fetcher:
                 f"{name} is truncated from offset {end} to {offset}, where the log of leader {self.leader_id} diverges"
             )
 
-    def _restart_at(self, replica: Replica, offset: int, now_ms: int) -> None:
+    def _restart_at(self, replica: Replica, offset: int, now_ms: int, reason: str = "") -> None:
         replica.begin_anew(offset, now_ms)
         self._cut.append(replica)
         name = f"{replica.topic}-{replica.partition}"
         self._node.log_event(
             f"Replication of {name} restarts at offset {offset}, the log start offset of leader {self.leader_id}: "
-            "this follower's log was emptied"
+            f"this follower's log was emptied{reason}"
         )
 
 

@@ -1,0 +1,75 @@
+"""The damage that logctl's brokers have found in their logs, and what an operator can do about it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import NamedTuple
+
+from logctl.admin.changes.snapshot import Topic
+from logctl.admin.wording import counted
+from logctl.client.deadline import Deadline
+from logctl.client.link import NotOffered
+from logctl.client.routing import Cluster, refusal
+
+
+class LogDamage(NamedTuple):
+    """The first of `places` damaged places in a replica. `others`: the partition's other replicas."""
+
+    broker: int
+    topic: str
+    partition: int
+    offset: int
+    end_offset: int
+    description: str
+    places: int = 1
+    is_replaced: bool = False
+    others: tuple[int, ...] = ()
+
+    @property
+    def subject(self) -> str:
+        return f"partition {self.topic}-{self.partition} on broker {self.broker}"
+
+    @property
+    def sentence(self) -> str:
+        state = "was set aside after damage" if self.is_replaced else "is damaged"
+        more = f" and in {counted(self.places - 1, 'later place')}" if self.places > 1 else ""
+        return f"the replica {state} at offset {self.offset}{more}: {self.description}"
+
+    @property
+    def hint(self) -> str:
+        if self.is_replaced:
+            return "the broker copies the replica from the leader; check the disk, then remove the *-stray folder"
+        trim = f"`logctl topic trim {self.topic}:{self.partition} --before-offset {self.end_offset}`"
+        if self.others:
+            return (
+                "check the broker's disk; the replica is replaced once another replica is in sync. A replica that "
+                f"lacks the damaged records catches up only after {trim}, which deletes all earlier records too"
+            )
+        return (
+            "check the broker's disk; there is no other replica, and the other records are still served. Stop the node "
+            f"and restore the file from a backup, or move consumers to offset {self.end_offset} with `logctl group "
+            f"reset`. {trim} deletes the damaged records and all earlier records"
+        )
+
+
+def read_damage(
+    cluster: Cluster, brokers: Iterable[int], topics: Mapping[str, Topic], deadline: Deadline
+) -> tuple[LogDamage, ...]:
+    """Ask these brokers. Raises LogctlError if one that has the API does not answer, unless others report damage."""
+    from logctl.wire.messages.describe_damage import DescribeDamageRequest
+
+    gathered = cluster.scatter(dict.fromkeys(brokers, DescribeDamageRequest()), deadline)
+    found = []
+    for broker, response in sorted(gathered.answers.items()):
+        if response.error_code:
+            raise refusal(f"cannot ask broker {broker} for damaged logs", response.error_code)
+        for one in response.partitions:
+            partitions = topics[one.topic].partitions if one.topic in topics else ()
+            replicas = next((known.replicas for known in partitions if known.number == one.partition_index), ())
+            place = broker, one.topic, one.partition_index, one.offset, one.end_offset
+            others = tuple(other for other in replicas if other != broker)
+            found.append(LogDamage(*place, one.description, one.places, one.is_replaced, others))
+    for error in gathered.missing.values():
+        if not found and not isinstance(error, NotOffered):
+            raise error
+    return tuple(found)

@@ -1,0 +1,28 @@
+"""DescribeDamage (key 20005): the records that a broker has found damaged or missing in its logs.
+
+An API of logctl's nodes; Apache Kafka has none for this.
+"""
+
+from __future__ import annotations
+
+from logctl.wire.schema import BOOL, INT16, INT32, INT64, STRING, Message, Struct, array, field
+
+
+class DescribeDamageRequest(Message, api_key=20005, versions="0", flexible="0+"):
+    pass
+
+
+class DamagedPartition(Struct):
+    topic: str = field(STRING, "0+")           # topic name
+    partition_index: int = field(INT32, "0+")  # partition number
+    offset: int = field(INT64, "0+")           # the first offset that cannot be read
+    end_offset: int = field(INT64, "0+")       # the offset at which reading can continue
+    description: str = field(STRING, "0+")     # what is wrong there, and in which file
+    places: int = field(INT32, "0+")           # how many damaged places the log has
+    is_replaced: bool = field(BOOL, "0+")      # the log was set aside, to be copied from another replica
+
+
+class DescribeDamageResponse(Message, api_key=20005, versions="0", flexible="0+"):
+    throttle_time_ms: int = field(INT32, "0+")                                 # how long the quota delayed this client
+    error_code: int = field(INT16, "0+")                                       # 0, or what went wrong
+    partitions: list[DamagedPartition] = field(array(DamagedPartition), "0+")  # replicas on this broker
