@@ -8,7 +8,7 @@ import typer
 
 from logctl.cli.shell.command import talking
 from logctl.cli.shell.documents import DocumentForm, write_document
-from logctl.cli.shell.output import Format
+from logctl.cli.shell.output import Format, note
 from logctl.cli.shell.registered import add_noun
 from logctl.errors import UsageError
 
@@ -97,3 +97,10 @@ def export_command(
 
     found = select_connectors(ConnectApi(session.cluster, session.deadline), connectors or ())
     write_document({"connectors": [exported(connector) for connector in found]}, form)
+    for connector in found:
+        if masked := [name for name, value in connector.masked.items() if value != connector.config[name]]:
+            note(
+                f"connector {connector.name}: masked {', '.join(masked)}; applying the file keeps their current "
+                "values. To create the connector from the file, give env:NAME for each, or export harmless settings "
+                "with -X logctl.connector.show=NAME"
+            )

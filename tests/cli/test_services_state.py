@@ -178,6 +178,7 @@ def test_any_masked_setting_of_a_connector_takes_a_reference_and_survives_an_exp
     assert [stored[name] for name in given] == [*secrets.values(), "env:prod"]
     exported = run("connector", "export")
     assert "tags: env:prod" in exported
+    assert "hook, http.headers, tenant.name" in logctl("connector", "export", *flags).err
     masked_less = exported.replace("hooks.invalid/(not shown)", "hooks.invalid/a/(not shown)")
     for text in (exported, masked_less, json.dumps(document)):
         run("connector", "apply", "-", "--dry-run", "--exit-code", stdin=text)
