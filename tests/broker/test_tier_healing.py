@@ -123,6 +123,19 @@ def test_a_changed_transaction_index_without_a_checksum_is_uploaded_again(node):
     assert {name for name in sound if node.store.content[name] != sound[name]} == {node.store.named(MANIFEST)[0]}
 
 
+def test_indexes_are_not_built_without_the_producers_before_the_local_log(node):
+    end = transaction(node, b"aborted")
+    node.write(7)
+    end(commit=False)
+    node.write(3)
+    node.configure(local_retention_bytes=str(6 * BATCH_BYTES))
+    number = [one.has_aborted for one in segments(node)].index(True)
+    assert 0 < node.log().local_start_offset <= segments(node)[number].start_offset
+    node.log()._snapshots.remove(list(node.log()._snapshots.offsets))
+    harm(node, node.store.named(INDEXES)[number], "lost")
+    assert repair(node, number) == errors.KAFKA_STORAGE_ERROR
+
+
 def test_a_damaged_local_segment_replaces_no_object(node):
     values = node.write(7)
     sound = dict(node.store.content)

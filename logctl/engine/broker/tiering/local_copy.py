@@ -92,13 +92,15 @@ class SoundBatches:
 
 
 class LocalCopy:
-    """`is_whole`: the log has the segment from its first offset on. Raises DiskFault."""
+    """`is_whole`: the log has the segment from its first offset on. `knows_producers`: it also has the state of the
+    producers as of that offset, without which its indexes may lack an aborted transaction. Raises DiskFault."""
 
     def __init__(self, log: Log, segment: RemoteSegment) -> None:
         self.segment = segment
         self.is_whole = log.segments[0].base <= segment.start_offset and segment.end_offset <= log.written_end
         offset, producers = log.producers_before(segment.start_offset) if self.is_whole else (segment.start_offset, b"")
         self._snapshot = offset, producers
+        self.knows_producers = not log.has_remote_part or offset >= log.segments[0].base
         self._history: list[tuple[File, int]] = []
         self._bounds: list[tuple[File, int, int | None, int | None]] = []
         """Of each file its size, and where to look for the segment's first and last batch if these lie within it."""

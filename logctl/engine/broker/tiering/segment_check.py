@@ -16,7 +16,7 @@ from errno import EIO
 from typing import TYPE_CHECKING, Final
 
 from logctl.engine.broker.tiering.local_copy import JoinedBatches, LocalCopy, SoundBatches
-from logctl.engine.log import producer_snapshot
+from logctl.engine.log import producer_snapshot, transaction_index
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.log.epochs import LeaderEpochs
 from logctl.errors import OperationFailed
@@ -103,7 +103,7 @@ class SegmentCheck:
             raise fault
         checksums = [crc32c(part) for part in batches.parts(rest)] if of_batches else []
         indexes = self._copy.indexes(rest)
-        if indexes is None:
+        if indexes is None or (of_indexes and not self._copy.knows_producers):
             reason = "this broker has no complete and undamaged copy of the segment"
             raise ObjectDamaged(f"{fault.message}, and {reason}", _NO_COPY_HINT)
         self.repaired = fault.message
@@ -175,9 +175,18 @@ class SegmentCheck:
             return str(problem)
         if not (self._is_thorough or self.segment.has_aborted) or (own := self._copy.indexes(rest)) is None:
             return ""
-        kinds = list(IndexKind) if self._is_thorough else [IndexKind.TRANSACTION]
-        wrong = (kind for kind in kinds if own.get(kind, b"") != stored.get(kind, b""))
-        return next((f"its {kind.value} index differs from that of the local log" for kind in wrong), "")
+        listed = _aborted_in(stored)
+        if any(listed.get(key, first + 1) > first for key, first in _aborted_in(own).items()):
+            return "its transaction index lacks an aborted transaction of the local log"
+        hints = IndexKind.OFFSET, IndexKind.TIMESTAMP
+        is_different = self._is_thorough and any(own[kind] != stored[kind] for kind in hints)
+        return "its offset or time index differs from that of the local log" if is_different else ""
+
+
+def _aborted_in(indexes: dict[IndexKind, bytes]) -> dict[tuple[int, int], int]:
+    """The first offset of each aborted transaction, by producer id and offset of the marker."""
+    entries = transaction_index.decode(indexes.get(IndexKind.TRANSACTION, b""))
+    return {(one.producer_id, one.last_offset): one.first_offset for one in entries}
 
 
 def _unchanged(batches: JoinedBatches, checksums: list[int], rest: Rest) -> Iterator[bytes]:
