@@ -177,7 +177,7 @@ FOLDERS = {
         "partitions": "replication",
         "quotas": "",
         "replication": "metadata partitions",
-        "tiering": "metadata partitions",
+        "tiering": "metadata partitions transactions",
         "transactions": "coordinators groups partitions",
     },
     "logctl.tui": {

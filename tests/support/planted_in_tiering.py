@@ -40,10 +40,10 @@ def is_always_due(patch: pytest.MonkeyPatch) -> None:
 
 TIERING: dict[Plant, tuple[int, str]] = {
     removes_local_segments_before_their_upload: (0, "copied"),
-    lists_no_remote_aborted_transactions: (0, "aborted read"),
+    lists_no_remote_aborted_transactions: (1, "aborted read"),
     keeps_the_segments_of_deleted_topics: (3, "liveness"),
-    serves_a_log_that_ends_below_its_remote_segments: (0, "continued"),
-    checks_only_the_size_of_stored_batches: (0, "kept"),
+    serves_a_log_that_ends_below_its_remote_segments: (1, "continued"),
+    checks_only_the_size_of_stored_batches: (3, "kept"),
     is_always_due: (0, "idle"),
 }
 """Each with the seed from which on it is looked for on one node, and the invariant that it violates."""
