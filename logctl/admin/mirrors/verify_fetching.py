@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from logctl.admin.mirrors.verify_logs import ComparedBatch, EmptyUntil, LogCursor, LogEvent, LogStart
 from logctl.client.aborted import batches_read
-from logctl.client.consumer import ConsumeOptions, Consumer, _Cursor, _header, _Portion, _unreadable
+from logctl.client.consumer import ConsumeOptions, Consumer, _Cursor, _header, _Portion
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import Range, TopicPartition, ranges
 from logctl.client.routing import Cluster
@@ -100,7 +100,7 @@ class _LogFetcher(Consumer):
                 if cursor.finished:
                     break
         except WireError as error:
-            raise _unreadable(cursor.partition, cursor.offset, error) from error
+            raise self._unreadable(cursor.partition, cursor.offset, error) from error
         return []
 
     def _pass_gap(self, cursor: _Cursor, answer: Any) -> list[_Portion]:
