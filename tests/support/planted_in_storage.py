@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import errno
 from collections import deque
+from typing import Any
 
 import pytest
 from support.planted import Plant
@@ -12,6 +13,7 @@ from support.planted import Plant
 from logctl.engine.broker.partitions import directory_watch, log_cleaner
 from logctl.engine.broker.partitions.log_cleaner import CleaningTask, LogCleaner
 from logctl.engine.broker.partitions.log_dirs import LogDir
+from logctl.engine.broker.partitions.replica import Replica
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.log.log import Log
 from logctl.wire import records
@@ -78,6 +80,14 @@ def closes_a_directory_for_good_without_descriptors(patch: pytest.MonkeyPatch) -
 
     patch.setattr(DiskFault, "lacks_descriptors", False)
     patch.setattr(directory_watch, "_probe", probe)
+
+
+def expires_tombstones_that_a_replica_lacks(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(Replica, "replicated_offset", property(lambda self: 1 << 62))
+
+
+def continues_a_first_copy_from_another_leader(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(Log, "mark_first_copy", lambda self, copy: None)
 
 
 STORAGE: dict[Plant, tuple[int, str]] = {

@@ -15,15 +15,29 @@ from logctl.engine.broker.transactions import coordinator
 from logctl.engine.broker.transactions.shard import TransactionShard
 from logctl.engine.broker.transactions.transaction import TransactionState
 from logctl.engine.broker.transactions.verifier import TransactionVerifier
-from logctl.engine.log import producers
+from logctl.engine.log import producers, transaction_index
 from logctl.engine.log.appender import Appender
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.log.log import Log
 from logctl.engine.log.producers import ProducerStates
+from logctl.engine.log.recovery import Recovery
 
 
 def lists_no_aborted_transactions(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(Log, "aborted_transactions", lambda *arguments: [])
+
+
+def trusts_the_abort_index(patch: pytest.MonkeyPatch) -> None:
+    genuine = Recovery.run
+
+    def run(self: Recovery, **options: Any) -> Any:
+        found = genuine(self, **options)
+        found.history.checked_from = 0
+        for segment in found.history.segments:
+            segment.add_aborted(transaction_index.load(self._disk, segment.path(".txnindex")))
+        return found
+
+    patch.setattr(Recovery, "run", run)
 
 
 def reads_up_to_the_high_watermark(patch: pytest.MonkeyPatch) -> None:

@@ -399,7 +399,8 @@ def _bytes(log: Log, start: int, end: int) -> bytes:
 
 
 def _newest(log: Log, start: int, end: int) -> dict[bytes | None, Record]:
-    """The last record of each key outside of open and aborted transactions, which compaction never removes."""
+    """The last record of each key outside of open and aborted transactions, which compaction never removes unless it
+    is a tombstone."""
     found: list[Record] = []
     undecided: dict[int, list[Record]] = {}
     for _, data in batches_of(log, start, end):
@@ -410,7 +411,8 @@ def _newest(log: Log, start: int, end: int) -> dict[bytes | None, Record]:
         else:
             records = undecided.setdefault(header.producer_id, []) if header.is_transactional else found
             records += iter_records(data)
-    return {record.key: record for record in sorted(found) if record.offset >= start}
+    newest = {record.key: record for record in sorted(found) if record.offset >= start}
+    return {key: record for key, record in newest.items() if record.value is not None}
 
 
 def batches_of(log: Log, start: int, end: int) -> Iterator[tuple[int, bytes]]:

@@ -224,6 +224,11 @@ class SimulatedDisk:
         for at in arrived:
             _apply(content, _Write(change.position + at, change.data[at : at + _SECTOR_BYTES]))
 
+    def corrupt(self, path: str, data: bytes) -> None:
+        """Replace the content of a file without a trace."""
+        inode = self._inode(path)
+        inode.seen, inode.safe, inode.pending = bytearray(data), data, []
+
     def lose(self, path: str) -> None:
         """Remove a file, or a directory with its content, without a trace."""
         for names in (self._names, self._safe_names):

@@ -133,6 +133,7 @@ class FaultInjector:
             "lone leader fails": lambda: self._run_script(self._lone_leader_fails()),
             "late proposal": lambda: self._run_script(self._late_proposal()),
             "lose logs": self._lose_logs,
+            "lose a folder": lambda: self._run_script(self._lose_folder()),
             "coordinator fails": self._coordinator_fails,
         }[event]()
 
@@ -405,6 +406,17 @@ class FaultInjector:
         machine.lose([lost])
         self._world.invariants.lost(machine.node_id, [lost])
         yield lambda: machine.starts > starts and machine.serves
+
+    def _lose_folder(self) -> Script:
+        """A node that is in sync, perhaps the leader, stops and returns without the folder of one partition."""
+        place = self._some_partition(lambda name, one: len(one.isr) > 2)
+        partition = self._partition(place) if place is not None else None
+        if place is None or partition is None:
+            return
+        machine, lost = self._world.machines[self._random.choice(partition.isr)], f"{place[0]}-{place[1]}"
+        if machine.is_idle and self._world.may_lose(machine, [lost]):
+            self.mend()
+            yield from self._restart_without_log(machine, lost)
 
     def _is_fenced(self, machine: Machine) -> bool:
         image = self._world.invariants.newest

@@ -1,8 +1,8 @@
 """The storage simulation: a cluster of one node or several, whose logs are compacted, expired, trimmed and moved.
 
 Machines, network and the invariants of quorum and replication are those of `cluster.py`. The clients
-(`storage_clients.py`) use three topic names over and over, most faults end a process, and `storage_invariants.py` says
-which records a log may lose.
+(`storage_clients.py`) use three topic names over and over, most faults end a process, derived files are damaged
+before some starts (`derived_files.py`), and `storage_invariants.py` says which records a log may lose.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ from typing import Final
 from logctl.engine.broker.partitions.log_dirs import LogPosition
 from logctl.engine.simulation.clients import SimulatedClient
 from logctl.engine.simulation.cluster import SimulatedCluster
+from logctl.engine.simulation.derived_files import damage_derived_files
 from logctl.engine.simulation.machine import Machine
 from logctl.engine.simulation.storage_clients import (
     LOG_DIRS,
@@ -41,10 +42,13 @@ _EVENTS: Final = {
     "stop copying": 2,
     "uneven replicas": 3,
     "lose logs": 1,
+    "lose a folder": 2,
 }
 _CRASH_AFTER: Final = {"retention": 0.3, "topic": 0.05, "move": 0.05, "compaction": 0.02}
 """The probability of a crash soon after an entry of this kind in a node's log, before a checkpoint hides an error."""
 _CLEANER_CHECK_S: Final = 0.2
+_DAMAGE_AT_START: Final = (0.0, 0.1, 0.5)
+"""The probability that derived files are damaged before a start; each seed has one of these."""
 
 
 class StorageSimulation(SimulatedCluster):
@@ -62,6 +66,7 @@ class StorageSimulation(SimulatedCluster):
             "log.retention.check.interval.ms": "250",
             "replica.alter.log.dirs.io.max.bytes.per.second": choose(("300", "5000", "1000000")),
             "replica.fetch.wait.max.ms": "500",
+            "log.scrub.interval.ms": choose(("2000", "86400000")),
             **settings,
         }
         super().__init__(seed, nodes, settings, features)
@@ -69,6 +74,7 @@ class StorageSimulation(SimulatedCluster):
         if choose((True, False, False, False)):  # a restart also ends moves and triggers, so some seeds have few
             self._crash_after, self.events = {}, {**self.events, "quiet": 200}
         self.down_s = (0.01, 0.2 if nodes == 1 else 2.0)
+        self._damage_at_start = choose(_DAMAGE_AT_START)
         self._cleaner_invariant = CleanerInvariant()
         self.loop.call_soon(self._check_cleaners)
 
@@ -97,6 +103,17 @@ class StorageSimulation(SimulatedCluster):
     def node_logged(self, machine: Machine, kind: str) -> None:
         if self.random.random() < self._crash_after.get(kind, 0):
             machine.later(self.random.choice((0.0, 0.02, 0.4)), partial(self._crash, machine))
+
+    def _start(self, machine: Machine) -> None:
+        if machine.node is None and not self.faults.is_paused and self.random.random() < self._damage_at_start:
+            with machine.disk.inspected():
+                if damage := damage_derived_files(machine.disk, LOG_DIRS, self.random, self._may_compact):
+                    self.trace.note(machine.name, "derived files", damage)
+        super()._start(machine)
+
+    def _may_compact(self, topic: str) -> bool:
+        image = self.invariants.newest
+        return image is None or image.topic_configs(topic).get("cleanup.policy") != "delete"
 
     def _crash(self, machine: Machine) -> None:
         if machine.is_idle and not self.recovering and not self.faults.is_paused:

@@ -81,8 +81,6 @@ class TopicRecreator(ClusterAdministrator):
             self.progress += 1
 
     def configs(self) -> dict[str, str]:
-        """Tombstones expire on a single node only: a follower that is away for longer misses them, as in Apache
-        Kafka."""
         choose = self.random.choice
         min_lag_ms, max_lag_ms = choose((("0", _FOREVER), ("0", "200"), ("0", "300"), ("800", _FOREVER)))
         return {
@@ -90,7 +88,7 @@ class TopicRecreator(ClusterAdministrator):
             "internal.segment.bytes": choose(("1500", "5000")),
             "index.interval.bytes": choose(("100", "4096")),
             "retention.ms": choose(("700", "700", "4000", "-1")),
-            "delete.retention.ms": choose(("1", "1", "500", _FOREVER)) if self.world.max_replicas == 1 else _FOREVER,
+            "delete.retention.ms": choose(("1", "1", "500", _FOREVER)),
             "min.cleanable.dirty.ratio": choose(("0.1", "0.5", "1.0")),
             "min.compaction.lag.ms": min_lag_ms,
             "max.compaction.lag.ms": max_lag_ms,
