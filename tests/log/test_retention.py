@@ -1,11 +1,17 @@
-"""Which segments may go: cases as data."""
+"""Which segments may go, as data, and a removal that fails."""
 
 from __future__ import annotations
 
+from random import Random
+
 import pytest
+from support.logs import batch, open_log
 
 from logctl.engine.log.config import LogConfig
+from logctl.engine.log.disk import DiskFault
+from logctl.engine.log.gaps import segment_bases
 from logctl.engine.log.retention import SegmentFacts, by_age, by_size, by_start_offset
+from logctl.engine.simulation.disk import SimulatedDisk
 
 NOW = 1000
 SEGMENTS = [
@@ -59,3 +65,17 @@ def test_a_segment_that_compaction_has_emptied_keeps_none_behind_it() -> None:
 def test_compaction_alone_removes_nothing() -> None:
     config = LogConfig(retention_ms=0, retention_bytes=0, cleanup_policy=frozenset({"compact"}))
     assert by_age(SEGMENTS, config, NOW, 99) == by_size(SEGMENTS, config, 99) == 0
+
+
+def test_a_segment_that_cannot_be_renamed_stays_in_the_log() -> None:
+    """Else the later segments go, and the next start finds the segment before a gap."""
+    disk = SimulatedDisk(Random(0))
+    log = open_log(disk, "/data/orders-0", config=LogConfig(segment_bytes=100, retention_ms=1))
+    for _ in range(3):
+        log.stage(batch(timestamp=NOW), 0, NOW)
+        log.write()
+    log.flush()
+    disk.fail("rename", path_part=f"{1:020}.log")
+    with pytest.raises(DiskFault):
+        log.apply_retention(NOW + 10)
+    assert log.start_offset == min(segment_bases(disk.listdir(log.path))) == 1

@@ -14,7 +14,7 @@ from logctl.engine.log.producer_snapshot import encode as encode_producers
 from logctl.engine.log.producers import ProducerStates
 from logctl.engine.log.recovery import RecoveredLog
 from logctl.engine.log.replay import replay_producers
-from logctl.engine.log.segment import OpenFiles, Segment
+from logctl.engine.log.segment import SUFFIXES, OpenFiles, Segment
 
 
 class RetainedLog(Appender):
@@ -148,12 +148,15 @@ class RetainedLog(Appender):
 
     def _remove_segments(self, count: int, now_ms: int) -> None:
         self._secure_successor(self._history.segments[count])
-        gone = self._history.drop(count)
-        self._snapshots.prune(self._history.bases)
         due_ms = now_ms + self._config.file_delete_delay_ms
-        for segment in gone:
+        for segment in self._history.segments[:count]:
+            # A segment whose file keeps its name must stay in the log: it would return before a gap at the next start.
+            renamed = segment.retire((".log",))
+            self._history.drop(1)
             self._forget(segment)
-            self._trash += [(due_ms, path) for path in segment.retire()]
+            self._trash += [(due_ms, path) for path in renamed]
+            self._trash += [(due_ms, path) for path in segment.retire(SUFFIXES[1:-1])]
+        self._snapshots.prune(self._history.bases)
 
     @property
     def purge_due_ms(self) -> int | None:
