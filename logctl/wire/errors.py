@@ -182,7 +182,7 @@ OPERATION_NOT_ATTEMPTED = _final(
 KAFKA_STORAGE_ERROR = _retry(
     56,
     "KAFKA_STORAGE_ERROR",
-    "The partition's log directory failed and is offline until the node restarts",
+    "The partition's log directory is offline, or refuses writes",
 )
 LOG_DIR_NOT_FOUND = _final(57, "LOG_DIR_NOT_FOUND", "The broker has no such log directory")
 SASL_AUTHENTICATION_FAILED = _final(58, "SASL_AUTHENTICATION_FAILED", "The SASL credentials were not accepted")

@@ -9,7 +9,7 @@ import pytest
 from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.moves.throttles import RATES, REPLICAS, Throttles
 from logctl.admin.nodes.checks import CHECKS, HealthFinding, Severity, judge, verdict
-from logctl.admin.nodes.damage import LogDamage
+from logctl.admin.nodes.damage import LogDamage, StorageFaults
 from logctl.admin.nodes.health import ClusterView, ReassignmentProgress, _watched
 from logctl.admin.nodes.open_listeners import open_listeners
 from logctl.admin.nodes.quorum import Quorum, QuorumReplica
@@ -291,7 +291,7 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
     ),
     (
         "damaged-logs",
-        changed(damage=(LogDamage(2, "orders", 0, 41, 42, "a record batch does not match its checksum"),)),
+        changed(storage_faults=StorageFaults((LogDamage(2, "orders", 0, 41, 42, "a checksum does not match"),))),
         "critical",
         "partition orders-0 on broker 2",
         "offset 41",

@@ -3,6 +3,7 @@ and the node returns without a restart."""
 
 from __future__ import annotations
 
+import json
 import os
 import resource
 import subprocess
@@ -15,6 +16,7 @@ from typing import Any, NamedTuple
 import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 from kafka.admin import KafkaAdminClient, NewTopic
+from support.command_runner import run_command
 from support.controller import CLUSTER_ID
 from support.node import Node
 from support.real_cluster import partitions_seen_by, running_nodes
@@ -119,6 +121,11 @@ def read(nodes: dict[int, Node], partition: int) -> list[int]:
     return sorted(set(values))
 
 
+def critical_findings(node: Node) -> set[tuple[str, str]]:
+    report = json.loads(run_command("cluster", "health", "-o", "json", "-b", node.address).out)
+    return {(one["check"], one["subject"]) for one in report["items"] if one["severity"] == "critical"}
+
+
 def directory_errors(node: Node) -> dict[str, int]:
     with Client(parse_addresses(node.address)) as client:
         answer: Any = client.ask(parse_addresses(node.address)[0], DescribeLogDirsRequest(topics=None), Deadline(10))
@@ -157,6 +164,7 @@ def test_a_node_whose_only_directory_is_full_withdraws_and_returns_by_itself(tmp
         produce(nodes, 0)
         wait_until(partial(has_left, nodes, 0), "others to lead and be in sync")
         assert read(nodes, 0) == list(range(RECORDS))
+        wait_until(lambda: ("offline-log-dirs", "broker 1") in critical_findings(nodes[2]), "health to name the disk")
         given.end(nodes[1])
         wait_until(partial(all_in_sync, nodes), "node 1 to be in sync again")
         nodes[1].stop()

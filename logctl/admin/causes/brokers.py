@@ -18,6 +18,7 @@ from logctl.admin.causes.model import (
 )
 from logctl.admin.listings.cells import counted
 from logctl.admin.nodes.checks import HealthFinding, Severity
+from logctl.admin.nodes.damage import LogDirFault
 from logctl.admin.nodes.health import ClusterView, missing, unanswered
 from logctl.admin.wording import listed
 from logctl.errors import AccessDenied
@@ -117,6 +118,8 @@ def _broker_down(
         detail = f"broker {broker} holds no replicas"
     if (fault := evidence.faults.get(broker)) and fault.full_volume:
         detail = f"{fault.full_volume}; {detail}"
+    elif _log_dir_fault(view, broker):
+        detail = f"a log directory is offline; {detail}"
     return cause(
         "broker-down",
         "critical" if offline or lost_quorum else severity_of(found, "warning"),
@@ -130,10 +133,16 @@ def _broker_down(
     )
 
 
+def _log_dir_fault(view: ClusterView, broker: int) -> LogDirFault | None:
+    return next((fault for fault in view.storage_faults.log_dirs if fault.broker == broker), None)
+
+
 def _state(evidence: Evidence, broker: int) -> str:
     node = evidence.local.get(broker)
     if broker in evidence.suspended:
         return "is suspended"
+    if broker in evidence.view.storage_faults.running_fenced:
+        return "is fenced"
     if node is not None and node.is_running:
         return {"starting": "is starting", "stopping": "is stopping"}.get(node.state, "is not serving")
     return "does not answer" if node is None and broker in evidence.view.brokers else "is down"
@@ -143,6 +152,10 @@ def _start_hint(evidence: Evidence, node_id: int) -> str:
     node = evidence.local.get(node_id)
     if node is not None and node_id in evidence.suspended:
         return f"process {node.pid} is suspended (SIGSTOP): resume the process with `kill -CONT {node.pid}`"
+    if fault := _log_dir_fault(evidence.view, node_id):
+        return fault.hint
+    if node is None and node_id in evidence.view.storage_faults.running_fenced:
+        return "the node runs, but the controller has fenced its broker: read the node's log for the reason"
     if node_id in evidence.faults:
         return evidence.faults[node_id].hint
     if node is not None:

@@ -29,7 +29,7 @@ _TITLES: Final = {
     "differing-settings": "Brokers have different settings",
     "group-coordinators": "Some groups have no coordinator",
     "lagging-quorum": "Observers lag behind the metadata quorum",
-    "offline-log-dirs": "A log directory is offline",
+    "offline-log-dirs": "A log directory accepts no writes",
     "rack-spread": "Replicas use fewer racks than possible",
     "stuck-moves": "A reassignment is stuck",
 }

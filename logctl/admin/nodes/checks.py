@@ -329,6 +329,8 @@ def _missing_brokers(view: ClusterView, limits: HealthThresholds) -> Iterator[_F
         state = "the broker is fenced" if broker in view.fenced else "the broker is offline"
         holds = f", and holds {counted(holding[broker], 'replica')}" if broker in holding else ""
         hint = f"start the broker, or remove it permanently with `logctl node decommission {broker} --drain`"
+        if broker in view.storage_faults.running_fenced:
+            state, hint = "the broker runs, but is fenced", "read the broker's log for the reason"
         yield _Finding(Severity.WARNING, f"broker {broker}", f"{state}{holds}", hint)
     for broker, error in sorted(view.silent.items()):
         if unanswered(error):
@@ -366,9 +368,11 @@ def _full(view: ClusterView, one: BrokerLogDir, share: float, limits: HealthThre
 
 def _offline_log_dirs(view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]:
     yield from _not_looked_at(view)
+    faults = {(fault.broker, fault.path): fault for fault in view.storage_faults.log_dirs}
+    yield from (_Finding(Severity.CRITICAL, f"broker {one.broker}", one.sentence, one.hint) for one in faults.values())
     for broker, directories in sorted(view.log_dirs.items()):
         for one in directories:
-            if one.error is not None:
+            if one.error is not None and (broker, one.path) not in faults:
                 sentence = f"log directory {one.path} is offline ({one.error}), and so are its replicas"
                 hint = "check the disk of the offline log directory, then restart the broker"
                 yield _Finding(Severity.CRITICAL, f"broker {broker}", sentence, hint)
@@ -436,7 +440,7 @@ def _uncompacted(view: ClusterView, limits: HealthThresholds) -> Iterator[_Findi
 
 
 def _damaged_logs(view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]:
-    for one in view.damage:
+    for one in view.storage_faults.damage:
         yield _Finding(Severity.INFO if one.is_replaced else Severity.CRITICAL, one.subject, one.sentence, one.hint)
 
 
@@ -502,9 +506,9 @@ CHECKS: Final[dict[str, Check]] = {
     "controller": Check((), _controller, ("quorum",)),
     "lagging-quorum": Check(("quorum",), _lagging_quorum),
     "quorum-voters": Check(("quorum",), _voters),
-    "missing-brokers": Check(("topics",), _missing_brokers, ("fenced", "log_dirs")),
+    "missing-brokers": Check(("topics",), _missing_brokers, ("fenced", "log_dirs", "damage")),
     "full-log-dirs": Check(("log_dirs",), _log_dirs),
-    "offline-log-dirs": Check(("log_dirs",), _offline_log_dirs),
+    "offline-log-dirs": Check(("log_dirs",), _offline_log_dirs, ("fenced", "damage")),
     "stuck-moves": Check(("moves",), _stuck_moves, ("topics", "log_dirs", "throttles")),
     "forgotten-throttles": Check(("topics", "moves", "throttles"), _forgotten_throttles),
     "open-listeners": Check(("listeners",), _open_listeners),

@@ -1,15 +1,17 @@
-"""The damage that logctl's brokers have found in their logs, and what an operator can do about it."""
+"""Damaged logs and faulty log directories of logctl's brokers, and what an operator can do about them."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.wording import counted
 from logctl.client.deadline import Deadline
-from logctl.client.link import NotOffered
+from logctl.client.link import Address, NotOffered
 from logctl.client.routing import Cluster, refusal
+
+_FENCED_PATIENCE_S: Final = 0.5
 
 
 class LogDamage(NamedTuple):
@@ -52,13 +54,53 @@ class LogDamage(NamedTuple):
         )
 
 
-def read_damage(
-    cluster: Cluster, brokers: Iterable[int], topics: Mapping[str, Topic], deadline: Deadline
-) -> tuple[LogDamage, ...]:
-    """Ask these brokers. Raises LogctlError if one that has the API does not answer, unless others report damage."""
+class LogDirFault(NamedTuple):
+    """A log directory that is closed, or refuses writes."""
+
+    broker: int
+    path: str
+    is_closed: bool
+    description: str
+    remedy: str
+
+    @property
+    def sentence(self) -> str:
+        state = "is offline, and so are its replicas" if self.is_closed else "refuses writes"
+        return f"log directory {self.path} {state}: {self.description}"
+
+    @property
+    def hint(self) -> str:
+        remedy = self.remedy[:1].lower() + self.remedy[1:] or "check the disk and the node's log"
+        return f"{remedy}; the node then goes on without a restart"
+
+
+class StorageFaults(NamedTuple):
+    """`running_fenced`: the fenced brokers that have answered."""
+
+    damage: tuple[LogDamage, ...] = ()
+    log_dirs: tuple[LogDirFault, ...] = ()
+    running_fenced: frozenset[int] = frozenset()
+
+
+def read_storage_faults(
+    cluster: Cluster,
+    brokers: Iterable[int],
+    fenced: Mapping[int, Address],
+    topics: Mapping[str, Topic],
+    deadline: Deadline,
+) -> StorageFaults:
+    """Ask these brokers, and briefly the fenced ones. Raises LogctlError if one of `brokers` has the API and does not
+    answer, unless others report a fault."""
     from logctl.wire.messages.describe_damage import DescribeDamageRequest
 
     gathered = cluster.scatter(dict.fromkeys(brokers, DescribeDamageRequest()), deadline)
+    to_fenced = {broker: (address, DescribeDamageRequest()) for broker, address in fenced.items()}
+    running = cluster.client.scatter(to_fenced, deadline.at_most(_FENCED_PATIENCE_S)).answers if fenced else {}
+    log_dirs = tuple(
+        LogDirFault(broker, one.log_dir, one.is_closed, one.description, one.hint)
+        for broker, response in sorted({**running, **gathered.answers}.items())
+        for one in response.log_dirs
+    )
     found = []
     for broker, response in sorted(gathered.answers.items()):
         if response.error_code:
@@ -70,6 +112,6 @@ def read_damage(
             others = tuple(other for other in replicas if other != broker)
             found.append(LogDamage(*place, one.description, one.places, one.is_replaced, others))
     for error in gathered.missing.values():
-        if not found and not isinstance(error, NotOffered):
+        if not found and not log_dirs and not isinstance(error, NotOffered):
             raise error
-    return tuple(found)
+    return StorageFaults(tuple(found), log_dirs, frozenset(running))

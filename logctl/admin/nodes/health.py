@@ -17,7 +17,8 @@ A `ClusterView` is put together from parts, each of which costs a request or one
     settings   settings that should be equal on all brokers, and are not
     compaction DescribeCompaction of every broker: logs that cannot be compacted, with the reason. Not an API of Apache
                Kafka, whose clusters have nothing here
-    damage     DescribeDamage of every broker: logs with records that cannot be read. Only logctl has this API, too
+    damage     DescribeDamage of every broker: logs with records that cannot be read, and log directories that do not
+               work. Fenced brokers are asked too. Only logctl has this API
     transactions  ListOffsets of all partitions; where the last stable offset is behind, the transaction at that offset
     tiers      settings of all topics, only in a cluster with the metadata topic of tiered storage. No check needs them
 
@@ -40,7 +41,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Topic, topics_of
 from logctl.admin.moves.throttles import NO_THROTTLES, Throttles, replication_throttles
-from logctl.admin.nodes.damage import LogDamage, read_damage
+from logctl.admin.nodes.damage import StorageFaults, read_storage_faults
 from logctl.admin.nodes.open_listeners import open_listeners
 from logctl.admin.nodes.quorum import Quorum, describe_quorum
 from logctl.admin.nodes.reuse import Reuse
@@ -112,7 +113,8 @@ class ClusterView(NamedTuple):
     """A broker's settings enable tiered storage. They are read with the listeners."""
     tiers: Mapping[str, TopicTier | None] = MappingProxyType({})
     """The settings of tiered topics; None for a topic whose settings cannot be read."""
-    damage: tuple[LogDamage, ...] = ()
+    storage_faults: StorageFaults = StorageFaults()
+    fenced_addresses: Mapping[int, Address] = MappingProxyType({})
 
 
 _EXPIRING_DAYS: Final = 30
@@ -136,7 +138,7 @@ _REUSED: Final = {
     "settings": ("differing_settings", 1000),
     "compaction": ("uncompacted", 1000),
     "transactions": ("transactions", 150),
-    "damage": ("damage", 150),
+    "damage": ("storage_faults", 150),
 }
 """Part that changes slowly -> its fields, and the multiple of its CPU time for which it is reused."""
 
@@ -292,7 +294,8 @@ def _with_quorum(cluster: Cluster, view: ClusterView, deadline: Deadline) -> Clu
 
 
 def _with_fenced(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
-    return view._replace(fenced=frozenset(fenced_brokers(cluster, deadline)))
+    addresses = {node_id: broker.address for node_id, broker in fenced_brokers(cluster, deadline).items()}
+    return view._replace(fenced=frozenset(addresses), fenced_addresses=addresses)
 
 
 def _with_factors(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
@@ -371,7 +374,8 @@ def _with_damage(cluster: Cluster, view: ClusterView, deadline: Deadline) -> Clu
     if not cluster.offers("DescribeDamage"):
         return view
     answering = [broker for broker in view.brokers if broker not in view.silent or not unanswered(view.silent[broker])]
-    return view._replace(damage=read_damage(cluster, answering, view.topics, deadline))
+    faults = read_storage_faults(cluster, answering, view.fenced_addresses, view.topics, deadline)
+    return view._replace(storage_faults=faults)
 
 
 def _with_transactions(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:

@@ -21,7 +21,7 @@ from __future__ import annotations
 
 import struct
 from collections.abc import Callable
-from typing import Final, NamedTuple, Self
+from typing import Any, Final, NamedTuple
 
 from logctl.engine.log import transaction_index as aborted_transactions
 from logctl.engine.log.config import FOREVER_MS, LogConfig
@@ -121,7 +121,7 @@ class Appender:
         """Sentences for the node's log. The owner may read and clear them."""
         self.failed: DiskFault | None = None
         """The fault that has fenced the log, if it is."""
-        self.on_fenced: Callable[[Self], object] | None = None
+        self.on_fenced: Callable[[Any], object] | None = None
         self.producers: ProducerStates = found.producers
         self.epochs: LeaderEpochs = found.epochs
         self.start_offset = found.start_offset

@@ -56,8 +56,8 @@ class DiskFault(LogctlError):
 
 
 _HINTS = {
-    errno.ENOSPC: "Free up space on the file system, or shorten the retention of the topics stored there",
-    errno.EDQUOT: "Raise the disk quota of the node's user, or shorten the retention of topics",
+    errno.ENOSPC: "Free up space on the file system, or enlarge the volume",
+    errno.EDQUOT: "Raise the disk quota of the node's user",
     errno.EIO: "The disk reports I/O errors: check the kernel log, and copy the disk's files while they can be read",
     errno.EACCES: "Give the user that runs the node read and write access to the node's log directories",
     errno.EROFS: "The file system is mounted read-only, often after an error: look at the kernel's messages",

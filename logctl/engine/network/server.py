@@ -54,8 +54,8 @@ if TYPE_CHECKING:
 _WRITTEN_AT_ONCE_BYTES: Final = 512 << 10
 _SWEEP_S: Final = 1.0
 _ABSENT_S: Final = 5.0
-_WITHOUT_METADATA: Final = frozenset((17, 18, 35, 36))
-"""SaslHandshake, ApiVersions, DescribeLogDirs and SaslAuthenticate."""
+_WITHOUT_METADATA: Final = frozenset((17, 18, 35, 36, 20005))
+"""SaslHandshake, ApiVersions, DescribeLogDirs, SaslAuthenticate and DescribeDamage."""
 
 
 class Server:

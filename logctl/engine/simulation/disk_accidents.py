@@ -25,7 +25,7 @@ _KINDS: Final = {
     "read-only": (errno.EROFS, _CHANGES),
     "I/O errors": (errno.EIO, _CHANGES | {"sync", "read"}),
 }
-_PLACES: Final = ("", "", "", "/data/a", "/data/b", ".log", "index", "checkpoint", "__cluster_metadata")
+_PLACES: Final = ("", "", "", "/data/a", "/data/b", ".log", "index", ".txnindex", "checkpoint", "__cluster_metadata")
 _DURATION_S: Final = (0.05, 4.0)
 _RECOVERY_S: Final = 25.0
 _LOOK_S: Final = 0.2

@@ -278,12 +278,15 @@ class SimulatedNode:
         except BaseException:
             self.end()
             raise
+        self._replace_threads()
+        self.server.tick_soon()
+
+    def _replace_threads(self) -> None:
         self.parts.metadata.snapshots.run = self._snapshot_aside
         self.broker.cleaner.run = self._clean_aside
-        self.broker.scrubber.start(SimulatedScrubJobs(self._process, random, self.server))
+        self.broker.scrubber.start(SimulatedScrubJobs(self._process, self._random, self.server))
         self.broker.cleaner.offsets_segment_bytes = _OFFSETS_SEGMENT_BYTES
         self.broker.replicas.moves.pause_ms = _MOVE_PAUSE_MS
-        self.server.tick_soon()
 
     def _connect_peers(self, dial: Dial, log_event: Callable[[str, str], None]) -> SimulatedPeers:
         settings = self.parts.settings

@@ -1,4 +1,5 @@
-"""DescribeDamage (key 20005): the records that a broker has found damaged or missing in its logs.
+"""DescribeDamage (key 20005): the records that a broker has found damaged or missing in its logs, and the faults of
+its log directories.
 
 An API of logctl's nodes; Apache Kafka has none for this.
 """
@@ -22,7 +23,15 @@ class DamagedPartition(Struct):
     is_replaced: bool = field(BOOL, "0+")      # the log was set aside, to be copied from another replica
 
 
+class FaultyLogDir(Struct):
+    log_dir: str = field(STRING, "0+")      # absolute path of the directory
+    is_closed: bool = field(BOOL, "0+")     # its replicas are offline; otherwise it only refuses writes
+    description: str = field(STRING, "0+")  # the operation that fails, and why
+    hint: str = field(STRING, "0+")         # what the operator can do
+
+
 class DescribeDamageResponse(Message, api_key=20005, versions="0", flexible="0+"):
     throttle_time_ms: int = field(INT32, "0+")                                 # how long the quota delayed this client
     error_code: int = field(INT16, "0+")                                       # 0, or what went wrong
     partitions: list[DamagedPartition] = field(array(DamagedPartition), "0+")  # replicas on this broker
+    log_dirs: list[FaultyLogDir] = field(array(FaultyLogDir), "0+")            # directories that do not work

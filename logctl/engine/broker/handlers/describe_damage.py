@@ -2,7 +2,7 @@
 
 An API of logctl; Apache Kafka has no such request, and its clients ignore the key. Of each damaged replica: the first
 offsets that cannot be read, and what is wrong there. A replica that was set aside and copied again stays listed, as
-replaced, until the node stops.
+replaced, until the node stops. Log directories that refuse writes or are closed are listed with their fault.
 """
 
 from __future__ import annotations
@@ -10,7 +10,12 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from logctl.engine.broker.request import Request
-from logctl.wire.messages.describe_damage import DamagedPartition, DescribeDamageRequest, DescribeDamageResponse
+from logctl.wire.messages.describe_damage import (
+    DamagedPartition,
+    DescribeDamageRequest,
+    DescribeDamageResponse,
+    FaultyLogDir,
+)
 
 if TYPE_CHECKING:
     from logctl.engine.broker.broker import Broker
@@ -27,4 +32,9 @@ def handle(broker: Broker, request: Request[DescribeDamageRequest], now_ms: int)
         for one in broker.replicas.damages.reports()
         if (topic := broker.image.topic_by_id(one.topic_id)) is not None
     ]
-    return DescribeDamageResponse(partitions=partitions)
+    log_dirs = [
+        FaultyLogDir(directory.path, directory.failed, fault.message, fault.hint)
+        for directory in broker.directory_watch.directories
+        if (fault := directory.obstacle or directory.fault) is not None
+    ]
+    return DescribeDamageResponse(partitions=partitions, log_dirs=log_dirs)

@@ -24,6 +24,7 @@ from collections.abc import Callable, Iterator
 from enum import Enum
 from typing import TYPE_CHECKING, Any, Final
 
+from logctl.engine.log.disk import DiskFault
 from logctl.wire import errors
 from logctl.wire.messages.broker_heartbeat import BrokerHeartbeatRequest
 from logctl.wire.schema import Message
@@ -181,7 +182,12 @@ class BrokerLifecycle:
         """Open the logs in portions, so that this node goes on voting meanwhile."""
         if self._opening is None:
             self._opening = self._open_logs()
-        for _ in self._opening:
+        try:
+            for _ in self._opening:
+                return
+        except DiskFault as fault:  # only a reopening of the node begins the start anew
+            self.stage = Stage.GONE
+            self._metadata.on_flush_failed(fault)
             return
         self.stage = Stage.FENCED
         self._due_ms = 0

@@ -66,7 +66,7 @@ class DirectoryWatch:
     ) -> None:
         self.run: Callable[[Callable[[], Probed]], None] = lambda probe: self.probed(probe())
         self._broker = broker
-        self._directories = directories
+        self.directories = directories
         self._past = past
         self._on_reopen = on_reopen
         self._on_fatal = on_fatal
@@ -85,13 +85,13 @@ class DirectoryWatch:
         """The fault because of which the node can serve nothing, neither as a broker nor as a voter."""
         broker = self._broker
         metadata, for_logs = broker.metadata, broker.replicas.directories
-        if metadata.has_failed:
+        if metadata.has_failed or not broker.replicas.is_started:
             return metadata.log.failed
         is_needed = metadata.log.failed is None and metadata.raft.is_voter and not broker.is_alone
         return None if is_needed or not all(one.failed for one in for_logs) else for_logs[0].fault
 
     def next_deadline_ms(self) -> int | None:
-        if self._has_ended or not (self._broker.metadata.log.failed or any(one.fault for one in self._directories)):
+        if self._has_ended or not (self._broker.metadata.log.failed or any(one.fault for one in self.directories)):
             return None
         if self._is_probing:
             return self._exit_ms
@@ -100,7 +100,7 @@ class DirectoryWatch:
     def tick(self, now_ms: int) -> None:
         if self.next_deadline_ms() is None:
             return
-        home, fault = self._directories[0], self._broker.metadata.log.failed
+        home, fault = self.directories[0], self._broker.metadata.log.failed
         if fault is not None and not home.failed:  # it holds no partitions
             home.close(fault)
             self._broker.log_event("disk", f"The metadata log cannot be written: {fault.message}. {fault.hint}".strip())
@@ -112,11 +112,11 @@ class DirectoryWatch:
         self._exit_if_due(now_ms)
         if now_ms >= self._probe_ms and not self._is_probing and not self._has_ended:
             self._is_probing = True
-            faults = [one.fault for one in self._directories]
-            self.run(lambda: list(map(_probe, self._directories, faults)))
+            faults = [one.fault for one in self.directories]
+            self.run(lambda: list(map(_probe, self.directories, faults)))
 
     def _is_any_closed(self) -> bool:
-        return self._broker.metadata.log.failed is not None or any(one.failed for one in self._directories)
+        return self._broker.metadata.log.failed is not None or any(one.failed for one in self.directories)
 
     def _next_pause_ms(self, now_ms: int) -> int:
         is_soon = self._served_from_ms is None or now_ms - self._served_from_ms < _SOON_MS
@@ -141,15 +141,16 @@ class DirectoryWatch:
         """A probe of all directories has ended."""
         self._is_probing = False
         self._probe_ms = self._broker.clock() + _PROBE_EVERY_MS
-        for directory, fault in zip(self._directories, faults, strict=True):
+        for directory, fault in zip(self.directories, faults, strict=True):
             if fault is not None and directory.fault is not None:
-                directory.obstacle = fault
+                is_news = fault.code != directory.fault.code or not fault.path.endswith(_PROBE_FILE)
+                directory.obstacle = fault if is_news else None
             elif directory.fault is not None and not directory.failed:
                 directory.fault = directory.obstacle = None
                 self._broker.log_event("disk", f"The log directory {directory.path} accepts writes again")
         if self._has_closed and not self._has_ended and not any(faults):
             self._has_ended = True
-            closed = " and ".join(one.path for one in self._directories if one.failed)
+            closed = " and ".join(one.path for one in self.directories if one.failed)
             self._broker.log_event("disk", f"{closed} can be written again: the node reopens its log directories")
             self._on_reopen()
 
