@@ -215,6 +215,7 @@ class NodeComponents:
         watch = broker.directory_watch = broker.components.add(
             DirectoryWatch(broker, self.directories, reopenings or Reopenings(), on_reopen=on_reopen, on_fatal=on_fatal)
         )
+        broker.components.on_disk_fault = watch.close_after
 
         def unfenced() -> None:
             watch.on_unfenced()

@@ -123,7 +123,7 @@ def read(nodes: dict[int, Node], partition: int) -> list[int]:
 
 def critical_findings(node: Node) -> set[tuple[str, str]]:
     report = json.loads(run_command("cluster", "health", "-o", "json", "-b", node.address).out)
-    return {(one["check"], one["subject"]) for one in report["items"] if one["severity"] == "critical"}
+    return {(one["check"], one["subject"]) for one in report["findings"] if one["severity"] == "critical"}
 
 
 def directory_errors(node: Node) -> dict[str, int]:

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Protocol, TypeVar
+
+from logctl.engine.log.disk import DiskFault
 
 
 class Component(Protocol):
@@ -22,10 +25,12 @@ class ComponentList:
     """All components of one broker, in the order in which they run.
 
     The server calls `exchange` at the end of each of its ticks. When a deadline has come, it calls `tick`, and then
-    `exchange` as after every tick. So each component needs only one of the two.
+    `exchange` as after every tick. So each component needs only one of the two. A DiskFault that a component
+    does not handle goes to `on_disk_fault`, and the other components run.
     """
 
     def __init__(self) -> None:
+        self.on_disk_fault: Callable[[DiskFault], None] = _raise
         self._timed: list[Component] = []
         self._exchanging: list[Component] = []
         self._exchange_due_ms: int | None = None
@@ -43,14 +48,19 @@ class ComponentList:
 
     def tick(self, now_ms: int) -> None:
         """A deadline has come."""
-        for component in self._timed:
-            component.tick(now_ms)
+        self._tick(self._timed, now_ms)
 
     def exchange(self, now_ms: int) -> None:
         """A tick of the server ends."""
-        for component in self._exchanging:
-            component.tick(now_ms)
+        self._tick(self._exchanging, now_ms)
         self._has_exchanged = True
+
+    def _tick(self, components: list[Component], now_ms: int) -> None:
+        for component in components:
+            try:
+                component.tick(now_ms)
+            except DiskFault as fault:
+                self.on_disk_fault(fault)
 
     def next_deadline_ms(self) -> int | None:
         """The earliest deadline of all components."""
@@ -61,6 +71,10 @@ class ComponentList:
         if due_ms is None or self._exchange_due_ms is None:
             return self._exchange_due_ms if due_ms is None else due_ms
         return min(due_ms, self._exchange_due_ms)
+
+
+def _raise(fault: DiskFault) -> None:
+    raise fault
 
 
 def _earliest(components: list[Component]) -> int | None:

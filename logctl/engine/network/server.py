@@ -28,6 +28,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from logctl.engine.broker.request import Peer, Request
 from logctl.engine.broker.request_codec import said, server_error
+from logctl.engine.log.disk import DiskFault
 from logctl.engine.metrics import Metrics
 from logctl.engine.network.acceptor import Acceptor
 from logctl.engine.network.buffers import Arena, Buffers
@@ -48,7 +49,6 @@ if TYPE_CHECKING:
     from logctl.engine.broker.partitions.replica import Replica
     from logctl.engine.config.settings import ListenerAddress
     from logctl.engine.listeners.secured_listener import SecuredListener
-    from logctl.engine.log.disk import DiskFault
     from logctl.engine.log.log import Log
 
 _WRITTEN_AT_ONCE_BYTES: Final = 512 << 10
@@ -488,6 +488,9 @@ class Server:
         started_ns = 0 if self.quotas.time is None else self.work_ns()
         try:
             answer = self.broker.handle(request, self.now_ms)
+        except DiskFault as fault:
+            self.broker.directory_watch.close_after(fault)
+            answer = server_error(request)
         except Exception:
             answer = self.failed(request)
         if self.quotas.time is not None and started_ns:

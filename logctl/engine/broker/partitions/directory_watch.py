@@ -80,6 +80,17 @@ class DirectoryWatch:
         if self._served_from_ms is None:
             self._served_from_ms = self._broker.clock()
 
+    def close_after(self, fault: DiskFault) -> None:
+        """Close the directory of a fault that has interrupted some work of the broker."""
+        broker = self._broker
+        holding = (one for one in broker.replicas.directories if f"{fault.path}/".startswith(f"{one.path}/"))
+        directory = next(holding, None)
+        if directory is None or fault.path.startswith(broker.metadata.log.path):
+            broker.metadata.on_flush_failed(fault)
+        else:
+            broker.replicas.fail(directory, fault)
+            broker.lifecycle.send_heartbeat_soon()
+
     @property
     def outage(self) -> DiskFault | None:
         """The fault because of which the node can serve nothing, neither as a broker nor as a voter."""
