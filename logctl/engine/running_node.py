@@ -10,7 +10,7 @@ import socket
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from random import randrange
-from threading import Thread
+from threading import Event, Thread
 from typing import TYPE_CHECKING, Final
 
 from logctl.engine.broker.metadata.broker_lifecycle import Stage
@@ -21,6 +21,7 @@ from logctl.engine.config.settings import ListenerAddress, Settings
 from logctl.engine.listeners.peer_access import PeerAccess
 from logctl.engine.listeners.prefixes import LISTENER_PREFIX
 from logctl.engine.log.disk import DiskFault
+from logctl.engine.network.busy_notice import BusyNotice
 from logctl.engine.network.event_loop import asyncio
 from logctl.engine.network.limits import limits_of
 from logctl.engine.network.peers import Peers
@@ -70,6 +71,7 @@ class RunningNode:
         self._snapshot: Thread | None = None
         self._cleaner: CleanerThread
         self._jobs: JobThreads | None = None
+        self._ends = Event()
         self._serves = False
 
     def open(
@@ -153,6 +155,9 @@ class RunningNode:
         self._parts.broker.scrubber.start(self._job_threads())
         self._parts.broker.directory_watch.run = self._probe_aside
         self._cleaner = CleanerThread(self._parts.broker.cleaner, self._loop.call_soon_threadsafe, self._cleaned)
+        if self._access is not None:
+            raft = self._parts.metadata.raft
+            BusyNotice(self._loop, raft.node_id, lambda: raft.voters, self._access.find).start(self._ends)
         self._server.tick_soon()
 
     def _job_threads(self) -> JobThreads:
@@ -275,6 +280,7 @@ class RunningNode:
 
     def release(self) -> None:
         """End the threads that run without being asked."""
+        self._ends.set()
         if self._jobs is not None:
             self._jobs.close()
 

@@ -14,7 +14,9 @@ from logctl.engine.controller.versions import ENGINE_FEATURE
 SESSION_MS, HEARTBEAT_MS = 1_500, 200
 
 
-def governing(features: Any = None, *, has_defaults: bool = False) -> tuple[ControllerTasks, list[str]]:
+def governing(
+    features: Any = None, *, has_defaults: bool = False, node_id: int = 1
+) -> tuple[ControllerTasks, list[str]]:
     """In office, over brokers 1 and 2; and what it says."""
     brokers = {
         one: BrokerRegistration(one, one, bytes(16), features=(features or {}).get(one, {}), fenced=False)
@@ -22,6 +24,7 @@ def governing(features: Any = None, *, has_defaults: bool = False) -> tuple[Cont
     }
     metadata: Any = SimpleNamespace(
         is_leader=True,
+        raft=SimpleNamespace(node_id=node_id, voters=(node_id,)),
         high_watermark=1,
         log_end=1,
         epoch=1,
@@ -58,6 +61,19 @@ def test_an_unreachable_broker_of_apache_kafka_has_the_longer_session_that_its_h
         "Broker 2 has sent no heartbeat for 1500 ms, and is unreachable or has restarted: the broker is fenced",
         "Broker 1 has sent no heartbeat for 9000 ms: the broker is fenced",
     ]
+
+
+def test_a_controller_that_is_no_broker_believes_a_refusal_only_of_a_broker_that_has_left() -> None:
+    made, said = governing(node_id=9)
+    probed: list[int] = []
+    made.probe = probed.append
+    made.connection_closed(1)
+    made.heartbeat_arrived(1, 0)
+    made.connection_closed(2)
+    made.connection_refused(1)
+    made.connection_refused(2)
+    assert probed == [1, 2]
+    assert [("broker 1" in sentence, "broker 2" in sentence) for sentence in said] == [(False, True)]
 
 
 def test_a_controller_that_was_busy_fences_nobody_for_it() -> None:

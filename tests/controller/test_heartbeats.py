@@ -13,6 +13,7 @@ from logctl.engine.controller.directories import assign_replicas, assignment
 from logctl.engine.controller.heartbeats import Sessions, heartbeat, leads_what_others_could
 from logctl.engine.controller.image import LOST_DIRECTORY, NO_LEADER
 from logctl.engine.controller.preferred_leaders import give_back
+from logctl.engine.controller.punctuality import HANG_MS, Punctuality
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 from logctl.wire.messages.broker_heartbeat import BrokerHeartbeatRequest, BrokerHeartbeatResponse
@@ -154,8 +155,8 @@ def test_a_controller_that_could_not_listen_holds_its_own_silence_against_nobody
 def test_sessions_double_once_for_brokers_that_were_slow_together_and_shrink_again() -> None:
     sessions, lengths = Sessions(9000, adapts=True), []
     for now_ms in range(4):
-        sessions.expire(1)
-        sessions.expire(2)
+        sessions.expire(1, 0)
+        sessions.expire(2, 0)
         sessions.touch(1, now_ms)
         sessions.touch(2, now_ms)
         lengths.append(sessions.timeout_ms)
@@ -168,21 +169,21 @@ def test_sessions_double_once_for_brokers_that_were_slow_together_and_shrink_aga
 def test_a_broker_that_was_lost_or_has_restarted_does_not_lengthen_sessions() -> None:
     sessions = Sessions(9000, adapts=True)
     sessions.note_unreachable(1)
-    assert (sessions.timeout_of(1), sessions.timeout_of(2)) == (1500, 9000)
-    sessions.expire(1)
-    sessions.expire(2)
+    assert (sessions.timeout_of(1, 0), sessions.timeout_of(2, 0)) == (1500, 9000)
+    sessions.expire(1, 0)
+    sessions.expire(2, 0)
     sessions.note_restart(2)
     sessions.touch(1, 0)
     sessions.touch(2, 0)
-    assert (sessions.timeout_of(1), sessions.timeout_of(2)) == (9000, 9000)
+    assert (sessions.timeout_of(1, 0), sessions.timeout_of(2, 0)) == (9000, 9000)
 
 
 def test_a_configured_session_is_never_changed() -> None:
     sessions = Sessions(20_000)
-    sessions.expire(1)
+    sessions.expire(1, 0)
     sessions.touch(1, 0)
     sessions.note_unreachable(2)
-    assert (sessions.timeout_of(1), sessions.timeout_of(2)) == (20_000, 20_000)
+    assert (sessions.timeout_of(1, 0), sessions.timeout_of(2, 0)) == (20_000, 20_000)
 
 
 def test_who_leads_what_nobody_else_may_lead_is_not_waited_for() -> None:
@@ -191,3 +192,14 @@ def test_who_leads_what_nobody_else_may_lead_is_not_waited_for() -> None:
     assert leads_what_others_could(cluster.image, 1)
     propose(cluster, [1])
     assert not leads_what_others_could(cluster.image, 1)
+
+
+@pytest.mark.parametrize(
+    ("interval_ms", "adapts", "session_ms"), [(500, True, HANG_MS), (2000, True, 9000), (500, False, 9000)]
+)
+def test_only_frequent_heartbeats_can_show_a_hang(interval_ms: int, adapts: bool, session_ms: int) -> None:
+    sessions = Sessions(9000, adapts=adapts, punctuality=Punctuality(0))
+    for now_ms in range(0, 60_001, interval_ms):
+        sessions.touch(1, now_ms)
+    sessions.touch(2, 60_000)
+    assert (sessions.timeout_of(1, 60_000), sessions.timeout_of(2, 60_000)) == (session_ms, 9000)

@@ -1,4 +1,4 @@
-"""Nodes are slow, suspended or lost: brokers that work keep their sessions, and lost brokers are fenced soon."""
+"""Nodes are slow, hung or lost: brokers that work keep their sessions, and the others are fenced soon."""
 
 from __future__ import annotations
 
@@ -8,7 +8,9 @@ import pytest
 from support.scripted_cluster import Script, ScriptedCluster, start_with_topic
 
 from logctl.engine.broker.metadata.broker_lifecycle import Stage
+from logctl.engine.controller.punctuality import BUSY_NOTICE_EPOCH
 from logctl.engine.simulation.machine import Machine
+from logctl.wire.messages.broker_heartbeat import BrokerHeartbeatRequest
 from logctl.wire.messages.create_topics import CreatableTopic, CreateTopicsRequest
 
 
@@ -117,6 +119,103 @@ def test_a_lost_machine_is_fenced_long_before_its_session_ends(role: str, within
         yield within_s
         assert cluster.fenced == {lost}
         cluster.faults.mend(list(cluster.faults.cables))
+
+    cluster.run_script(script())
+
+
+class DefaultClusterWithObserver(DefaultCluster):
+    observers = 1
+
+
+PUNCTUAL_S = 12.0
+"""After its start, a cluster counts as punctual by then."""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("role", "pause_s", "after_s", "cluster_type"),
+    [
+        ("follower", 20.0, 0.3, DefaultCluster),
+        ("controller", 8.0, 0.0, DefaultClusterWithObserver),
+        ("controller", 20.0, 0.3, DefaultCluster),
+    ],
+)
+def test_a_node_that_hangs_in_a_punctual_cluster_is_replaced_in_four_seconds_each_time(
+    role: str, pause_s: float, after_s: float, cluster_type: type[DefaultCluster]
+) -> None:
+    cluster = cluster_type({"replica.fetch.wait.max.ms": "500"})
+
+    def script() -> Script:
+        yield cluster.all_unfenced
+        first = chosen(cluster, role)
+        yield from start_with_topic(cluster, [first, first % 3 + 1, (first + 1) % 3 + 1], min_insync_replicas="2")
+        yield PUNCTUAL_S + after_s
+        for value in (1, 2):
+            yield from cluster.watch()
+            hung, began_s = cluster.machines[chosen(cluster, role)], cluster.time()
+            hung.suspend()
+            hung.later(pause_s, hung.go_on)
+            yield lambda: cluster.fenced and cluster.leads(cluster.partition.leader)
+            produced = cluster.produce(cluster.partition.leader, value)
+            yield produced.__len__
+            assert (produced[0].error_code, cluster.time() - began_s < 4.0) == (0, True)
+            yield 59.0 - (cluster.time() - began_s) if value == 1 else pause_s
+            assert cluster.fenced == {hung.node_id}
+
+    cluster.run_script(script())
+
+
+def report_busy(cluster: WatchedCluster, busy: int) -> Script:
+    """What the thread of `network/busy_notice.py` sends when the event loop is held up."""
+    yield 1.5
+    for voter in {1, 2, 3} - {busy}:
+        node: Any = cluster.machines[voter].node
+        node.broker._ask_here(BrokerHeartbeatRequest(busy, BUSY_NOTICE_EPOCH), lambda response: None)
+
+
+@pytest.mark.parametrize("role", ["follower", "controller"])
+def test_a_node_that_is_suddenly_busy_in_a_punctual_cluster_is_not_fenced(role: str) -> None:
+    cluster = DefaultCluster()
+
+    def script() -> Script:
+        yield from cluster.watch()
+        yield PUNCTUAL_S
+        busy = cluster.machines[chosen(cluster, role)]
+        busy.suspend()
+        yield from report_busy(cluster, busy.node_id)
+        yield 6.5
+        busy.go_on()
+        yield 3.0
+        assert cluster.fenced == set()
+
+    cluster.run_script(script())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("late", "late_s", "between_s"),
+    [(["follower"], 1.8, 20.0), (["controller"], 1.8, 20.0), (["follower", "controller"], 5.0, 0.0)],
+    ids=["a broker was late", "the controller was late", "all lack CPU at once"],
+)
+def test_a_silent_broker_has_its_full_session_after_a_node_was_late(
+    late: list[str], late_s: float, between_s: float
+) -> None:
+    cluster = DefaultCluster()
+
+    def script() -> Script:
+        yield from cluster.watch()
+        yield PUNCTUAL_S
+        machines = [cluster.machines[chosen(cluster, role)] for role in late]
+        silent = cluster.machines[chosen(cluster, "follower") % 3 + 1]
+        for machine in machines:
+            machine.suspend()
+            machine.later(late_s, machine.go_on)
+        yield between_s
+        silent.suspend()
+        yield 8.0
+        silent.go_on()
+        yield 3.0
+        assert cluster.fenced == set()
 
     cluster.run_script(script())
 

@@ -51,6 +51,7 @@ class StillMetadata:
     voters: Any = field(default_factory=lambda: SimpleNamespace(are_in_the_log=False, voters=VoterSet()))
 
     rules: DecisionRules = field(default_factory=DecisionRules)
+    clock: Callable[[], int] = field(default=lambda: 0)
     adopt: Callable[[Image], None] = field(default=lambda image: None)
     new_uuid: Callable[[], bytes] = field(default=lambda: bytes(16))
 

@@ -14,9 +14,10 @@ stayed.
 Sessions live in memory, on the leader of the quorum alone: a new leader gives every unfenced broker the time of one
 session. While a session lasts, no other broker may register under its id.
 
-Fencing a broker that was only slow moves partitions, which is more work for a cluster that is already overloaded. So
-when such a broker returns, all sessions become twice as long, and shrink again while no session expires. Otherwise each
-fencing could cause the next. A broker whose machine does not answer, or that has started again, has a short session. A
+A session is short for a broker whose machine does not answer or that has started again, and for a broker that falls
+silent in a punctual cluster (`punctuality.py`). Fencing a broker that was only slow moves partitions, which is more
+work for a cluster that is already overloaded. So when a broker returns that was fenced after a full session, all
+sessions become twice as long, and shrink again while no session expires. Otherwise each fencing could cause the next. A
 configured broker.session.timeout.ms is never changed in either way.
 """
 
@@ -31,6 +32,7 @@ from logctl.engine.controller.directories import all_failed, reported_directorie
 from logctl.engine.controller.election_rules import ElectionRules
 from logctl.engine.controller.image import BrokerRegistration, Image
 from logctl.engine.controller.partition_change_builder import leaders_for_leaderless, without
+from logctl.engine.controller.punctuality import HANG_MS, LATE_MS, Punctuality
 from logctl.engine.controller.replay import apply
 from logctl.wire import errors
 from logctl.wire.errors import WireError
@@ -41,6 +43,9 @@ UNFENCE = -1
 SHUTTING_DOWN = 1
 _SHORT_SESSION_MS: Final = 1500
 """The session of a broker that is probably lost."""
+_REGULAR_AFTER: Final = 4
+"""So many heartbeats in a row must be on time before a broker's silence counts as a hang."""
+_FIRST_HEARTBEAT_MS: Final = 300
 _LONGEST_STRETCH: Final = 8
 _STRETCH_HALVED_AFTER_MS: Final = 300_000
 
@@ -107,15 +112,18 @@ def leads_what_others_could(image: Image, broker_id: int) -> bool:
 
 class Sessions:
     """The time of each broker's last heartbeat, in the memory of one leader of the quorum. With `adapts`, sessions
-    are longer while the cluster is overloaded, and short for a broker that is probably lost."""
+    are longer while the cluster is overloaded, and short for a broker that is probably lost or hangs."""
 
-    def __init__(self, timeout_ms: int, *, adapts: bool = False) -> None:
+    def __init__(self, timeout_ms: int, *, adapts: bool = False, punctuality: Punctuality | None = None) -> None:
         self.timeout_ms = timeout_ms
         """The current length of a session."""
         self._adapts = adapts
+        self._punctuality = punctuality
         self._shortest_ms = timeout_ms
         self._shrink_ms = 0
         self._heartbeat_ms: dict[int, int] = {}
+        self._on_time: dict[int, int] = {}
+        """By broker, how many heartbeats in a row were on time."""
         self._doubted: set[int] = set()
         """The brokers that are probably lost, until their next heartbeat."""
         self._presumed: set[int] = set()
@@ -126,9 +134,17 @@ class Sessions:
     def begin(self, brokers: Iterable[int], now_ms: int) -> None:
         """This node became the controller: these brokers have the time of one session."""
         self._heartbeat_ms = dict.fromkeys(brokers, now_ms)
+        self._on_time.clear()
         self._doubted.clear()
         self._presumed.clear()
         self._expired.clear()
+
+    def continue_from(self, broker_id: int, heard_ms: int, now_ms: int) -> None:
+        """The former leader of the quorum has been silent since `heard_ms`, which counts against its broker. After a
+        long election it may have been waiting like all others."""
+        if broker_id in self._heartbeat_ms and self._is_punctual(now_ms) and now_ms - heard_ms < 2 * HANG_MS:
+            self._heartbeat_ms[broker_id] = max(heard_ms, now_ms - HANG_MS + _FIRST_HEARTBEAT_MS)
+            self._on_time[broker_id] = _REGULAR_AFTER
 
     def adopt(self, broker_id: int, now_ms: int) -> None:
         """Give an unfenced broker a session if it has none. After a restart of all nodes, the controller takes office
@@ -146,22 +162,35 @@ class Sessions:
             one: min(heartbeat_ms + for_ms, now_ms) for one, heartbeat_ms in self._heartbeat_ms.items()
         }
 
-    def timeout_of(self, broker_id: int) -> int:
-        return _SHORT_SESSION_MS if self._adapts and broker_id in self._doubted else self.timeout_ms
+    def timeout_of(self, broker_id: int, now_ms: int) -> int:
+        """The length of the broker's session."""
+        if self.is_doubted(broker_id):
+            return _SHORT_SESSION_MS
+        is_regular = self._on_time.get(broker_id, 0) >= _REGULAR_AFTER
+        return HANG_MS if is_regular and self._is_punctual(now_ms) else self.timeout_ms
+
+    def is_doubted(self, broker_id: int) -> bool:
+        """Whether the broker has a short session because it is unreachable or has restarted."""
+        return self._adapts and broker_id in self._doubted
+
+    def _is_punctual(self, now_ms: int) -> bool:
+        return self._adapts and self._punctuality is not None and self._punctuality.holds(now_ms)
 
     def lasts(self, broker_id: int, now_ms: int) -> bool:
         """Whether the broker has a session."""
         heartbeat_ms = self._heartbeat_ms.get(broker_id)
-        return heartbeat_ms is not None and now_ms - heartbeat_ms < self.timeout_of(broker_id)
+        return heartbeat_ms is not None and now_ms - heartbeat_ms < self.timeout_of(broker_id, now_ms)
 
     def note_restart(self, broker_id: int) -> None:
         """A new process registers with the broker's log directories, whose locks the previous process would still hold.
         Only a copy of the directories could have both running, and then heartbeats arrive within the short session."""
         self._expired.pop(broker_id, None)
+        self._on_time.pop(broker_id, None)
         self._doubted.add(broker_id)
 
     def touch(self, broker_id: int, now_ms: int) -> None:
         """A heartbeat has arrived."""
+        self._note_gap(broker_id, now_ms)
         self._heartbeat_ms[broker_id] = now_ms
         self._doubted.discard(broker_id)
         self._presumed.discard(broker_id)
@@ -169,6 +198,16 @@ class Sessions:
             self._resize(max(self.timeout_ms, 2 * too_short_ms), now_ms)
         elif now_ms >= self._shrink_ms:
             self._resize(self.timeout_ms // 2, now_ms)
+
+    def _note_gap(self, broker_id: int, now_ms: int) -> None:
+        """The first heartbeat at this controller, or after a fencing, shows nothing about the cluster's load."""
+        on_time = self._on_time.get(broker_id)
+        if on_time is not None and now_ms - self._heartbeat_ms[broker_id] <= LATE_MS:
+            self._on_time[broker_id] = on_time + 1
+            return
+        self._on_time[broker_id] = 0
+        if on_time is not None and self._punctuality is not None:
+            self._punctuality.note_late(now_ms)
 
     def _resize(self, timeout_ms: int, now_ms: int) -> None:
         if self._adapts:
@@ -179,21 +218,22 @@ class Sessions:
         """The broker's machine does not answer."""
         self._doubted.add(broker_id)
 
-    def expire(self, broker_id: int) -> None:
+    def expire(self, broker_id: int, now_ms: int) -> None:
         """The broker is fenced for want of heartbeats."""
-        if broker_id not in self._doubted:
+        if self.timeout_of(broker_id, now_ms) == self.timeout_ms:
             self._expired[broker_id] = self.timeout_ms
         self.forget(broker_id)
 
     def forget(self, broker_id: int) -> None:
         self._heartbeat_ms.pop(broker_id, None)
+        self._on_time.pop(broker_id, None)
 
     def ended(self, image: Image, now_ms: int) -> list[BrokerRegistration]:
         """The unfenced brokers whose session has expired, longest first."""
         late = [
             (heartbeat_ms, one)
             for one, heartbeat_ms in self._last_heartbeats(image)
-            if now_ms - heartbeat_ms >= self.timeout_of(one)
+            if now_ms - heartbeat_ms >= self.timeout_of(one, now_ms)
         ]
         return [image.brokers[one] for _, one in sorted(late)]
 

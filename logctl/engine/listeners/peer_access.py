@@ -81,6 +81,9 @@ class PeerAccess:
             found = self._of_controller(node_id) or self._of_broker(node_id)
         else:
             found = self._of_broker(node_id)
+        if found is None and lane == PROBE and not self._settings.is_broker:
+            at = self._addresses.of_any_listener(node_id, self._settings.inter_broker_name)
+            return None if at is None else PeerEndpoint(at.host, at.port, only_connects=True)
         if found is None and lane == REPLICATION and node_id not in self._reported:
             self._reported.add(node_id)
             name = self._settings.inter_broker_name

@@ -18,6 +18,9 @@ however busy the process is. `probe` keeps an idle line for that purpose, and co
 
 - a refused connection means that the machine is up and no process listens: `refused` is called with the node;
 - an unanswered connection attempt or TCP keepalive means that the machine or the network is lost: `unreachable`.
+
+A node without access to the other's listener only connects, and closes again. Its failure is reported only if the
+attempt before it succeeded: otherwise a firewall may be the cause.
 """
 
 from __future__ import annotations
@@ -57,11 +60,12 @@ PLAIN: Final = Access()
 
 
 class PeerEndpoint(NamedTuple):
-    """`access`: what the listener there requires."""
+    """`access`: what the listener there requires. `only_connects`: that is unknown, so nothing is sent."""
 
     host: str
     port: int
     access: Access = PLAIN
+    only_connects: bool = False
 
 
 @dataclass(slots=True)
@@ -201,6 +205,7 @@ class _Line:
         self._renewal: asyncio.TimerHandle | None = None
         self._trouble = ""
         self._probing = False
+        self._was_reached = False
         self._failed_handshakes = 0
         self._conversation = peers.conversation(node_id)
         self._waiting: deque[_Asked] = deque()
@@ -266,8 +271,11 @@ class _Line:
             code = bare.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
             if code:
                 self._not_reached(code)
-                return
-            self._open_channel(bare)
+            elif self.endpoint.only_connects:
+                self._was_reached, self._pause_s = True, _FIRST_PAUSE_S
+                self.fail()
+            else:
+                self._open_channel(bare)
         elif self._secured:
             self._write()
         else:
@@ -454,6 +462,9 @@ class _Line:
 
     def _not_reached(self, code: int | None) -> None:
         self.fail()
+        was_reached, self._was_reached = self._was_reached, False
+        if self.endpoint.only_connects and not was_reached:
+            return
         if code == errno.ECONNREFUSED:
             self._peers.report(self._peers.refused, self._node_id, self.endpoint)
         elif code in _UNREACHABLE and self._probing:

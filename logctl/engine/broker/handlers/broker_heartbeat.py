@@ -2,7 +2,8 @@
 fenced or to stop (KIP-631).
 
 Served on the controller listener only. Answered when its effect is committed; after a newer registration of
-the same broker the answer is STALE_BROKER_EPOCH.
+the same broker the answer is STALE_BROKER_EPOCH. A logctl node that is busy sends the epoch -2 to all voters, which
+refuse the request and then apply their full timeouts.
 
 Version 1 adds failed log directories, whose partitions get other leaders. Version 2 adds directories that take no new
 replicas, kept in the metadata from metadata.version 4.3-IV0 on.
@@ -16,6 +17,7 @@ from logctl.engine.broker.controller_requests import answer_decided
 from logctl.engine.broker.dispatch import refused
 from logctl.engine.broker.request import Answer, Request
 from logctl.engine.controller.heartbeats import heartbeat
+from logctl.engine.controller.punctuality import BUSY_NOTICE_EPOCH
 from logctl.wire.messages.broker_heartbeat import BrokerHeartbeatRequest
 
 if TYPE_CHECKING:
@@ -28,5 +30,7 @@ VERSIONS = (0, 2)
 def handle(broker: Broker, request: Request[BrokerHeartbeatRequest], now_ms: int) -> Answer:
     registered = broker.metadata.image.brokers.get(request.body.broker_id)
     if registered is not None and registered.epoch == request.body.broker_epoch:
-        broker.controller_tasks.sessions.touch(request.body.broker_id, now_ms)
+        broker.controller_tasks.heartbeat_arrived(request.body.broker_id, now_ms)
+    elif request.body.broker_epoch == BUSY_NOTICE_EPOCH:
+        broker.controller_tasks.punctuality.note_late(now_ms)
     return answer_decided(broker, request, lambda controller: heartbeat(controller, request.body), refused=refused)

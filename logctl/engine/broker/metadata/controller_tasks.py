@@ -9,7 +9,10 @@ the previous one, and responses wait for earlier decisions to be committed.
 
 The controller probes each broker (`network/peers.py`), and repeats that for brokers that have missed a heartbeat. When
 the process has ended, the session ends at once. When the machine does not answer, a short session applies. A broker
-that is only slow has the whole session.
+that is only slow has the whole session, and one that hangs a short one (`controller/punctuality.py`).
+
+A controller that is no broker need not be able to reach the brokers. It probes a broker also when the broker's
+connection closes, and believes a probe only of a broker that has missed a heartbeat or closed its connection.
 
 Every leader.imbalance.check.interval.seconds preferred replicas become leaders again (auto.leader.rebalance.enable).
 Every unclean.leader.election.interval.ms partitions without a leader are looked at. When there was more to do than fits
@@ -22,11 +25,13 @@ from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
+from logctl.engine.broker.metadata.leader_watch import LeaderWatch
 from logctl.engine.broker.metadata.node_addresses import replicates_at_controller
 from logctl.engine.controller.brokers import fence_broker
 from logctl.engine.controller.decision import Controller, Decision
 from logctl.engine.controller.heartbeats import Sessions
 from logctl.engine.controller.preferred_leaders import MOST_AT_ONCE, fill_leaderless, give_back
+from logctl.engine.controller.punctuality import LATE_MS, Punctuality
 from logctl.engine.controller.versions import ENGINE_FEATURE
 from logctl.wire.errors import WireError
 
@@ -40,22 +45,28 @@ _CONTINUE_MS: Final = 1000
 _LOOK_INTERVAL_MS: Final = 100
 _STALL_MS: Final = 500
 _SESSION: Final = "broker.session.timeout.ms"
+_FETCH_TIMEOUT: Final = "controller.quorum.fetch.timeout.ms"
 
 
 class ControllerTasks:
-    """Does nothing while this node does not lead the quorum."""
+    """While this node does not lead the quorum, it only watches the leader."""
 
     def __init__(self, metadata: MetadataLog, settings: NodeSettings, log_event: Callable[[str, str], None]) -> None:
         self.probe: Callable[[int], None] = lambda broker_id: None
         """Keeps a connection to a broker; `connection_refused` is called when its process has ended."""
-        self.sessions = Sessions(settings.integer(_SESSION), adapts=not settings.is_set(_SESSION))
+        self._ticked_ms = metadata.clock()
+        self.punctuality = punctuality = Punctuality(self._ticked_ms)
+        adapts = not settings.is_set(_SESSION)
+        self.sessions = Sessions(settings.integer(_SESSION), adapts=adapts, punctuality=punctuality)
+        self._leader_watch = LeaderWatch(metadata, punctuality, adapts=not settings.is_set(_FETCH_TIMEOUT))
+        self._suspects: set[int] = set()
+        """The brokers that have missed a heartbeat or closed their connection, until their next heartbeat."""
         self._logged_session_ms = self.sessions.timeout_ms
         self._heartbeat_interval_ms = settings.integer("broker.heartbeat.interval.ms")
         self._metadata = metadata
         self._settings = settings
         self._log_event = log_event
         self._epoch = -1
-        self._ticked_ms = 0
         self._high_watermark = 0
         self._committed_ms = 0
         """When the high watermark last moved, or was at the end of the log."""
@@ -70,8 +81,11 @@ class ControllerTasks:
     def tick(self, now_ms: int) -> None:
         """Do what is due."""
         metadata = self._metadata
+        if now_ms - self._ticked_ms > LATE_MS:
+            self.punctuality.note_late(now_ms)
         if not metadata.is_leader:
-            self._epoch = -1
+            self._epoch, self._ticked_ms = -1, now_ms
+            self._leader_watch.tick(now_ms)
             return
         if self._epoch != metadata.epoch:
             self._begin(now_ms)
@@ -99,16 +113,33 @@ class ControllerTasks:
         stall_ms = max(_STALL_MS, 2 * self._heartbeat_interval_ms)
         if now_ms - self._committed_ms > stall_ms:
             self.sessions.extend(now_ms - self._ticked_ms, now_ms)
+            self.punctuality.note_late(now_ms)
+
+    def heartbeat_arrived(self, broker_id: int, now_ms: int) -> None:
+        self._suspects.discard(broker_id)
+        self.sessions.touch(broker_id, now_ms)
+
+    def connection_closed(self, broker_id: int) -> None:
+        """The connection on which this node fetches the metadata log is closed."""
+        if self._has_session(broker_id):
+            self._suspects.add(broker_id)
+            self.probe(broker_id)
+
+    def _believes_probe(self, broker_id: int) -> bool:
+        """A firewall may stand between a controller and the brokers, but not between voters or between brokers."""
+        metadata = self._metadata
+        must_be_reachable = metadata.raft.node_id in metadata.image.brokers or broker_id in metadata.raft.voters
+        return self._has_session(broker_id) and (must_be_reachable or broker_id in self._suspects)
 
     def connection_refused(self, broker_id: int) -> None:
         """A connection to this broker was refused: its process is gone."""
-        if self._has_session(broker_id):
+        if self._believes_probe(broker_id):
             self.sessions.forget(broker_id)
             self._begin_fencing(broker_id, f"No process listens at the address of broker {broker_id}")
 
     def machine_unreachable(self, broker_id: int) -> None:
         """This broker's machine has not answered a probe."""
-        if self._has_session(broker_id) and _is_logctl(self._metadata.image.brokers[broker_id]):
+        if self._believes_probe(broker_id) and _is_logctl(self._metadata.image.brokers[broker_id]):
             self.sessions.note_unreachable(broker_id)
             self._look_ms = 0
 
@@ -125,7 +156,7 @@ class ControllerTasks:
 
     def next_deadline_ms(self) -> int | None:
         if self._epoch < 0:
-            return None
+            return self._leader_watch.next_deadline_ms(self._ticked_ms)
         dues_ms = self._look_ms, self._rebalance_ms, self._unclean_election_ms, self._token_expiry_ms
         return min(due for due in dues_ms if due is not None)
 
@@ -139,9 +170,12 @@ class ControllerTasks:
         if self._look_ms is None or now_ms < self._look_ms:
             return
         self._log_session_change()
+        if len(sessions.silent(image, now_ms, LATE_MS)) > 1:  # two nodes seldom hang at once
+            self.punctuality.note_late(now_ms)
         self._end_sessions(now_ms)
         missed_ms = min(self._heartbeat_interval_ms * 3 // 2, sessions.timeout_ms)
         for broker_id in sessions.silent(image, now_ms, missed_ms):
+            self._suspects.add(broker_id)
             self.probe(broker_id)
         silent_ms = sessions.next_silence_ms(image, missed_ms)
         self._look_ms = None if silent_ms is None else max(silent_ms, now_ms + _LOOK_INTERVAL_MS)
@@ -166,6 +200,8 @@ class ControllerTasks:
         self._committed_ms = now_ms
         unfenced = [one.broker_id for one in self._metadata.image.brokers.values() if not one.fenced]
         self.sessions.begin(unfenced, now_ms)
+        self.sessions.continue_from(self._leader_watch.leader_id, self._leader_watch.heard_ms, now_ms)
+        self._suspects.clear()
         self._token_expiry_ms = now_ms if self._metadata.rules.tokens.secret_key else None
         self._rebalance_ms = now_ms + self._balance_period_ms()
         self._unclean_election_ms = now_ms + self._settings.integer("unclean.leader.election.interval.ms")
@@ -177,11 +213,13 @@ class ControllerTasks:
         sessions = self.sessions
         for ended in sessions.ended(self._metadata.image, now_ms):
             broker_id = ended.broker_id
-            session_ms = sessions.timeout_of(broker_id)
+            session_ms = sessions.timeout_of(broker_id, now_ms)
             reason = f"Broker {broker_id} has sent no heartbeat for {session_ms} ms"
-            if session_ms < sessions.timeout_ms:
+            if sessions.is_doubted(broker_id):
                 reason += ", and is unreachable or has restarted"
-            sessions.expire(broker_id)
+            elif session_ms < sessions.timeout_ms:
+                reason += " while all other nodes are on time, so it probably hangs"
+            sessions.expire(broker_id, now_ms)
             self._begin_fencing(broker_id, reason)
 
     def _begin_fencing(self, broker_id: int, reason: str) -> None:

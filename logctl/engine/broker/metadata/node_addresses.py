@@ -107,6 +107,12 @@ class Addresses:
             found = broker.endpoint(own.name) or next(alike, None)
         return None if found is None else VoterEndpoint(found.name, found.host, found.port)
 
+    def of_any_listener(self, node_id: int, preferred_name: str) -> VoterEndpoint | None:
+        """An address at which the broker accepts connections, for a node that has no inter-broker listener."""
+        broker = self._metadata.image.brokers.get(node_id)
+        found = broker and (broker.endpoint(preferred_name) or next(iter(broker.endpoints), None))
+        return VoterEndpoint(found.name, found.host, found.port) if found else None
+
     def is_voter(self, node_id: int) -> bool:
         return node_id in self._metadata.voters.voters.ids
 

@@ -489,9 +489,11 @@ class QuorumChannel:
         more = metadata.log.written_end > question.offset or metadata.high_watermark > question.high_watermark
         return more or not metadata.is_leader or metadata.epoch != question.epoch
 
-    def forget(self, request: Request[Any]) -> None:
-        """The connection of a waiting request is gone."""
+    def forget(self, request: Request[Any]) -> int:
+        """The connection of a waiting request is gone. Returns the node whose fetch that was, or NO_NODE."""
+        node_id = next((one.question.replica_id for one in self._waiting if one.request is request), NO_NODE)
         self._waiting = [one for one in self._waiting if one.request is not request]
+        return node_id
 
     def fetch_snapshot(self, body: Any) -> Message:
         """Answer a FetchSnapshotRequest with one piece of the file."""
