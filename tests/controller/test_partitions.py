@@ -52,6 +52,14 @@ def test_each_mistake_has_its_error(request_for: CreatePartitionsTopic, code: in
     assert len(cluster.image.topics["orders"].partitions) == 2, "only validated"
 
 
+@pytest.mark.parametrize("name", ["__consumer_offsets", "__transaction_state", "__share_group_state"])
+def test_the_topic_of_a_coordinator_keeps_its_partition_count(name: str) -> None:
+    cluster = Cluster()
+    cluster.create(new_topic(name, partitions=2))
+    answer = cluster.decide(create_partitions, CreatePartitionsRequest(topics=[wanted(name, 3)]))
+    assert (answer.results[0].error_code, len(cluster.image.topics[name].partitions)) == (errors.POLICY_VIOLATION, 2)
+
+
 def test_a_topic_named_twice_is_refused() -> None:
     cluster = Cluster()
     cluster.create(new_topic("orders"))

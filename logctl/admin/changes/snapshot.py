@@ -229,7 +229,7 @@ class Snapshot(NamedTuple):
     `names` are all topics of the cluster, where they were requested (see `Wants.near`). `settings` holds what is set on
     each thing asked for, `states` what the observers saw of `Wants.looks`: None where it does not exist. `types`: those
     of all settings that were looked at, by name. `services`: the URLs of each service that was asked, and
-    `service_ids` their identities (service_identity.py).
+    `service_ids` their identities (service_identity.py). `is_logctl`: the broker that answered is logctl's own.
     """
 
     cluster_id: str | None = None
@@ -243,6 +243,7 @@ class Snapshot(NamedTuple):
     uses_zookeeper: bool = False
     services: Mapping[str, str] = MappingProxyType({})
     service_ids: Mapping[str, Mapping[str, str]] = MappingProxyType({})
+    is_logctl: bool = False
 
     @property
     def complete(self) -> bool:
@@ -284,9 +285,8 @@ def _observe(cluster: Cluster, wants: Wants, deadline: Deadline) -> Snapshot:
     settings = _settings_of(cluster, there, failures, deadline) if there else {}
     types.update({config.name: config.type for configs in settings.values() for config in configs})
     states = _look_at(cluster, wants.looks, failures, deadline)
-    return Snapshot(
-        metadata.cluster_id, metadata.brokers, topics, failures, names, settings, states, types, cluster.uses_zookeeper
-    )
+    seen = Snapshot(metadata.cluster_id, metadata.brokers, topics, failures, names, settings, states, types)
+    return seen._replace(uses_zookeeper=cluster.uses_zookeeper, is_logctl=cluster.offers("DescribeCompaction"))
 
 
 def _settings_of(

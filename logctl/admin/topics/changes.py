@@ -198,6 +198,7 @@ def create(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, d
 # -- growing ---------------------------------------------------------------------------------------------------------
 
 
+_OF_COORDINATORS: Final = ("__consumer_offsets", "__transaction_state", "__share_group_state")
 _LOST_BY_GROWTH: Final = {
     "__consumer_offsets": (
         "if partitions are added to __consumer_offsets, most groups lose their committed offsets, because group ids "
@@ -244,6 +245,12 @@ class AddPartitions(NamedTuple):
             note = f"topic {self.name} already has {counted(have, 'partition')}"
             return Plan(title, notes=(note,), cluster_id=snapshot.cluster_id)
         self._check_growth(have)
+        if snapshot.is_logctl and self.name in _OF_COORDINATORS:
+            raise OperationFailed(
+                f"the partition count of {self.name} cannot be changed: coordinators find the state of a group or a "
+                "transactional id by that count",
+                "to spread the coordinators over more brokers, move partitions with `logctl partition move`",
+            )
         there = Resource("topic", self.name)
         change = Change(there, {"partitions": have}, {"partitions": self.total})
         sentence = f"add {counted(self.total - have, 'partition')} to topic {self.name}, which has {have}"

@@ -7,6 +7,7 @@ from typing import Any
 
 from logctl.engine.controller.decision import Controller, Decision
 from logctl.engine.controller.image import TopicImage
+from logctl.engine.controller.names import INTERNAL_TOPICS
 from logctl.engine.controller.placement import place
 from logctl.engine.controller.replicas import check_assignment, new_partition
 from logctl.engine.controller.tiered_topics import check_metadata_topic_unused
@@ -48,6 +49,12 @@ def _grow(controller: Controller, wanted: CreatePartitionsTopic) -> list[Any]:
         raise WireError(
             errors.INVALID_PARTITIONS,
             f"Topic '{wanted.name}' has {have} partition(s); the partition count can only be increased",
+        )
+    if topic.name in INTERNAL_TOPICS:
+        raise WireError(
+            errors.POLICY_VIOLATION,
+            f"The partition count of {topic.name} cannot be changed: coordinators find the state of a group or a "
+            "transactional id by that count. To spread the load, reassign the existing partitions",
         )
     check_metadata_topic_unused(controller, topic.name, "be given more partitions")
     more = wanted.count - have

@@ -7,6 +7,7 @@ from support.transaction_node import TransactionNode
 from support.transaction_requests import Identity, RawProducer, outcome_of, produce_error
 
 from logctl.engine.broker.transactions.transaction import MAX_EPOCH
+from logctl.wire.messages.create_partitions import CreatePartitionsRequest, CreatePartitionsTopic
 from logctl.wire.messages.delete_topics import DeleteTopicsRequest
 from logctl.wire.messages.incremental_alter_configs import (
     AlterableConfig,
@@ -158,6 +159,29 @@ class TestTime:
         assert node.producer.produce(identity, 0, version_2=version_2) == "INVALID_PRODUCER_EPOCH"
         assert node.producer.end(identity, commit=True, version_2=version_2).error != "NONE"
         assert "'payments'" in node.said("transactions")[0]
+
+    @pytest.mark.parametrize("step_ms", [-600_000, 600_000])
+    def test_a_step_of_the_wall_clock_moves_stored_times_and_no_timeout(self, node, step_ms):
+        begin(node, node.producer.init(timeout_ms=15_000).identity)
+        node.broker.wall.ahead_ms += step_ms
+        node.pass_time(14_000)
+        assert visible(node) == PENDING
+        node.pass_time(10_000)
+        assert visible(node) == ABORTED
+        for folder in ("orders-0", "__consumer_offsets-*", "__transaction_state-0"):
+            [segment] = [path for path in node.log_dir.glob(f"{folder}/*.log") if path.stat().st_size]
+            *_, last = iter_batches(segment.read_bytes())
+            assert abs(next(iter_records(last)).timestamp - node.now_ms - step_ms) <= 10_000
+
+    def test_a_transaction_ends_although_an_earlier_release_has_enlarged_the_topic(self, node, monkeypatch):
+        begin(node, node.producer.init(timeout_ms=15_000).identity)
+        monkeypatch.setattr("logctl.engine.controller.partitions.INTERNAL_TOPICS", ())
+        node.say(CreatePartitionsRequest([CreatePartitionsTopic("__transaction_state", 8, None)]), 3)
+        assert node.broker.transactions.partition_of("payments") != 0
+        node.recover()
+        node.pass_time(30_000)
+        [transaction] = node.broker.transactions.coordinator_at(0).shard.transactions.values()
+        assert (transaction.state.label, visible(node)) == ("CompleteAbort", ABORTED)
 
     def test_the_timeout_runs_on_after_a_crash(self, node):
         begin(node, node.producer.init(timeout_ms=15_000).identity)

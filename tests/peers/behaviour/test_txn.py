@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from support.command_runner import CommandResult, run_command
-from support.engine_matrix import ONE_NODE, MatrixCluster, ReferenceClients
+from support.engine_matrix import ONE_NODE, OURS, MatrixCluster, ReferenceClients
 from support.hanging import leave_hanging
 from support.waiting import wait_until
 
@@ -193,11 +193,16 @@ def test_a_transaction_is_aborted_when_its_topic_was_created_again(
 
 
 @ONE_NODE
-def test_more_partitions_for_the_coordinators_topic_are_previewed_as_destructive(
+def test_more_partitions_for_the_coordinators_topic_are_refused_or_previewed_as_destructive(
     cluster: MatrixCluster, logctl: Logctl, fresh: Fresh, topic: str
 ) -> None:
     with open_transaction(cluster, fresh("pay"), topic):
-        preview = logctl("topic", "alter", "__transaction_state", "--partitions", "61", "--dry-run")
+        preview = logctl(
+            "topic", "alter", "__transaction_state", "--partitions", "61", "--dry-run", code=int(cluster.name == OURS)
+        )
+    if cluster.name == OURS:
+        assert "__transaction_state" in preview.err
+        return
     assert "open transactions cannot be committed any more" in preview.out + preview.err
     assert "destructive" in preview.out
 
