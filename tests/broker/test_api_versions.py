@@ -54,7 +54,7 @@ def test_what_the_cluster_has_finalized_and_this_node_does_not_serve_is_not_told
     node.settle()
     answer = node.ask(ApiVersionsRequest(client_software_name="a", client_software_version="1"), 4)
     finalized = {feature.name for feature in answer.finalized_features}
-    assert finalized == {"metadata.version", "group.version", "transaction.version"}
+    assert finalized == {"metadata.version", "eligible.leader.replicas.version", "group.version", "transaction.version"}
     supported = {one.name for one in answer.supported_features}
     assert not supported & {"share.version", "streams.version"}
     node.restart()

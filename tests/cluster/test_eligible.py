@@ -1,4 +1,4 @@
-"""Eligible leader replicas on three real nodes: turned on, shown and led by, with Apache's own tools (KIP-966)."""
+"""Eligible leader replicas on three real nodes: on from the start, and shown by Apache's own tools (KIP-966)."""
 
 from __future__ import annotations
 
@@ -41,7 +41,6 @@ def test_who_left_in_order_leads_when_nobody_else_can(tmp_path: Path) -> None:
     tools = shared_tools()
     with running_nodes(tmp_path, 3) as nodes:
         shell = Shell(tools, nodes[3])
-        shell.ask(FEATURES, "upgrade", "--feature", "eligible.leader.replicas.version=1")
         create(nodes[1])
         nodes[2].stop()
         wait_until(partial(is_so, shell, "1", "1", "2"), "node 2 to be eligible")

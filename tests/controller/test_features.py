@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import pytest
-from support.controller import Cluster, registration
+from support.controller import Cluster, new_topic, registration
 
-from logctl.engine.controller.brokers import start_broker
+from logctl.engine.controller.brokers import fence_broker, start_broker
 from logctl.engine.controller.configs import alter_configs
 from logctl.engine.controller.features import update_features
 from logctl.engine.controller.image import ResourceType
+from logctl.engine.controller.versions import MIN_ISR_FEATURE
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 from logctl.wire.messages import incremental_alter_configs as alter
@@ -106,6 +107,30 @@ def test_eligible_leaders_go_with_one_minimum_for_all_brokers() -> None:
     assert alter_minimum(cluster, "", "1") is None
     update(cluster, (ELIGIBLE, 0, 2))
     assert alter_minimum(cluster, "1", "2") is None
+
+
+def with_minimums_in_files(*minimums: int) -> Cluster:
+    """A new cluster in which broker 2 has left the in-sync set of `orders`. The controller's own file has none."""
+    cluster = Cluster(brokers=0)
+    cluster.keep_eligible()
+    for broker_id, minimum in enumerate(minimums, 1):
+        features = [*registration().features, Feature(MIN_ISR_FEATURE, 0, minimum)]
+        cluster.decide(start_broker, registration(broker_id, features=features))
+    cluster.create(new_topic("orders", assignment={0: [1, 2]}))
+    cluster.decide(fence_broker, 2)
+    return cluster
+
+
+@pytest.mark.parametrize(("minimums", "eligible"), [((2, 2), (2,)), ((1, 2), ()), ((2, 1), ())])
+def test_a_replica_is_eligible_only_if_no_leader_can_commit_without_it(minimums: tuple, eligible: tuple) -> None:
+    assert with_minimums_in_files(*minimums).partition().elr == eligible
+
+
+def test_brokers_that_register_their_minimum_may_each_have_their_own() -> None:
+    cluster = with_minimums_in_files(2, 2)
+    assert alter_minimum(cluster, "1", "1") is None
+    assert cluster.partition().elr == ()
+    assert (alter_minimum(cluster, "", "2"), alter_minimum(cluster, "", None)) == (None, None)
 
 
 def test_a_minimum_that_was_set_for_all_brokers_stays() -> None:

@@ -48,6 +48,7 @@ def test_a_new_directory_gets_an_identity_and_the_first_records(tmp_path: Path) 
     records = decode_snapshot((tmp_path / "data" / "bootstrap.checkpoint").read_bytes()).records
     assert [(record.name, record.feature_level) for record in records] == [
         ("metadata.version", 33),
+        ("eligible.leader.replicas.version", 1),
         ("group.version", 1),
         ("transaction.version", 2),
     ]

@@ -60,8 +60,13 @@ def test_a_new_node_elects_itself_and_begins_with_the_bootstrap_records(tmp_path
     node.format()
     metadata = node.open()
     assert metadata.is_leader
-    assert (metadata.leader_id, metadata.epoch, metadata.high_watermark) == (1, 1, 4)
-    assert metadata.image.features == {"metadata.version": 33, "group.version": 1, "transaction.version": 2}
+    assert (metadata.leader_id, metadata.epoch, metadata.high_watermark) == (1, 1, 5)
+    assert metadata.image.features == {
+        "metadata.version": 33,
+        "eligible.leader.replicas.version": 1,
+        "group.version": 1,
+        "transaction.version": 2,
+    }
 
     first, second = decode_batches(segment(node).read_bytes())
     [control] = first.controls
@@ -70,6 +75,7 @@ def test_a_new_node_elects_itself_and_begins_with_the_bootstrap_records(tmp_path
     assert [voter.voter_id for voter in message.granting_voters] == [1]
     assert second.records == [
         FeatureLevelRecord(name="metadata.version", feature_level=33),
+        FeatureLevelRecord(name="eligible.leader.replicas.version", feature_level=1),
         FeatureLevelRecord(name="group.version", feature_level=1),
         FeatureLevelRecord(name="transaction.version", feature_level=2),
     ]

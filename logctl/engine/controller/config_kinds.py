@@ -63,7 +63,7 @@ def _check_broker(controller: Controller, name: str) -> None:
 
 
 def _check_broker_values(controller: Controller, name: str, before: Values, after: Values) -> None:
-    if before.get(_LEAST) != after.get(_LEAST) and ElectionRules(controller).keeps_eligible:
+    if before.get(_LEAST) != after.get(_LEAST) and ElectionRules(controller).needs_one_minimum:
         _check_minimum(name, after)
     controller.rules.check_broker_configs(name, before, after)
     check_default_policy(controller, before, after)
@@ -73,7 +73,7 @@ _LEAST: Final = "min.insync.replicas"
 
 
 def _check_minimum(name: str, after: Values) -> None:
-    """While eligible leader replicas are kept, all brokers go by one value (KIP-966)."""
+    """With brokers of Apache Kafka or of an earlier release, all brokers go by one value (KIP-966)."""
     rest = "while eligible.leader.replicas.version is 1"
     if name:
         raise WireError(

@@ -115,13 +115,14 @@ def _forget_eligible(
     """Eligible leader replicas depend on min.insync.replicas, so a new value clears them (KIP-966). Where no replica is
     in sync, the last known leader is kept: without it only an unclean election would help."""
     kind, owner = resource
-    everywhere = kind == ResourceType.BROKER and not owner
+    everywhere = kind == ResourceType.BROKER
     if now.get(_LEAST) == after.get(_LEAST) or not (everywhere or kind == ResourceType.TOPIC):
         return []
     if not ElectionRules(controller).keeps_eligible:
         return []
     topics = [one for one in controller.image.topics.values() if everywhere or one.name == owner]
-    return [ClearElrRecord(topic_name=owner), *(known for topic in topics for known in _last_leaders(topic))]
+    cleared = ClearElrRecord(topic_name="" if everywhere else owner)
+    return [cleared, *(known for topic in topics for known in _last_leaders(topic))]
 
 
 def _last_leaders(topic: TopicImage) -> list[PartitionChangeRecord]:

@@ -19,6 +19,7 @@ from logctl.engine.controller.image import (
     TopicImage,
 )
 from logctl.engine.controller.replay import apply
+from logctl.engine.controller.versions import MIN_ISR_FEATURE
 
 ELIGIBLE_FEATURE: Final = "eligible.leader.replicas.version"
 ELIGIBLE_SINCE: Final = 23
@@ -27,6 +28,7 @@ DIRECTORIES_SINCE: Final = 17
 """3.7-IV2: before it there is no place for log directories."""
 CORDONED_SINCE: Final = 30
 """4.3-IV0: before it there is no place for directories that take no new replicas."""
+_LEAST: Final = "min.insync.replicas"
 
 
 class ElectionRules:
@@ -47,15 +49,32 @@ class ElectionRules:
         """The terms once these records hold."""
         return ElectionRules(self.controller._replace(image=apply(self.image, records)))
 
-    def least_in_sync(self, topic: TopicImage) -> int:
-        """min.insync.replicas of a topic."""
-        least: int = self._value(topic, "min.insync.replicas")
-        return least
+    def least_in_sync(self, topic: TopicImage, replicas: Iterable[int]) -> int:
+        """The lowest min.insync.replicas that any of these replicas applies to the topic as its leader. Below it no
+        leader commits a record, so a replica that leaves the in-sync set then stays complete."""
+        least: int = self._value(topic, _LEAST)
+        if _LEAST in self.image.topic_configs(topic.name):
+            return least
+        return min((self._least_of_broker(one) or least for one in replicas), default=least)
+
+    def _least_of_broker(self, broker_id: int) -> int | None:
+        """None where the value for all brokers applies, or the broker has not registered its own."""
+        own, broker = self.image.broker_configs(broker_id).get(_LEAST), self.image.brokers.get(broker_id)
+        if own is not None:
+            return int(own)
+        if broker is None or _LEAST in self.image.broker_configs(None):
+            return None
+        return broker.features.get(MIN_ISR_FEATURE, (0, None))[1]
+
+    @property
+    def needs_one_minimum(self) -> bool:
+        """Whether eligible leader replicas are kept, and the min.insync.replicas of a broker's file is unknown."""
+        return self.keeps_eligible and any(MIN_ISR_FEATURE not in one.features for one in self.image.brokers.values())
 
     @property
     def least_by_default(self) -> int:
         """min.insync.replicas of topics that set none."""
-        least: int = self._topic_configs.value("min.insync.replicas")
+        least: int = self._topic_configs.value(_LEAST)
         return least
 
     def may_lose(self, topic: TopicImage) -> bool:

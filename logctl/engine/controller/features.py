@@ -4,8 +4,9 @@ A level determines which records may be in the metadata log, so it rises freely 
 broker and this controller can run, and falls only where nothing can be lost by that: for features other than
 metadata.version, whose records this engine would have to give up.
 
-Keeping eligible leader replicas rests on min.insync.replicas being the same for whoever leads (KIP-966): with the
-feature one value for all brokers is written down, and those of single brokers go.
+Eligible leader replicas need the min.insync.replicas of every possible leader (KIP-966). As in Apache Kafka, turning
+the feature on writes one value for all brokers, and removes those of single brokers. A new cluster has the feature
+without that value, which would override the brokers' files: brokers register their own (`ElectionRules`).
 """
 
 from __future__ import annotations

@@ -116,7 +116,7 @@ def _with_eligible(
 ) -> PartitionRegistration:
     if not terms.keeps_eligible:
         return _with_leftovers(settled, lost)
-    if len(settled.isr) >= min(terms.least_in_sync(topic), len(settled.replicas)):
+    if len(settled.isr) >= min(terms.least_in_sync(topic, settled.replicas), len(settled.replicas)):
         return settled._replace(elr=(), last_known_elr=())
     eligible = _others((*before.isr, *before.elr), settled, lost)
     known = (*before.isr, *before.last_known_elr, *before.elr)

@@ -45,6 +45,9 @@ RUNNABLE_FEATURES: Final = SUPPORTED_FEATURES | CARRIED_FEATURES
 ENGINE_FEATURE: Final = "logctl.engine"
 """Never finalized. Brokers of logctl register it, so that a controller can tell them from those of Apache Kafka."""
 
+MIN_ISR_FEATURE: Final = "logctl.min.insync.replicas"
+"""Never finalized. The highest level that a broker registers is the min.insync.replicas of its own file."""
+
 _NAMES: Final = (
     *("3.3-IV3", "3.4-IV0", "3.5-IV0", "3.5-IV1", "3.5-IV2", "3.6-IV0", "3.6-IV1", "3.6-IV2"),
     *("3.7-IV0", "3.7-IV1", "3.7-IV2", "3.7-IV3", "3.7-IV4", "3.8-IV0", "3.9-IV0", "4.0-IV0"),

@@ -29,6 +29,7 @@ META_PROPERTIES: Final = "meta.properties"
 LOCK: Final = ".lock"
 DEFAULT_FEATURES: Final[Mapping[str, int]] = {
     "metadata.version": NEWEST_METADATA_LEVEL,
+    "eligible.leader.replicas.version": 1,
     "group.version": 1,
     "transaction.version": 2,
 }
