@@ -1,4 +1,4 @@
-"""A replica whose bytes rotted while its node was down: set aside whole, copied anew, and not led by meanwhile."""
+"""A replica whose bytes rotted: set aside whole, copied anew, and not led by meanwhile."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from pathlib import Path
 
 from confluent_kafka import Producer
 from support.accidents import Accidents
+from support.command_runner import run_command
 from support.node import Node
 from support.waiting import wait_until
 
@@ -20,7 +21,7 @@ def fill(room: Accidents, topic: str, replicas: list[int]) -> None:
     for number in range(RECORDS):
         producer.produce(topic, b"%d " % number + b"x" * 100_000)
     assert not producer.flush(60)
-    room.wait_in_sync(topic)
+    room.wait_in_sync(topic, members=replicas)
 
 
 def segments(node: Node, topic: str) -> list[Path]:
@@ -69,3 +70,18 @@ def test_damaged_replicas_are_set_aside_and_copied_anew(room: Accidents) -> None
     kept = {(topic, one.name): one.read_bytes() for topic in damage for one in set_aside(node, topic)[0].glob("*.log")}
     assert kept == before
     assert all(room.leader(topic) != 1 for topic in damage)
+
+
+def test_a_move_ends_although_the_running_leader_is_damaged(room: Accidents) -> None:
+    """The scrub has passed, so only the fetches of the new follower show the damage."""
+    fill(room, "moved", [2, 1])
+    flip_a_bit(segments(room.nodes[2], "moved")[1])
+    server = ("-b", room.bootstrap)
+    consumed = run_command("record", "consume", "moved", *server)
+    assert consumed.code == 1
+    assert "transfer-leader moved:0 --to 1" in consumed.err
+    assert run_command("partition", "move", "moved:0", "--to", "2,1,3", "-y", *server).code == 0
+    room.wait_in_sync("moved", members=[1, 2, 3])
+    room.replicas_match("moved")
+    assert set_aside(room.nodes[2], "moved")
+    assert "moved-0 on broker 2" in run_command("cluster", "health", "damaged-logs", "-o", "json", *server).out

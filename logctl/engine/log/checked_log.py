@@ -184,6 +184,7 @@ class CheckedLog(RetainedLog):
 
     def _replace_index(self, segment: Segment, rebuilt: GrowingIndex) -> None:
         was_sealed, segment.growing = segment.growing is None, rebuilt
+        self._grown |= not was_sealed  # so that an orderly stop completes the files
         try:
             segment.scan_from(self.end_offset, check=False)  # what was appended since
             segment.seal_as(*segment.index_paths()) if was_sealed else segment.replace_index()

@@ -12,6 +12,8 @@ every batch is read and its checksum computed, and the log ends at the first err
 - Segments behind a truncation, or behind a gap that compaction has not made (`gaps.py`), are set aside as `*.damaged`.
   Those that fit may be restored later (`restored_segments.py`).
 
+A wrong checksum below the recovery point ends no log: the scrub reports that batch, and the batches behind it stay.
+
 Indexes behind the recovery point are rebuilt on the way. Producers come from the newest snapshot not ahead of the
 log's end and the headers behind it; leader epochs from their checkpoint and the same headers. Any of these small
 files may be missing or damaged: they are set aside and the log is read instead. Then the recovered files are flushed,
@@ -88,6 +90,7 @@ class Recovery:
         self._notes = notes
         self._gaps = Gaps(self._disk, path, compacts=config.compacts)
         self._touched: list[Segment] = []
+        self._flushed_end = 0
         self._names: list[str] = []
         """The files that the folder had before any segment was read."""
 
@@ -102,6 +105,7 @@ class Recovery:
     ) -> RecoveredLog:
         """`is_synced`: what lies there is durable, whatever the recovery point says. `takes_back`: segments that were
         set aside return if they fit. Raises DiskFault."""
+        self._flushed_end = recovery_point
         names = self._disk.listdir(self._path)
         is_bare = _OF_A_BARE_LOG.issuperset(names) and not log_start_offset
         names = self._names = names if is_bare else self._tidy(names)
@@ -249,12 +253,14 @@ class Recovery:
         is_loaded = segment.base < verified_from and not is_unindexed and segment.load_index()
         if not is_loaded:
             segment.begin()
-        scanner = segment.scan_from(verified_from)
+        scanner = segment.scan_from(verified_from, check_from=self._flushed_end)
         index = segment.growing
         assert index is not None
         if segment.base >= verified_from or (is_unindexed and min(index.offsets[:1], default=_END) >= verified_from):
             return scanner
-        if not is_loaded and not index.adopt_untimed_files(self._disk, *segment.index_paths()):
+        is_complete = len(index.offsets) == index.written_offsets and segment.max_timestamp in (-1, *index.times[-1:])
+        is_truncated = is_loaded and verified_from == _END and not (is_complete or scanner.damage)
+        if is_truncated or (not is_loaded and not index.adopt_untimed_files(self._disk, *segment.index_paths())):
             self._notes.append(f"The index of {segment.path('.log')} was missing or damaged and is rebuilt")
         if index.stale and not index.written_offsets:
             segment.replace_index()

@@ -29,16 +29,20 @@ class Scanner:
 
     With `check` every checksum is computed; without it the bytes behind the headers are skipped where that saves
     reading. At the end `position` is where the last good batch ends, `next_offset` the offset behind it, and `damage`
-    says in words why the scan stopped before `end`, or is empty.
+    says in words why the scan stopped before `end`, or is empty. A wrong checksum below the offset `check_from` does
+    not stop the scan.
     """
 
-    def __init__(self, file: Scannable, position: int, end: int, *, next_offset: int, check: bool = True) -> None:
+    def __init__(
+        self, file: Scannable, position: int, end: int, *, next_offset: int, check: bool = True, check_from: int = -_ALL
+    ) -> None:
         self.position = position
         self.next_offset = next_offset
         self.damage = ""
         self._file = file
         self._end = end
         self._check = check
+        self._check_from = check_from
 
     def __iter__(self) -> Iterator[tuple[int, Header]]:
         return chain.from_iterable(self.chunks())
@@ -93,7 +97,7 @@ class Scanner:
             if check:
                 if following > have:
                     break
-                if crc32c(chunk[at + CRC_START : following]) != header[4]:
+                if crc32c(chunk[at + CRC_START : following]) != header[4] and header[0] + header[6] >= self._check_from:
                     self.damage = "a record batch does not match its checksum"
                     break
             if header[0] < next_offset:

@@ -199,22 +199,22 @@ class Segment:
         self.growing = loaded
         return loaded is not None
 
-    def scan_from(self, offset: int, *, check: bool = True) -> Scanner:
+    def scan_from(self, offset: int, *, check: bool = True, check_from: int = 0) -> Scanner:
         """Scan what lies behind the last index entry below `offset`, and index each batch again.
 
         `growing` must be loaded, or empty to scan everything. Its entries from `offset` on are removed. The entry at
         which the scan begins must match the batch found there, or the index is rebuilt. Stops at damage; `size` is not
-        changed.
+        changed. For `check` and `check_from` see `Scanner`.
         """
         assert self.growing is not None
         position = self.growing.forget_from(offset - self.base)
-        scanner = self._rescan(position, check)
+        scanner = self._rescan(position, check, check_from)
         if position and scanner.position == position:
             self.growing.cut(0, 0)
-            scanner = self._rescan(0, check)
+            scanner = self._rescan(0, check, check_from)
         return scanner
 
-    def _rescan(self, position: int, check: bool) -> Scanner:
+    def _rescan(self, position: int, check: bool, check_from: int = 0) -> Scanner:
         growing = self.growing
         assert growing is not None
         self.since_index = 0
@@ -222,7 +222,7 @@ class Segment:
         if growing.times:
             self.max_timestamp = growing.times[-1]
             self.max_timestamp_offset = self.base + growing.time_offsets[-1]
-        scanner = Scanner(self.file(), position, self.size, next_offset=self.base, check=check)
+        scanner = Scanner(self.file(), position, self.size, next_offset=self.base, check=check, check_from=check_from)
         for at, header in scanner:
             if at == position > 0 and header[0] + header[6] - self.base != growing.offsets[-1]:
                 scanner.position = position

@@ -47,6 +47,7 @@ to the question that would be asked now.
 from __future__ import annotations
 
 from collections.abc import Iterable
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
 from logctl.engine.log.disk import DiskFault
@@ -231,6 +232,8 @@ class Fetcher:
             self._ask_nothing()
 
     def _ask_what_may_be_asked(self, now_ms: int) -> None:
+        for replica in self._unflushed:
+            self._end_first_copy(replica)
         self._unflushed = {one: None for one in self._unflushed if one.own_end < one.log.end_offset and not one.fenced}
         if self._unflushed:
             return
@@ -238,6 +241,12 @@ class Fetcher:
         questions = self._questions(now_ms)
         if not self._unflushed and (questions or self._session_id):
             self._ask(questions)
+
+    def _end_first_copy(self, replica: Replica) -> None:
+        copy = replica.log.first_copy
+        if copy is not None and replica.own_end >= copy.end_offset and not replica.fenced:
+            with suppress(DiskFault):  # a mark has no effect on a log that has reached its offset
+                replica.log.mark_first_copy(None)
 
     def _hasten(self) -> None:
         if self._newcomers and not self._hastened:
@@ -432,12 +441,11 @@ class Fetcher:
             copied.go_on()
             if _may_have_missed_a_marker(replica, fetched.log_start_offset):
                 self._restart_at(replica, fetched.log_start_offset, now_ms)
-            if replica.awake or fetched.records:
+            if fetched.records:
                 if _must_copy_again(replica, fetched.high_watermark):
                     self._restart_at(replica, fetched.log_start_offset, now_ms, _BEGUN_ELSEWHERE)
                     return
                 _mark_first_copy(replica, fetched.high_watermark)
-            if fetched.records:
                 self._copy(replica, fetched.records, now_ms)
             replica.learn_high_watermark(fetched.high_watermark)
             if replica.outline is not None and fetched.log_start_offset <= replica.outline.start_offset:
@@ -518,12 +526,9 @@ def _must_copy_again(replica: Replica, high_watermark: int) -> bool:
 
 
 def _mark_first_copy(replica: Replica, high_watermark: int) -> None:
-    """Mark an empty compacted log that is behind, and unmark a log that has caught up. Raises DiskFault."""
-    log, copy = replica.log, replica.log.first_copy
-    if copy is not None and replica.own_end >= copy.end_offset:
-        log.mark_first_copy(None)
-    is_marked = log.first_copy is not None and log.first_copy.leader_epoch == replica.leader_epoch
-    if log.config.compacts and not is_marked and log.local_start_offset == log.end_offset < high_watermark:
+    """Mark an empty compacted log that is behind. Raises DiskFault."""
+    log = replica.log
+    if log.config.compacts and log.local_start_offset == log.end_offset < high_watermark:
         log.mark_first_copy(FirstCopy(replica.leader_epoch, high_watermark))
 
 

@@ -1,0 +1,118 @@
+"""Tombstones and markers of a compacted topic reach a replica that was away, step by step on three simulated nodes."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+from support.compaction import committed, markers, table
+from support.logs import marker
+from support.scripted_cluster import TOPIC, Script, ScriptedCluster, start_with_topic
+
+from logctl.wire.records import NewRecord, build_batch
+
+SETTINGS = {"min.insync.replicas": "1", "replica.fetch.max.bytes": "1"}
+COMPACTED = {"cleanup_policy": "compact", "delete_retention_ms": "0", "min_cleanable_dirty_ratio": "1.0"}
+CLOCK_SKEW_S = 11.0
+"""A delete horizon is a time on the clock of the replica that has set it."""
+
+
+class CompactedCluster(ScriptedCluster):
+    def __init__(self) -> None:
+        super().__init__(SETTINGS)
+        self.ledger.check_log = lambda *arguments, **options: None  # these records are not in the ledger
+
+    def append(self, batch: Any) -> Script:
+        leader = self.replica(self.partition.leader)
+        node = self.machines[self.partition.leader].node
+        leader.append_own(memoryview(bytearray(batch)), node.broker.clock())
+        node.server.tick_soon()
+        end = leader.log.end_offset
+        yield lambda: all(self.replica(one).high_watermark == end for one in self.partition.isr)
+
+    def put(self, key: bytes, value: bytes | None, **options: Any) -> Script:
+        yield from self.append(build_batch([NewRecord(key, value, (), self.now_ms())], **options))
+
+    def write_obsolete_records(self) -> Script:
+        yield from self.put(b"deleted", b"value")
+        yield from self.put(b"aborted", b"value", producer_id=7, producer_epoch=0, transactional=True)
+
+    def end_obsolete_records(self) -> Script:
+        yield from self.put(b"deleted", None)
+        yield from self.append(marker(7, commit=False, timestamp=self.now_ms()))
+        yield from self.put(b"committed", b"value", producer_id=7, producer_epoch=0, transactional=True)
+        yield from self.append(marker(7, commit=True, timestamp=self.now_ms()))
+
+    def compact(self, *node_ids: int) -> Script:
+        """Enough rounds to remove what may be removed."""
+        for _ in range(3):
+            yield from self.put(b"other", b"value")
+            for node_id in node_ids:
+                broker, replica = self.machines[node_id].node.broker, self.replica(node_id)
+                broker.cleaner.trigger(replica, broker.clock())
+                self.machines[node_id].node.server.on_peer_response()
+                yield lambda broker=broker, replica=replica: not broker.cleaner.is_triggered(replica)
+
+    def stop(self, node_id: int) -> Script:
+        self.keep_down(node_id)
+        self.machines[node_id].end("stop")
+        yield lambda: self.machines[node_id].node is None and node_id not in self.partition.isr
+        yield lambda: self.leads(self.partition.leader)
+
+    def keys(self, node_id: int) -> set[bytes]:
+        """Of the table that a read_committed consumer would get from this replica."""
+        return set(map(bytes, table(committed(self.replica(node_id).log))))
+
+    def has_tombstone_or_abort_marker(self, node_id: int) -> bool:
+        log = self.replica(node_id).log
+        return (7, 0) in markers(log) or any(record.value is None for record in committed(log))
+
+
+@pytest.mark.parametrize("changes_leader", [False, True])
+def test_a_replica_that_was_away_gets_the_tombstone_and_the_abort_marker(changes_leader: bool) -> None:
+    cluster = CompactedCluster()
+
+    def script() -> Script:
+        yield from start_with_topic(cluster, [1, 2, 3], **COMPACTED)
+        yield from cluster.write_obsolete_records()
+        yield from cluster.stop(3)
+        yield from cluster.end_obsolete_records()
+        yield from cluster.compact(1, 2)
+        if changes_leader:
+            cluster.stop_fetches(3, 1)
+            cluster.machines[1].end("stop")
+        cluster.allow_start(3)
+        yield lambda: cluster.leads(2 if changes_leader else 1) and len(cluster.partition.isr) == 3
+        assert cluster.keys(3) == {b"committed", b"other"}
+        cluster.faults.mend()
+        yield CLOCK_SKEW_S
+        yield from cluster.compact(1, 2, 3)
+        assert not any(map(cluster.has_tombstone_or_abort_marker, (1, 2, 3)))
+
+    cluster.run_script(script())
+
+
+def test_a_first_copy_begins_again_under_a_leader_that_has_compacted_more() -> None:
+    cluster = CompactedCluster()
+
+    def script() -> Script:
+        yield from start_with_topic(cluster, [1, 2, 3], **COMPACTED)
+        yield from cluster.write_obsolete_records()
+        yield from cluster.end_obsolete_records()
+        yield from cluster.compact(2)
+        assert not cluster.has_tombstone_or_abort_marker(2)
+        yield from cluster.stop(3)
+        cluster.machines[3].lose([f"{TOPIC}-0"])
+        cluster.faults.cables[3, 1].slowest_s = 0.1
+        cluster.allow_start(3)
+        yield lambda: (replica := cluster.replica(3)) is not None and replica.awake and replica.log.flushed_end
+        cluster.stop_fetches(3, 1)
+        cluster.machines[3].end("kill")
+        yield lambda: cluster.machines[3].serves
+        assert 0 < cluster.replica(3).log.end_offset <= 2
+        cluster.machines[1].end("stop")
+        yield lambda: cluster.leads(2) and 3 in cluster.partition.isr
+        assert cluster.keys(3) == {b"committed", b"other"}
+        yield lambda: cluster.replica(3).log.first_copy is None
+
+    cluster.run_script(script())
