@@ -12,14 +12,13 @@ complete: if a later write succeeds, no other writer has written in between. No 
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Final
 
 from logctl.client.configs import Entity, describe_settings
 from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
-from logctl.client.deadline import Backoff, Deadline, now_ms
+from logctl.client.deadline import Backoff, Deadline, boot_time_s, now_ms
 from logctl.client.names import check_name
 from logctl.client.positions import END, Position, list_offsets, ranges
 from logctl.client.producer import ProduceOptions, Producer
@@ -118,7 +117,7 @@ class TableReader:
 
     Its methods raise Cancelled when `lifetime` is cancelled, RecordsLost, and the cluster's errors."""
 
-    def __init__(self, topic: str, lifetime: Deadline, clock: Callable[[], float] = time.time) -> None:
+    def __init__(self, topic: str, lifetime: Deadline, clock: Callable[[], float] = boot_time_s) -> None:
         self.topic = topic
         self.topic_id: bytes | None = None
         self.position = 0
@@ -128,7 +127,6 @@ class TableReader:
         """The last record of each key that has a value. Compaction removes none of them."""
         self._lifetime = lifetime
         self._clock = clock
-        """The wall clock: it also counts the time in which the machine was suspended."""
         self._last_read_s = 0.0
         self._tombstone_retention_s = 0.0
 

@@ -3,6 +3,7 @@
 import json
 import time
 from base64 import urlsafe_b64encode
+from types import SimpleNamespace
 
 import pytest
 from cryptography import x509
@@ -131,6 +132,17 @@ def test_a_token_serves_all_connections_while_it_lasts(provider, client, fetched
     for host in "abc":
         login.dialogue(host)
     assert provider.requests.count("/token") == fetched
+
+
+def test_a_token_is_renewed_in_time_although_the_wall_clock_was_set_back(monkeypatch):
+    times_s, tokens = {"time": 10**9, "monotonic": 0}, ["second", "first"]
+    clocks = SimpleNamespace(time=lambda: times_s["time"], monotonic=lambda: times_s["monotonic"])
+    monkeypatch.setattr("logctl.security.sasl.oauth.time", clocks)
+    login = OAuthLogin(tokens.pop, {})
+    login.dialogue("a")
+    times_s["monotonic"] += 86_400
+    login.dialogue("a")
+    assert not tokens
 
 
 def test_an_endpoint_leaks_neither_files_nor_bodies_nor_the_secret(provider, tmp_path):

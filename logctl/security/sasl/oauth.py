@@ -52,12 +52,13 @@ class OAuthLogin:
         self._source = source
         self._extensions = extensions
         self._token = Secret("")
-        self._kept_until_s = 0.0
+        self._kept_until_s = self._kept_until_monotonic_s = 0.0
+        """By both clocks: the wall clock may be set back, and the monotonic clock stops with a suspended machine."""
         self._lock = threading.Lock()
 
     def dialogue(self, host: str) -> OAuthDialogue:
         with self._lock:
-            if time.time() >= self._kept_until_s:
+            if time.time() >= self._kept_until_s or time.monotonic() >= self._kept_until_monotonic_s:
                 self._renew()
             pairs = {"auth": f"Bearer {self._token.reveal()}", **self._extensions}
         return OAuthDialogue("\1".join(["n,,", *map("=".join, pairs.items()), "\1"]).encode())
@@ -74,6 +75,7 @@ class OAuthLogin:
         expires_s = claims.get("exp")
         lifetime_s = expires_s - now_s if isinstance(expires_s, int | float) else _OPAQUE_LIFETIME_S
         self._token, self._kept_until_s = Secret(token), now_s + lifetime_s * _KEPT_SHARE
+        self._kept_until_monotonic_s = time.monotonic() + lifetime_s * _KEPT_SHARE
         self.user = str(claims.get("sub", self.user))
 
 

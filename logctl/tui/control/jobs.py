@@ -100,6 +100,9 @@ class Job:
         """Opens its form again."""
         self.began_s = time.time()
         self.confirmed_s: float | None = None
+        """Monotonic; `began_s` and `ended_s` are wall times."""
+        self.took_s: float | None = None
+        """From the confirmation to the end."""
         self.ended_s: float | None = None
         self.plan: Plan | None = None
         self.effect: PlanEffect | None = None
@@ -254,7 +257,7 @@ class Job:
             self.progress = JobProgress(self.effect.moves.copied_bytes, self.effect.moves.arrived_bytes)
         answer = Answer() if isinstance(run, ChecklistRun) and run.only_reads else self._confirmation(run)
         session.deadline.renew()
-        self.confirmed_s = time.time()
+        self.confirmed_s = time.monotonic()
         self._enter(JobState.RUNNING)
         for event in run.events(answer):
             self._note(event)
@@ -323,6 +326,7 @@ class Job:
         if isinstance(error, PartialFailure) and not any(role == ALERT for _, role in self.lines):
             self.lines += [(failure, ALERT) for failure in error.failures]
         self.ended_s = time.time()
+        self.took_s = None if self.confirmed_s is None else time.monotonic() - self.confirmed_s
         self._enter(state)
 
 

@@ -52,9 +52,9 @@ def status_lines(job: Job, width: int) -> list[Line]:
     if job.state is JobState.PLANNING:
         return [[("reading the cluster…", MUTED)]]
     if job.state is JobState.DONE:
-        if job.confirmed_s is None or job.ended_s is None:
+        if job.took_s is None:
             return [[("✓ nothing to do", GOOD)]]
-        return [[(f"✓ done in {duration_text((job.ended_s - job.confirmed_s) * 1000)}", f"{GOOD} {STRONG}")]]
+        return [[(f"✓ done in {duration_text(job.took_s * 1000)}", f"{GOOD} {STRONG}")]]
     if job.state.over:
         return [[("✗ failed", ALERT) if job.state is JobState.FAILED else (job.status, WARNING)]]
     return [[(job.question, f"{WARNING} {STRONG}")]]
