@@ -13,7 +13,9 @@ from logctl.engine.broker.request import Peer
 from logctl.engine.broker.tiering import metadata_reader, remote_log
 from logctl.engine.config.authorizer_settings import STANDARD
 from logctl.engine.log.remote_part import MARK
+from logctl.tier.events import SegmentState
 from logctl.tier.names import METADATA_TOPIC, TierTask
+from logctl.tier.objects import LOG, key_of
 from logctl.wire import errors
 from logctl.wire.messages.create_acls import AclCreation, CreateAclsRequest
 from logctl.wire.messages.delete_records import DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic
@@ -170,6 +172,24 @@ def test_objects_that_arrive_after_their_deletion_are_deleted_once_the_store_is_
     node.store.is_away = False
     node.run(INTERVAL_MS)
     assert node.store.content == {}
+
+
+def test_an_upload_that_another_leader_has_deleted_meanwhile_leaves_nothing(node):
+    node.tiered()
+    node.holds_jobs = True
+    node.write(4)
+    node.jobs.run_next()
+    node.run()
+    tier = node.broker.tier
+    [segment] = tier.partition_of(node.broker.replicas.get(TOPIC, 0)).refresh().copying.values()
+    report = node.jobs.popleft().run(lambda size_bytes: None)
+    for state in (SegmentState.DELETE_STARTED, SegmentState.DELETE_FINISHED):
+        tier.writer.publish([segment], state)
+    report()
+    node.holds_jobs = False
+    node.run(INTERVAL_MS)
+    assert len(node.store.content) == 3
+    assert key_of(segment, LOG) not in node.store.content
 
 
 def test_while_the_store_is_away_segments_stay_and_one_error_is_logged(node):

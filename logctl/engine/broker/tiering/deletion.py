@@ -39,6 +39,7 @@ class SegmentDeletion:
         self._tier = tier
         self._deleting: set[RemotePartition] = set()
         self._discarded: list[RemoteSegment] = []
+        self._finishing: list[RemoteSegment] = []
         self._repaired: dict[bytes, RemoteSegment] = {}
         self._discard_fault = TaskFault("Deleting cancelled segment uploads from remote storage", tier.log_event)
         self._noted: dict[RemotePartition, list[RemoteSegment]] = {}
@@ -63,6 +64,8 @@ class SegmentDeletion:
         return [known for home in homes for known in home.catalogue.values()]
 
     def tick(self, now_ms: int) -> None:
+        if self._finishing:
+            self._discard_ignored_uploads()
         if self.due_ms is None or now_ms < self.due_ms:
             return
         self.due_ms = None
@@ -111,6 +114,18 @@ class SegmentDeletion:
         """Delete the objects of this node's cancelled upload, which the metadata topic may not list any more."""
         self._discarded.append(segment)
         self.wake()
+
+    def note_upload(self, segment: RemoteSegment) -> None:
+        """This node has published COPY_FINISHED, which is ignored if a new leader has deleted the segment meanwhile."""
+        self._finishing.append(segment)
+
+    def _discard_ignored_uploads(self) -> None:
+        for segment in list(self._finishing):
+            known = self._tier.reader.segments_of(segment.partition)
+            if known is not None and not self._tier.writer.is_publishing(segment.partition):
+                self._finishing.remove(segment)
+                if not known.is_finished(segment):
+                    self.discard(segment)
 
     def note_repair(self, segment: RemoteSegment) -> None:
         """This node has put objects of a finished segment, which another node may just have deleted."""

@@ -165,6 +165,7 @@ class Uploader:
         self._tier.totals.uploaded_segments += 1
         self._tier.totals.uploaded_bytes += segment.size_bytes
         self._tier.writer.publish([segment], SegmentState.COPY_FINISHED)
+        self._tier.deletion.note_upload(segment)
 
     def _failed(self, error: LogctlError) -> None:
         job, self._job = self._job, None
