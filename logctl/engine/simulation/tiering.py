@@ -157,7 +157,7 @@ class TieringSimulation(TransactionSimulation):
         if stored and self.random.random() < self._folder_loss:
             topic = self.random.choice(stored)
             machine, folders = self.machines[topic.partitions[0].replicas[0]], [f"{topic.name}-0"]
-            if machine.is_idle:
+            if machine.is_idle and not self.reassigner.session.pending:
                 machine.lose(folders)
                 self.invariants.lost(machine.node_id, folders)
                 self.ledger.lost_log((topic.topic_id, 0))

@@ -75,6 +75,7 @@ class BulkProducer(KeyedProducer):
 class TieringOperator(StorageOperator):
     """Also disables and enables tiering or its uploads. Each seed has a mix of its own."""
 
+    world: TieringContext
     change_probability = 0.25
 
     def __init__(self, world: TieringContext, name: str, node_ids: list[int]) -> None:
@@ -82,6 +83,11 @@ class TieringOperator(StorageOperator):
         changes: list[Change] = [self._delete_records, self._move, self._disable, self._pause_uploads]
         self._changes = {change: self.random.choice((0, 0, 1, 2)) for change in changes}
         self._changes |= {self._enable: 4, self._elect: 3, self._reassign: 3 if len(node_ids) > 1 else 0}
+
+    def _reassign(self, topic: ExpectedTopic, number: int) -> None:
+        """A replica without its log would wait for the new replicas, which have nothing either."""
+        if (topic.topic_id, number) not in self.world.ledger.without_log:
+            super()._reassign(topic, number)
 
     def _disable(self, topic: ExpectedTopic, number: int) -> None:
         """Often tiering is enabled again while the segments are being deleted."""

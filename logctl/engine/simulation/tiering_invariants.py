@@ -72,6 +72,8 @@ class TieringLedger(TransactionLedger):
         self.loses_records = False
         self.catalogue = SegmentCatalogue()
         self.leader_starts: dict[Partition, int] = {}
+        self.without_log: set[Partition] = set()
+        """The partitions that no leader has served since the loss of their folder."""
         self._event_ends: dict[int, int] = {}
         self._written: dict[Partition, _Written] = {}
         self._noted: dict[Log, tuple[int, int]] = {}
@@ -88,6 +90,7 @@ class TieringLedger(TransactionLedger):
     def lost_log(self, partition: Partition) -> None:
         """Only what was uploaded is left. Later records may take the offsets of the rest."""
         self._of(partition).has_lost_log = True
+        self.without_log.add(partition)
         self._committed.pop(partition, None)
         self._markers = {place: kind for place, kind in self._markers.items() if place[0] != partition}
 
@@ -136,6 +139,7 @@ class TieringLedger(TransactionLedger):
         if replica.is_leader:
             self._note_written(written, log)
             self.leader_starts[partition] = log.start_offset
+            self.without_log.discard(partition)
         if replica.topic_id in self.gone:
             return
         if not self.is_lossy(partition):
