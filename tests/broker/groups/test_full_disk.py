@@ -67,3 +67,12 @@ def test_housekeeping_does_not_build_on_a_lost_commit(node: FullDisk, monkeypatc
     node.load()
     assert node.home.shard.offsets.get("g", "orders", 0).offset == 3
     assert not node.home.has_lost_writes
+
+
+def test_a_lost_write_is_not_durable_when_its_directory_has_closed(node: FullDisk, monkeypatch) -> None:
+    """The transaction coordinator sends markers on the strength of this."""
+    node.commit(4)
+    node.write_in_vain(monkeypatch)
+    log = node.home.replica.log
+    node.broker.replicas.fail(node.broker.replicas.directory_of(log), DiskFault("Writing to", log.path, 5))
+    assert not node.home.is_durable

@@ -102,8 +102,8 @@ class CoordinatorPartition(Generic[ShardType]):
 
     @property
     def end_offset(self) -> int:
-        """Behind the last record this shard rests on."""
-        return self.replica.log.end_offset
+        """Behind the last record this shard rests on, also if the log has lost that record."""
+        return max(self.replica.log.end_offset, self._appended_end)
 
     # Loading.
 
@@ -221,7 +221,7 @@ class CoordinatorPartition(Generic[ShardType]):
 
     @property
     def is_durable(self) -> bool:
-        return self.replica.high_watermark >= self.replica.log.end_offset
+        return self.replica.high_watermark >= self.end_offset
 
     def release(self) -> bool:
         """The high watermark has moved, or the replica has changed: send what is durable. True when nothing waits."""
