@@ -198,6 +198,8 @@ class Queue:
     batches: list[SentBatch] = field(default_factory=list)
     next_sequence: int = 0
     broken: bool = False
+    is_known: bool = False
+    """A batch was acknowledged. Until then one batch is sent at a time: a leader takes any sequence as the first."""
 
 
 class IdempotentProducer(SimulatedProducer):
@@ -257,7 +259,8 @@ class IdempotentProducer(SimulatedProducer):
 
     def _one_more(self, partition: Partition) -> None:
         queue = self._queues.setdefault(partition, Queue())
-        if queue.broken or len(queue.batches) >= IN_FLIGHT_MAX or not self.session.reaches_leader(partition):
+        most = IN_FLIGHT_MAX if queue.is_known else 1
+        if queue.broken or len(queue.batches) >= most or not self.session.reaches_leader(partition):
             return
         batch = self.new_batch(partition, self.producer_id, 0, queue.next_sequence)
         queue.next_sequence += len(batch.values)
@@ -268,6 +271,7 @@ class IdempotentProducer(SimulatedProducer):
         queue = self._queues.get(partition)
         if queue is not None:
             queue.batches.remove(batch)
+            queue.is_known = True
 
     def refused(self, partition: Partition, batch: SentBatch, code: int) -> None:
         queue = self._queues.get(partition)

@@ -123,6 +123,8 @@ class Accident(NamedTuple):
 class SimulatedDisk:
     """One disk, and the processes' view of it. `now_ms` is the time that files are marked with."""
 
+    _inspections = 0
+
     def __init__(self, random: Random, capacity_bytes: int | None = None) -> None:
         self.random = random
         self.capacity_bytes = capacity_bytes
@@ -148,14 +150,15 @@ class SimulatedDisk:
         self._failures.clear()
         self.accident = None
 
+    @classmethod
     @contextmanager
-    def inspected(self) -> Iterator[None]:
-        """Suspend the accident while an invariant reads the disk."""
-        accident, self.accident = self.accident, None
+    def inspected(cls) -> Iterator[None]:
+        """Suspend the accidents of all disks while an invariant reads them."""
+        cls._inspections += 1
         try:
             yield
         finally:
-            self.accident = accident
+            cls._inspections -= 1
 
     def end_after(self, changes: int, *, power: bool) -> None:
         """After that many more changes to the disk the process ends, or the power fails."""
@@ -240,8 +243,8 @@ class SimulatedDisk:
         if operation in _CHANGES:
             self._count_down()
         accident = self.accident
-        is_hit = accident is not None and operation in accident.operations and accident.path_part in path
-        if accident is not None and is_hit and self.random.random() < accident.probability:
+        is_due = accident is not None and operation in accident.operations and not self._inspections
+        if accident and is_due and accident.path_part in path and self.random.random() < accident.probability:
             raise DiskFault(operation.capitalize(), path, accident.code)
         for failure in self._failures:
             if failure.operation == operation and failure.path_part in path:

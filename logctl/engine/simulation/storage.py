@@ -37,7 +37,7 @@ _EVENTS: Final = {
     "full disk": 1,
     "bad write": 1,
     "bad sync": 1,
-    "disk accident": 6,
+    "disk accident": 12,
     "slow disk": 1,
     "stop copying": 2,
     "uneven replicas": 3,

@@ -131,7 +131,7 @@ class BrokerLifecycle:
 
     def leave(self) -> None:
         """Begin a controlled shutdown; `stage` is GONE when it is complete."""
-        if self.stage in (Stage.SERVING, Stage.FENCED) and not self._metadata.has_failed:
+        if self.stage in (Stage.SERVING, Stage.FENCED) and not (self._metadata.has_failed or self._metadata.log.failed):
             self.stage = Stage.LEAVING
             self._due_ms = 0
             self._answered_ms = self._clock()
