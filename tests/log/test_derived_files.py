@@ -187,6 +187,18 @@ def test_compaction_keeps_the_committed_value_without_the_abort_index(tmp_path: 
     assert all(found.is_sound for found in scrub(real_log(tmp_path, config=COMPACTED)))
 
 
+@pytest.mark.parametrize(("suffix", "bit"), [(".index", 32 + 6), (".timeindex", 6)])
+def test_a_changed_index_does_not_make_a_gap_of_compaction_a_loss(tmp_path: Path, suffix: str, bit: int) -> None:
+    config = LogConfig(cleanup_policy=frozenset({"compact"}), segment_bytes=300, index_interval_bytes=0)
+    log = real_log(tmp_path, config=config)
+    for key in b"abccdec":
+        append(log, batch(key=bytes([key])))
+    clean(RealDisk(), log)
+    log.close(clean=True)
+    flip(min(Path(log.path).glob(f"*{suffix}")), bit)
+    assert real_log(tmp_path, config=config, clean=False).end_offset == 7
+
+
 def test_an_older_snapshot_does_not_reopen_a_transaction_that_compaction_removed(tmp_path: Path) -> None:
     config = LogConfig(cleanup_policy=frozenset({"compact"}), delete_retention_ms=0, segment_bytes=150)
     log = real_log(tmp_path, config=config)

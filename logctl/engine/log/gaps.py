@@ -44,7 +44,7 @@ class Gaps:
         missing = self._missing_segment(ended, following)
         if missing is not None:
             return f"the segment that began at offset {missing} is missing"
-        if self._indexed_end(base) > ended:
+        if self._is_indexed_beyond(base, ended):
             return f"the preceding segment (base offset {base}) has lost its last records, according to its index"
         if self._compacts or following <= self._find_compacted_end():
             return ""
@@ -57,13 +57,18 @@ class Gaps:
         logs = {int(name[:20]) for name in names if name[:20].isdigit() and name[20:].startswith(".log")}
         return min((base for base in bases - logs if ended <= base < following), default=None)
 
-    def _indexed_end(self, base: int) -> int:
-        """The offset behind the last one that the segment's index files name; -1 when they cannot be used."""
+    def _is_indexed_beyond(self, base: int, ended: int) -> bool:
+        """Whether the segment's index files name a batch from offset `ended` on. An index may be damaged itself, so the
+        position or the timestamp of that entry must lie beyond the segment's batches, too."""
         path = f"{self._path}/{base:020d}"
         known = index.load(self._disk, f"{path}.index", f"{path}.timeindex")
         if known is None or not known.time_offsets:
-            return -1
-        return base + max([*known.offsets[-1:], *known.time_offsets[-1:]]) + 1
+            return False
+        file = self._disk.open(f"{path}.log")
+        if known.offsets and base + known.offsets[-1] >= ended and known.positions[-1] >= file.size():
+            return True
+        batches = Scanner(file, 0, file.size(), next_offset=base, check=False)
+        return base + known.time_offsets[-1] >= ended and all(header[8] < known.times[-1] for _, header in batches)
 
     def _find_compacted_end(self) -> int:
         """The offset up to which the files show that the log was compacted."""
