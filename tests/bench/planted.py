@@ -20,7 +20,7 @@ from support.planted_in_clusters import HARD, QUORUM
 from support.planted_in_replicas import HARD as HARD_REPLICATION
 from support.planted_in_replicas import REPLICATION
 from support.planted_in_storage import HARD as HARD_STORAGE
-from support.planted_in_storage import STORAGE
+from support.planted_in_storage import REPLICATED, STORAGE
 from support.planted_in_tiering import TIERING
 from support.planted_in_transactions import TRANSACTIONS
 
@@ -32,7 +32,7 @@ from logctl.engine.simulation.transactions import TransactionSimulation
 from logctl.wire.errors import WireError
 
 OF_THE_QUORUM = (*QUORUM, *HARD)
-OF_STORAGE = (*STORAGE, *HARD_STORAGE)
+OF_STORAGE = (*STORAGE, *HARD_STORAGE, *REPLICATED)
 ALL: dict[str, Plant] = {
     **{f"{plant.__name__} (quorum)": plant for plant in OF_THE_QUORUM},
     **{plant.__name__: plant for plant in (*REPLICATION, *HARD_REPLICATION)},
@@ -47,7 +47,7 @@ def new_simulation(plant: Plant, seed: int) -> SimulatedCluster:
         return TieringSimulation(seed)
     if plant in TRANSACTIONS:
         return TransactionSimulation(seed, TRANSACTIONS[plant][0])
-    return StorageSimulation(seed) if plant in OF_STORAGE else SimulatedCluster(seed)
+    return StorageSimulation(seed, 3 if plant in REPLICATED else 1) if plant in OF_STORAGE else SimulatedCluster(seed)
 
 
 def look_for(name: str, minutes: float, seconds: float, first: int) -> str:

@@ -7,6 +7,10 @@ from typing import Any
 import pytest
 from support.compaction import committed, markers, table
 from support.logs import marker
+from support.planted_in_storage import (
+    continues_a_first_copy_from_another_leader,
+    expires_tombstones_that_a_replica_lacks,
+)
 from support.scripted_cluster import TOPIC, Script, ScriptedCluster, start_with_topic
 
 from logctl.wire.records import NewRecord, build_batch
@@ -116,3 +120,12 @@ def test_a_first_copy_begins_again_under_a_leader_that_has_compacted_more() -> N
         yield lambda: cluster.replica(3).log.first_copy is None
 
     cluster.run_script(script())
+
+
+def test_the_scenarios_find_their_planted_bugs(monkeypatch: pytest.MonkeyPatch) -> None:
+    continues_a_first_copy_from_another_leader(monkeypatch)
+    with pytest.raises(AssertionError, match="aborted"):
+        test_a_first_copy_begins_again_under_a_leader_that_has_compacted_more()
+    expires_tombstones_that_a_replica_lacks(monkeypatch)
+    with pytest.raises(AssertionError, match="aborted"):
+        test_a_replica_that_was_away_gets_the_tombstone_and_the_abort_marker(changes_leader=True)

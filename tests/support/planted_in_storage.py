@@ -102,3 +102,6 @@ STORAGE: dict[Plant, tuple[int, str]] = {
 
 HARD: tuple[Plant, ...] = (surveys_only_triggered_logs,)
 """Found after dozens of seeds, so only `tests/bench/planted.py` looks for these."""
+
+REPLICATED: tuple[Plant, ...] = (expires_tombstones_that_a_replica_lacks, continues_a_first_copy_from_another_leader)
+"""On three nodes: `tests/simulation/test_compaction_scenarios.py` finds these step by step."""
