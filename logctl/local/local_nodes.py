@@ -274,7 +274,7 @@ def take_lock(log_dir: Path) -> int | None:
 def lock_holder(log_dir: Path) -> int | None:
     """The process that holds the lock, or None. Does not lock."""
     try:
-        fd = os.open(log_dir / LOCK, os.O_RDWR | os.O_CLOEXEC)
+        fd = os.open(log_dir / LOCK, os.O_RDONLY | os.O_CLOEXEC)  # the disk may have become read-only
     except OSError:
         return None
     try:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import errno
+import os
 from pathlib import Path
 from random import Random
 
@@ -80,15 +81,16 @@ def test_a_closed_directory_is_reopened_once_it_has_room(disk):
     assert node.broker.replicas.get("orders", 0).high_watermark == 2
 
 
-def test_a_node_whose_only_disk_fails_exits_after_the_timeout(disk):
+@pytest.mark.parametrize(("first", "lasting"), [(errno.EIO, errno.EIO), (errno.ENOSPC, errno.EROFS)])
+def test_a_node_whose_only_disk_fails_exits_after_the_timeout(disk, first, lasting):
     node = started(disk, **{"log.dir.failure.timeout.ms": "5000"})
-    disk.accident = Accident(errno.EIO, CHANGES)
-    close_directory(node, errno.EIO)
+    disk.accident = Accident(lasting, CHANGES)
+    close_directory(node, first)
     pass_seconds(node, 4)
     assert node.fatal_reasons == []
-    pass_seconds(node, 3)
+    pass_seconds(node, 4)
     [reason] = node.fatal_reasons
-    assert "/data/node-1/orders-0" in reason
+    assert os.strerror(lasting) in reason
 
 
 def test_a_node_with_another_directory_outlasts_the_timeout(disk):

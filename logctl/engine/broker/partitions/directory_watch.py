@@ -13,8 +13,9 @@ that passes works again. For a closed directory nothing in memory is trusted, an
 new registration. So once all directories pass, the node *reopens*: it stops in order and starts again within its
 process, and recovers the closed directory as after a crash. If a directory closes again soon, the next pause doubles.
 
-A node that can serve nothing waits as long as the disk only refuses, which a restart would not change. After any other
-fault it exits when `log.dir.failure.timeout.ms` has passed.
+A node that can serve nothing exits when `log.dir.failure.timeout.ms` has passed. It waits longer only for space, rights
+or descriptors, which a restart would not bring. A file system that the kernel has made read-only needs a repair, for
+which the node must let go of it.
 """
 
 from __future__ import annotations
@@ -138,7 +139,8 @@ class DirectoryWatch:
     def _exit_if_due(self, now_ms: int) -> None:
         """A start that cannot succeed fails at once."""
         fault = self.outage
-        if fault is None or (fault.is_refusal and self._past.has_served):
+        latest = next((one.obstacle for one in self.directories if one.fault is fault and one.obstacle), fault)
+        if latest is None or (latest.is_refusal and latest.code != errno.EROFS and self._past.has_served):
             self._exit_ms = None
             return
         timeout_ms = self._broker.settings.integer("log.dir.failure.timeout.ms") if self._past.has_served else 0
@@ -146,7 +148,7 @@ class DirectoryWatch:
         self._probe_ms = min(self._probe_ms or self._exit_ms, self._exit_ms)
         if now_ms >= self._exit_ms:
             self._has_ended = True
-            self._on_fatal(f"The node has no usable log directory: {fault.message}. {fault.hint}".strip())
+            self._on_fatal(f"The node has no usable log directory: {latest.message}. {latest.hint}".strip())
 
     def probed(self, faults: Probed) -> None:
         """A probe of all directories has ended."""
