@@ -3,7 +3,8 @@
 The count is that of all partitions afterwards. Replicas of the new ones are placed by the cluster, with the topic's
 replication factor, or by hand. The answer leaves when the change is committed and the new logs are open on this node;
 with `validate_only` nothing changes and the answer is the same. At most 10,000 partitions are added in one request
-(POLICY_VIOLATION).
+(POLICY_VIOLATION). Unlike Apache Kafka, the node refuses the topics of coordinators, such as `__consumer_offsets`, with
+the same error.
 """
 
 from __future__ import annotations
