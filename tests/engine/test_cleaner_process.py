@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import io
 import sys
 from collections.abc import Iterator
 from pathlib import Path
@@ -14,6 +15,7 @@ from logctl.engine.log.compaction.dirtiness import measure, plan_round
 from logctl.engine.log.compaction.plan import CleanedGroup, DamagedSegment, Round
 from logctl.engine.log.disk import DiskFault, RealDisk
 from logctl.engine.log.log import Log, LogConfig
+from logctl.engine.storage import cleaner_process
 from logctl.engine.storage.cleaner_process import CleanerProcess
 
 pytestmark = pytest.mark.integration
@@ -62,6 +64,18 @@ def test_numpy_starts_no_threads(process: CleanerProcess, log: Log) -> None:
     finish(begun(process, log), log)
     assert process._process is not None
     assert len(list(Path(f"/proc/{process._process.pid}/task").iterdir())) == 1
+
+
+@pytest.mark.parametrize("missing_bytes", [0, 10], ids=["before the answer", "within the request"])
+def test_the_process_ends_quietly_when_the_node_is_killed(
+    log: Log, missing_bytes: int, capfd: pytest.CaptureFixture[str]
+) -> None:
+    request = io.BytesIO()
+    cleaner_process._send(request, begun(CleanerProcess(), log)._plan)
+    with cleaner_process._started() as child:
+        child.stdout.close()
+        child.stdin.write(request.getvalue()[: request.tell() - missing_bytes])
+    assert capfd.readouterr().err == ""
 
 
 def test_damage_is_reported_with_its_position(process: CleanerProcess, log: Log) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import socket
 import struct
 from collections.abc import Iterator
 from typing import Any
@@ -179,6 +180,25 @@ def test_a_peer_that_closes_connections_but_listens_is_not_reported_as_gone(room
         room.ask(VoteRequest())
         room.answers(len(room.responses) + 1)
     assert not room.refused
+
+
+def test_a_probe_that_only_connects_reports_a_refusal_only_after_a_success(room: Room) -> None:
+    def probe() -> None:
+        room.peers.probe(3)
+        line = room.peers._lines[3, "probe"]
+        while line._socket is not None or room.loop.time() < line._closed_until_s:
+            room.loop.call_later(0.01, room.loop.stop)
+            room.loop.run_forever()
+
+    with socket.socket() as listener:
+        listener.bind(("127.0.0.1", 0))
+        room.endpoints[3] = PeerEndpoint(*listener.getsockname(), only_connects=True)
+        probe()
+        listener.listen()
+        probe()
+        assert not room.refused
+    probe()
+    assert room.refused == [3]
 
 
 def test_a_removed_peer_is_not_contacted(room: Room) -> None:

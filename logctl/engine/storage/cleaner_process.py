@@ -162,6 +162,7 @@ def _send(target: IO[bytes], found: object) -> None:
 def main() -> None:
     """Answer requests until there are no more."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # Ctrl-C is for the node, which stops this process
+    signal.signal(signal.SIGPIPE, signal.SIG_DFL)  # a killed node closes the pipes before this process is signalled
     os.nice(_LOWER_PRIORITY)
     _end_with_parent()
     gc.set_threshold(_OBJECTS_PER_COLLECTION)
@@ -172,7 +173,7 @@ def main() -> None:
     while True:
         try:
             plan = _Unpickler(requests, local).load()
-        except EOFError:
+        except (EOFError, pickle.UnpicklingError):  # the node has ended, perhaps within a request
             return
         cleaning = cleaning if plan is None else round_here(plan)
         assert cleaning is not None
