@@ -26,21 +26,22 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from logctl.engine.broker.partitions.directory_watch import Reopenings
+from logctl.engine.broker.partitions.directory_watch import Reopenings, is_worth_waiting
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.config.settings import Settings
-from logctl.engine.log.disk import RealDisk
+from logctl.engine.log.disk import DiskFault, RealDisk
 from logctl.engine.network.clock import NodeClock, wall_ms
 from logctl.engine.network.event_loop import asyncio
 from logctl.engine.network.poller import TickLoop
 from logctl.engine.running_node import RunningNode
 from logctl.engine.storage.log_dir_setup import LogDirSetup
 from logctl.engine.storage.node_disk import NodeDisk
-from logctl.errors import OperationFailed, UsageError
+from logctl.errors import LogctlError, OperationFailed, UsageError
 from logctl.local import local_nodes, metrics_listener
 from logctl.local.local_nodes import LocalNode
 from logctl.local.process_log import ProcessLog
 from logctl.security.secrets import Secret
+from logctl.wire.errors import WireError
 from logctl.wire.primitives import uuid_text
 
 if TYPE_CHECKING:
@@ -49,6 +50,7 @@ if TYPE_CHECKING:
 
 _SAME_SIGNAL_S: Final = 0.5
 """`timeout` and terminals signal a process and its group, so that one signal arrives twice."""
+_REOPEN_AGAIN_S: Final = 2.0
 _GC_THRESHOLD: Final = (20_000, 20, 50)
 
 
@@ -117,6 +119,8 @@ class NodeProcess:
         self._reopenings = Reopenings()
         self._reopens = self._is_stop_requested = self._handles_signals = False
         self._parent_pipe: int | None = None
+        self._ports: Mapping[str, int] = {}
+        self._failing_since_s: float | None = None
         self._monitor: NodeMonitor | None = None
         self._description: LocalNode | None = None
         self._stopping: asyncio.Task[None] | None = None
@@ -140,11 +144,9 @@ class NodeProcess:
         for remark in (*self.settings.repeated, *self.settings.remarks):
             self._log_event("settings", remark)
         self._describe(cluster_id, "starting", [])
-        self._open(running, identities, {}, begun)
+        self._open(running, identities, begun)
 
-    def _open(
-        self, running: RunningNode, identities: Sequence[Identity], ports: Mapping[str, int], begun: float
-    ) -> None:
+    def _open(self, running: RunningNode, identities: Sequence[Identity], begun: float) -> None:
         def on_serving(addresses: list[str]) -> None:
             if self._description is not None and self._description.state == "starting":
                 self._describe(identities[0].cluster_id, "running", addresses)
@@ -152,7 +154,7 @@ class NodeProcess:
                 self._loop.call_soon(self._log_ready, begun)
 
         running.open(self._folders.paths, identities, new_uuid, self._monitor)
-        running.listen(ports)
+        self._ports = running.listen(self._ports)
         running.start(self._reopenings, on_serving=on_serving, on_fatal=self._give_up, on_reopen=self._stop_to_reopen)
 
     def _stop_to_reopen(self) -> None:
@@ -162,9 +164,31 @@ class NodeProcess:
 
     def _reopen(self) -> None:
         """Start again on a new loop, with the same locks and ports. Raises LogctlError."""
-        assert self._running is not None
-        begun, ports = time.monotonic(), self._running.ports
+        begun = time.monotonic()
         self._reopens, self._stopping = False, None
+        self._renew_loop()
+        running = self._running = RunningNode(self.settings, self._disk, self._clock, self._loop, self._log_event)
+        try:
+            self._open(running, self._folders.identities(), begun)
+        except (LogctlError, WireError) as error:
+            fault = error if isinstance(error, DiskFault) else error.__cause__
+            if not isinstance(fault, DiskFault) or not self._may_try_again(fault):
+                raise
+            self._log_event("disk", f"The node could not reopen, and tries again: {fault.message}. {fault.hint}")
+            running.abandon()
+            self._running = None
+            self._renew_loop()
+            self._loop.call_later(_REOPEN_AGAIN_S, self._stop_to_reopen)
+        else:
+            self._failing_since_s = None
+
+    def _may_try_again(self, fault: DiskFault) -> bool:
+        now_s = time.monotonic()
+        if self._failing_since_s is None or is_worth_waiting(fault):
+            self._failing_since_s = now_s
+        return (now_s - self._failing_since_s) * 1000 < self.settings.integer("log.dir.failure.timeout.ms")
+
+    def _renew_loop(self) -> None:
         self._loop.close()
         self._loop = TickLoop()
         if self._handles_signals:
@@ -175,8 +199,6 @@ class NodeProcess:
             self.stop()
         if self._monitor is not None:
             self._monitor.move_to(self._loop)
-        running = self._running = RunningNode(self.settings, self._disk, self._clock, self._loop, self._log_event)
-        self._open(running, self._folders.identities(), ports, begun)
 
     def _give_up(self, reason: str) -> None:
         self._fatal_reason = reason
@@ -232,6 +254,11 @@ class NodeProcess:
         self._handles_signals = True
         for number in (signal.SIGTERM, signal.SIGINT):
             self._loop.add_signal_handler(number, self._signalled, number)
+            signal.signal(number, self._note_signal)
+
+    def _note_signal(self, number: int, frame: object) -> None:
+        """The loop gets each signal too, but a loop that a reopening replaces loses it."""
+        self._is_stop_requested = True
 
     def watch_parent_pipe(self, descriptor: int) -> None:
         """The end of a pipe or terminal stops the node. Raises UsageError when the descriptor cannot be waited for."""
@@ -281,8 +308,8 @@ class NodeProcess:
     async def _stop(self) -> None:
         begun = time.monotonic()
         try:
-            assert self._running is not None
-            await self._running.stop()
+            if self._running is not None:
+                await self._running.stop()
             if not self._reopens:
                 self._log_event("stop", f"The node stopped cleanly in {time.monotonic() - begun:.1f} s")
         finally:

@@ -55,8 +55,6 @@ class RunningNode:
     ) -> None:
         """Raises UsageError for settings of listeners or of remote storage that cannot be used."""
         self.settings = settings
-        self.ports: dict[str, int] = {}
-        """The port of each listener, once it is open."""
         self._disk = disk
         self._clock = clock
         self._loop = loop
@@ -72,7 +70,7 @@ class RunningNode:
         self._cleaner: CleanerThread
         self._jobs: JobThreads | None = None
         self._ends = Event()
-        self._serves = False
+        self._is_listening = self._serves = False
 
     def open(
         self,
@@ -100,8 +98,8 @@ class RunningNode:
         if monitor is not None:
             monitor.attach(self._parts, self._server, self._peers)
 
-    def listen(self, ports: Mapping[str, int]) -> None:
-        """Open the listeners. `ports`: those that listeners on port 0 had before. Raises UsageError."""
+    def listen(self, ports: Mapping[str, int]) -> dict[str, int]:
+        """Open the listeners, on these `ports` where they had some before; returns their ports. Raises UsageError."""
         settings = self.settings
         wanted, for_nodes = (
             [one._replace(port=ports.get(one.name, one.port)) for one in listeners]
@@ -114,16 +112,18 @@ class RunningNode:
             opened = self._server.start(self._loop, wanted, for_nodes if self._parts.is_clustered else None)
         except UsageError as error:
             raise _with_port_owner(error, settings) from error
-        self.ports = {name: port for name, _, port in opened}
+        self._is_listening = True
+        ports = {name: port for name, _, port in opened}
         self._parts.addresses.own = tuple(
-            VoterEndpoint(one.name, one.host or socket.gethostname(), one.port or self.ports[one.name])
+            VoterEndpoint(one.name, one.host or socket.gethostname(), one.port or ports[one.name])
             for one in settings.advertised_controllers
-            if one.name in self.ports
+            if one.name in ports
         )
-        self._bound = [one._replace(port=self.ports[one.name]) for one in wanted]
+        self._bound = [one._replace(port=ports[one.name]) for one in wanted]
         self._parts.settings_listeners.append(lambda: self._server.configure(limits_of(settings)))
         if self._secured:
             self._watch_listeners(self._secured)
+        return ports
 
     def start(
         self,
@@ -277,6 +277,13 @@ class RunningNode:
             metadata.resign()
             self._server.tick_soon()
             await asyncio.sleep(0.05)
+
+    def abandon(self) -> None:
+        """The start has failed: close what it has opened."""
+        if self._is_listening:
+            self._server.close()
+            self._peers.close()
+        self.release()
 
     def release(self) -> None:
         """End the threads that run without being asked."""

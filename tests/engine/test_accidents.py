@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import resource
 import socket
 import subprocess
@@ -47,6 +48,22 @@ def test_writes_go_on_in_the_same_process_after_a_fault_has_closed_the_only_dire
         assert writer.acknowledged() == list(range(40))
         node.stop()
         assert "fault of the node" not in node.diary
+
+
+def test_a_reopening_that_fails_is_tried_again(tmp_path):
+    """The probe's few bytes fit under the limit, and the metadata log does not."""
+    with running_node(tmp_path) as node:
+        writer = Writer(node.address)
+        writer.send(1)
+        assert writer.acknowledged() == [0]
+        metadata_bytes = next(node.log_dir.glob("__cluster_metadata-0/*.log")).stat().st_size
+        resource.prlimit(node.pid, resource.RLIMIT_FSIZE, (metadata_bytes, resource.RLIM_INFINITY))
+        writer.send(1)
+        quorum_state = node.log_dir / "__cluster_metadata-0" / "quorum-state"
+        wait_until(lambda: json.loads(quorum_state.read_text())["leaderEpoch"] > 2, "a second attempt to reopen")
+        resource.prlimit(node.pid, resource.RLIMIT_FSIZE, (resource.RLIM_INFINITY, resource.RLIM_INFINITY))
+        assert writer.acknowledged() == [0, 1]
+        node.stop()
 
 
 def test_idle_clients_are_refused_before_a_segment_cannot_be_opened(tmp_path):

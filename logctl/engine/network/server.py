@@ -163,6 +163,11 @@ class Server:
         deadline = self.loop.time() + patience_ms / 1000
         while not self._quiet() and self.loop.time() < deadline:
             await asyncio.sleep(0.005)
+        self.close()
+
+    def close(self) -> None:
+        """Close all sockets, and end the threads that flush."""
+        self._acceptor.close()
         for timer in (self._timer, self._sweeper):
             if timer is not None:
                 timer.cancel()

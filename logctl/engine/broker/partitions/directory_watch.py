@@ -140,7 +140,7 @@ class DirectoryWatch:
         """A start that cannot succeed fails at once."""
         fault = self.outage
         latest = next((one.obstacle for one in self.directories if one.fault is fault and one.obstacle), fault)
-        if latest is None or (latest.is_refusal and latest.code != errno.EROFS and self._past.has_served):
+        if latest is None or (is_worth_waiting(latest) and self._past.has_served):
             self._exit_ms = None
             return
         timeout_ms = self._broker.settings.integer("log.dir.failure.timeout.ms") if self._past.has_served else 0
@@ -166,6 +166,11 @@ class DirectoryWatch:
             closed = " and ".join(one.path for one in self.directories if one.failed)
             self._broker.log_event("disk", f"{closed} can be written again: the node reopens its log directories")
             self._on_reopen()
+
+
+def is_worth_waiting(fault: DiskFault) -> bool:
+    """Whether a node that can serve nothing waits for the end of this fault without a limit."""
+    return fault.is_refusal and fault.code != errno.EROFS
 
 
 def _probe(directory: LogDir, fault: DiskFault | None) -> DiskFault | None:
