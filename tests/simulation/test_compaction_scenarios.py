@@ -124,7 +124,7 @@ def test_a_first_copy_begins_again_under_a_leader_that_has_compacted_more() -> N
 
 def test_the_scenarios_find_their_planted_bugs(monkeypatch: pytest.MonkeyPatch) -> None:
     continues_a_first_copy_from_another_leader(monkeypatch)
-    with pytest.raises(AssertionError, match="aborted"):
+    with pytest.raises(AssertionError, match="deleted"):
         test_a_first_copy_begins_again_under_a_leader_that_has_compacted_more()
     expires_tombstones_that_a_replica_lacks(monkeypatch)
     with pytest.raises(AssertionError, match="aborted"):

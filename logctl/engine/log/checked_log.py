@@ -147,8 +147,8 @@ class CheckedLog(RetainedLog):
         Nothing may be staged if `found` has an index. `notes` reports each repair, and each failure to write."""
         self._take_aborted(segment, found.aborted)
         try:
-            if found.index is not None:
-                self._replace_index(segment, found.index)
+            if found.new_index is not None:
+                self._replace_index(segment, found.new_index)
             if found.snapshot is not None:
                 self._snapshots.replace_lost(*found.snapshot)
         except DiskFault as fault:

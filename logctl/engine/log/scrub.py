@@ -56,7 +56,7 @@ class ScrubPlan(NamedTuple):
 
 
 class SegmentFindings(NamedTuple):
-    """`aborted`: the abort index as the batches give it. `index`: the replacement for wrong indexes. `snapshot`: the
+    """`aborted`: the abort index as the batches give it. `new_index`: to replace wrong indexes. `snapshot`: the
     offset and content of the producer snapshot behind the segment, if that file is lost; the content is empty if it
     cannot be rebuilt."""
 
@@ -64,12 +64,12 @@ class SegmentFindings(NamedTuple):
     suspicions: list[Suspicion]
     aborted: list[AbortedTransaction]
     is_abort_index_right: bool
-    index: GrowingIndex | None = None
+    new_index: GrowingIndex | None = None
     snapshot: tuple[int, bytes] | None = None
 
     @property
     def is_sound(self) -> bool:
-        return self.is_abort_index_right and not self.suspicions and self.index is None and self.snapshot is None
+        return self.is_abort_index_right and not (self.suspicions or self.new_index or self.snapshot)
 
 
 class Scrub:

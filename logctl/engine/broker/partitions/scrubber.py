@@ -178,7 +178,7 @@ class Scrubber:
             return True
         if task.log is None:
             self._open_if_unsound(task)
-        elif replica.staging and (task.is_complete or any(found.index for found in task.findings)):
+        elif replica.staging and (task.is_complete or any(found.new_index for found in task.findings)):
             return False
         else:
             self._repair(task, task.log)
