@@ -7,8 +7,7 @@ from typing import Any
 import pytest
 from support.scripted_cluster import Script, ScriptedCluster, start_with_topic
 
-from logctl.engine.broker.metadata.broker_lifecycle import Stage
-from logctl.engine.controller.punctuality import BUSY_NOTICE_EPOCH
+from logctl.engine.broker.metadata.broker_lifecycle import BUSY_NOTICE_EPOCH, Stage
 from logctl.engine.simulation.machine import Machine
 from logctl.wire.messages.broker_heartbeat import BrokerHeartbeatRequest
 from logctl.wire.messages.create_topics import CreatableTopic, CreateTopicsRequest

@@ -14,8 +14,6 @@ from typing import Final
 HANG_MS: Final = 3000
 LATE_MS: Final = 1250
 """Heartbeats and responses to metadata fetches come every 500 ms; a longer gap than this is late."""
-BUSY_NOTICE_EPOCH: Final = -2
-"""The broker epoch of a heartbeat that only reports a busy node. Other versions and Apache Kafka refuse it as stale."""
 _REMEMBERED_MS: Final = 30_000
 _AFTER_START_MS: Final = 10_000
 

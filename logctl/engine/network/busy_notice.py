@@ -13,7 +13,7 @@ from threading import Event, Thread
 from time import monotonic
 from typing import Final
 
-from logctl.engine.controller.punctuality import BUSY_NOTICE_EPOCH
+from logctl.engine.broker.metadata.broker_lifecycle import BUSY_NOTICE_EPOCH
 from logctl.engine.network.event_loop import asyncio
 from logctl.engine.network.peers import PeerEndpoint, Peers
 from logctl.wire.messages.broker_heartbeat import BrokerHeartbeatRequest

@@ -15,9 +15,9 @@ from typing import TYPE_CHECKING
 
 from logctl.engine.broker.controller_requests import answer_decided
 from logctl.engine.broker.dispatch import refused
+from logctl.engine.broker.metadata.broker_lifecycle import BUSY_NOTICE_EPOCH
 from logctl.engine.broker.request import Answer, Request
 from logctl.engine.controller.heartbeats import heartbeat
-from logctl.engine.controller.punctuality import BUSY_NOTICE_EPOCH
 from logctl.wire.messages.broker_heartbeat import BrokerHeartbeatRequest
 
 if TYPE_CHECKING:

@@ -33,6 +33,8 @@ if TYPE_CHECKING:
     from logctl.engine.broker.metadata.metadata_log import MetadataLog
     from logctl.wire.messages.broker_registration import BrokerRegistrationRequest
 
+BUSY_NOTICE_EPOCH: Final = -2
+"""The broker epoch of a heartbeat that only reports a busy node. No registration has it, so the request is refused."""
 _RETRY_MS: Final = 50
 _LEAVE_UNANSWERED_MS: Final = 1000
 """A broker that shuts down and gets no response from a controller stops after so long."""
