@@ -72,7 +72,7 @@ def serves_unflushed_records(patch: pytest.MonkeyPatch) -> None:
 def recovers_without_checksums(patch: pytest.MonkeyPatch) -> None:
     genuine = Scanner.__init__
 
-    def begin(self: Scanner, file: Any, position: int, end: int, *, next_offset: int, check: bool = True) -> None:
+    def begin(self: Scanner, file: Any, position: int, end: int, *, next_offset: int, **checks: Any) -> None:
         genuine(self, file, position, end, next_offset=next_offset, check=False)
 
     patch.setattr(Scanner, "__init__", begin)
@@ -162,7 +162,7 @@ def does_not_sync_snapshots(patch: pytest.MonkeyPatch) -> None:
 BUGS: dict[Plant, int] = {
     answers_before_the_flush: 0,
     answers_before_the_metadata_is_committed: 2,
-    checkpoints_ahead_of_the_flush: 23,
+    checkpoints_ahead_of_the_flush: 34,
     truncates_to_the_checkpointed_high_watermark: 0,
     does_not_record_producer_ids: 0,
     does_not_sync_names: 0,
@@ -172,7 +172,7 @@ BUGS: dict[Plant, int] = {
     keeps_one_batch_of_five: 0,
     serves_unflushed_records: 0,
     ignores_a_failed_flush: 0,
-    recovers_without_checksums: 9,
+    recovers_without_checksums: 38,
     reverts_a_corrected_response: 5,
 }
 """Each bug, with the first seed in which it is looked for."""
