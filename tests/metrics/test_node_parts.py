@@ -15,6 +15,7 @@ from logctl.engine.broker.request import Peer
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.config.settings import Settings
 from logctl.engine.controller.image import BrokerRegistration, Image, PartitionRegistration, TopicImage
+from logctl.engine.log.disk import DiskFault
 from logctl.engine.monitoring import node_monitor
 from logctl.engine.monitoring.broker_metrics import LONGEST_NAME, MOST_CLIENTS, of_quotas
 from logctl.engine.monitoring.partition_metrics import of_partitions
@@ -38,13 +39,16 @@ def test_health_and_readiness_follow_the_life_of_the_node(tmp_path, monkeypatch)
         assert get(monitor.address)[0] == 503
         lifecycle = SimpleNamespace(stage=Stage.CATCHING_UP)
         metadata = SimpleNamespace(image=Image(brokers={1: BrokerRegistration(1, 1, b"", fenced=True)}))
-        monitor._parts = SimpleNamespace(broker=SimpleNamespace(lifecycle=lifecycle), metadata=metadata)
+        broker = SimpleNamespace(lifecycle=lifecycle, directory_watch=SimpleNamespace(outage=None))
+        monitor._parts = SimpleNamespace(broker=broker, metadata=metadata)
         monitor._has_loop = True
         assert paths() == [stalled, (503, "the node is catching up with the metadata log\n")]
         lifecycle.stage = Stage.SERVING
         assert paths() == [stalled, (503, "the node is fenced\n")]
         metadata.image = Image(brokers={1: BrokerRegistration(1, 1, b"", fenced=False)})
         assert paths() == [stalled, stalled]
+        broker.directory_watch.outage = DiskFault("Flushing", "/data/orders-0", 5)
+        assert "/data/orders-0" in paths()[1][1]
         monitor.is_stopping = True
         assert paths() == [(200, "ok\n"), (503, "the node is stopping\n")]
 
