@@ -96,7 +96,7 @@ STORAGE: dict[Plant, tuple[int, str]] = {
     finishes_a_round_of_a_log_that_moves: (2, "clean"),
     removes_the_last_segment_file: (3, "offsets"),
     keeps_the_trigger_of_a_removed_replica: (3, "fault"),
-    closes_a_directory_for_good_without_descriptors: (0, "writable"),
+    closes_a_directory_for_good_without_descriptors: (1, "writable"),
 }
 """Each with the seed from which on it is looked for on one node, and the invariant that it violates."""
 

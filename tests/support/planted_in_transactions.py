@@ -166,6 +166,6 @@ TRANSACTIONS: dict[Plant, tuple[int, int, str]] = {
     calls_pending_offsets_stable: (3, 0, "atomic:"),
     has_no_timeouts: (1, 0, HANGS),
     logs_only_the_first_partition: (1, 0, "replay:"),
-    fences_a_log_silently_when_its_abort_index_is_refused: (1, 0, "writable:"),
+    fences_a_log_silently_when_its_abort_index_is_refused: (1, 8, "writable:"),
 }
 """Each with the number of nodes, the seed from which on it is looked for, and the violation's first words."""

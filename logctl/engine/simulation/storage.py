@@ -13,6 +13,7 @@ from random import Random
 from typing import Final
 
 from logctl.engine.broker.partitions.log_dirs import LogPosition
+from logctl.engine.simulation.client_ledger import InvariantViolation
 from logctl.engine.simulation.clients import SimulatedClient
 from logctl.engine.simulation.cluster import SimulatedCluster
 from logctl.engine.simulation.derived_files import damage_derived_files
@@ -94,8 +95,10 @@ class StorageSimulation(SimulatedCluster):
         machine.disk.now_ms = machine.clock.wall_ms()
         self.ledger.now_ms = max(self.ledger.now_ms, *(each.clock.wall_ms() for each in self.machines.values()))
         replicas = machine.node.broker.replicas
-        for replica in replicas:
-            if replica.awake and not replica.fenced and not replica.topic.startswith("__"):
+        for replica in (one for one in replicas if one.awake and not one.fenced):
+            if replica.log.failed is not None:
+                raise InvariantViolation(f"writable: {replica.log.name} is fenced, but its directory is not closed")
+            if not replica.topic.startswith("__"):
                 place = LogPosition(replica.topic, replica.partition)
                 self.ledger.observe(replica, replicas.log_dir_of(replica).compacted_to(place))
         super().node_ticked(machine)
