@@ -61,6 +61,7 @@ DIFFERENCES: dict[str, str] = {
     f"{BROKER}/remote.log.fetch.cache.bytes: *": OURS,
     **{f"{BROKER}/remote.log.storage.{name}: *": OURS for name in ("url", "instance.*", "s3.*", "gcs.*", "azure.*")},
     f"{BROKER}/log.flush.policy: *": OURS,
+    f"{BROKER}/log.scrub.*: *": OURS,
     f"{BROKER}/metrics.listener: *": OURS,
     f"{BROKER}/follower.replication.throttled.rate: *": REPLICATION,
     f"{BROKER}/leader.replication.throttled.rate: *": REPLICATION,
