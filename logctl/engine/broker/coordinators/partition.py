@@ -215,7 +215,7 @@ class CoordinatorPartition(Generic[ShardType]):
         self._watch()
 
     def _watch(self) -> None:
-        if self._parked is None and self._due:
+        if (self._parked is None or self._parked.done) and self._due:  # done: after an internal fault
             self._parked = _Release(self, self._due[0].deadline_ms)
             self._waiting.park(self._parked)
 
