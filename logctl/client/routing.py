@@ -265,9 +265,36 @@ class Cluster:
                 f"{entrance} may be a controller listener; give the address of a broker",
             ) from None
         except Unreachable:
-            self._entrance = None
-            response = self.client.ask(self.entrance(deadline), request, deadline)
+            response = self._ask_each_entrance(request, deadline)
         return self._learn(response)
+
+    def _ask_each_entrance(self, request: Message, deadline: Deadline) -> Any:
+        """Ask anew, and go on to the next bootstrap address while a broker closes the connection at the request."""
+        bootstrap, attempts = self.client.bootstrap, len(self.client.bootstrap)
+        while True:
+            self._entrance = None
+            entrance = self.entrance(deadline)
+            try:
+                return self.client.ask(entrance, request, deadline)
+            except Lost as lost:
+                attempts -= 1
+                if attempts <= 0 or deadline.expired:
+                    raise self._withdrawal(entrance, deadline) or lost from None
+                bootstrap.sort(key=entrance.__eq__)
+
+    def _withdrawal(self, address: Address, deadline: Deadline) -> Unreachable | None:
+        """The fault for which a node of logctl has left its cluster, if that is why it closes connections."""
+        from logctl.wire.messages.describe_damage import DescribeDamageRequest
+
+        try:
+            faults = self.client.ask(address, DescribeDamageRequest(), deadline.at_most(1.0)).log_dirs
+        except LogctlError:
+            return None
+        if not faults:
+            return None
+        offline = f"its log directory {faults[0].log_dir} is offline: {faults[0].description}"
+        hint = faults[0].hint[:1].lower() + faults[0].hint[1:]
+        return Unreachable(f"the broker at {address} has left the cluster, because {offline}", hint)
 
     def _learn(self, response: Any) -> Metadata:
         if self._learnt is not None and self._learnt[0] is response:

@@ -11,7 +11,8 @@ from logctl.local.local_nodes import LocalNode
 from logctl.local.node_logs import log_file
 
 FREE_SPACE_HINT: Final = (
-    "enlarge the disk volume, or move other programs' data off it; leave Kafka's data folders untouched"
+    "enlarge the disk volume, move other programs' data off it, or remove folders named *-stray; otherwise leave "
+    "Kafka's data folders untouched"
 )
 
 _FULL_SHARE: Final = 0.05

@@ -16,6 +16,8 @@ from logctl.engine.simulation.disk import Accident, SimulatedDisk
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 from logctl.wire.messages.create_topics import CreatableTopic, CreateTopicsRequest
+from logctl.wire.messages.delete_records import DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic
+from logctl.wire.messages.describe_damage import DescribeDamageRequest
 from logctl.wire.messages.find_coordinator import FindCoordinatorRequest
 
 CHANGES = frozenset({"create", "write", "rename", "remove", "truncate"})
@@ -116,3 +118,33 @@ def test_the_pause_doubles_while_a_directory_closes_again_at_once(disk):
     assert [seconds_until_reopened() for _ in range(4)] == [1, 2, 4, 8]
     pass_seconds(node, 10)
     assert seconds_until_reopened() == 1
+
+
+def test_records_stay_when_the_disk_refuses_their_deletion(disk):
+    node = started(disk)
+    request = DeleteRecordsRequest([DeleteRecordsTopic("orders", [DeleteRecordsPartition(0, 1)])], 1000)
+    disk.accident = Accident(errno.ENOSPC, CHANGES)
+    assert node.ask(request, 2).topics[0].partitions[0].error_code == errors.KAFKA_STORAGE_ERROR
+    disk.heal()
+    node.parts.directories[0].save_corrections()
+    assert node.broker.replicas.get("orders", 0).log.start_offset == 0
+    node.crash()
+    assert node.broker.replicas.get("orders", 0).log.start_offset == 0
+
+
+def test_no_log_is_created_in_the_mount_point_of_a_volume_that_is_gone(disk):
+    node = started(disk)
+    disk.lose("/data/node-1/meta.properties")
+    node.ask(CreateTopicsRequest(topics=[CreatableTopic("new", 1, 1)], timeout_ms=1000), 7)
+    pass_seconds(node, 3)
+    assert not disk.exists("/data/node-1/new-0")
+    assert (node.parts.directories[0].failed, node.reopenings_asked) == (True, 0)
+
+
+def test_a_reopening_reports_a_log_that_has_gone_before_any_checkpoint(disk):
+    node = started(disk)
+    disk.lose("/data/node-1/orders-0")
+    close_directory(node, errno.ENOENT)
+    node.restart()
+    [lost] = node.ask(DescribeDamageRequest(), 0).partitions
+    assert (lost.topic, lost.end_offset, lost.is_lost) == ("orders", 1, True)

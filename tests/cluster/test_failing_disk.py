@@ -3,7 +3,6 @@ and the node returns without a restart."""
 
 from __future__ import annotations
 
-import json
 import os
 import resource
 import subprocess
@@ -122,7 +121,7 @@ def read(nodes: dict[int, Node], partition: int) -> list[int]:
 
 
 def critical_findings(node: Node) -> set[tuple[str, str]]:
-    report = json.loads(run_command("cluster", "health", "-o", "json", "-b", node.address).out)
+    [report] = run_command("cluster", "health", "-o", "json", "-b", node.address).json["clusters"]
     return {(one["check"], one["subject"]) for one in report["findings"] if one["severity"] == "critical"}
 
 
@@ -165,6 +164,9 @@ def test_a_node_whose_only_directory_is_full_withdraws_and_returns_by_itself(tmp
         wait_until(partial(has_left, nodes, 0), "others to lead and be in sync")
         assert read(nodes, 0) == list(range(RECORDS))
         wait_until(lambda: ("offline-log-dirs", "broker 1") in critical_findings(nodes[2]), "health to name the disk")
+        assert run_command("topic", "list", "-b", f"{nodes[1].address},{nodes[2].address}").code == 0
+        alone = run_command("topic", "list", "-b", nodes[1].address)
+        assert (alone.code, str(log_dir) in alone.err) == (7, True)
         given.end(nodes[1])
         wait_until(partial(all_in_sync, nodes), "node 1 to be in sync again")
         nodes[1].stop()

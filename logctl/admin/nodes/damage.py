@@ -26,6 +26,7 @@ class LogDamage(NamedTuple):
     places: int = 1
     is_replaced: bool = False
     others: tuple[int, ...] = ()
+    is_lost: bool = False
 
     @property
     def subject(self) -> str:
@@ -33,12 +34,19 @@ class LogDamage(NamedTuple):
 
     @property
     def sentence(self) -> str:
+        if self.is_lost:
+            return f"the only replica has lost its records below offset {self.end_offset}: {self.description}"
         state = "was set aside after damage" if self.is_replaced else "is damaged"
         more = f" and in {counted(self.places - 1, 'later place')}" if self.places > 1 else ""
         return f"the replica {state} at offset {self.offset}{more}: {self.description}"
 
     @property
     def hint(self) -> str:
+        if self.is_lost:
+            return (
+                "the partition's offsets begin again at 0: move its consumer groups with `logctl group reset`, or stop "
+                "the node and restore the folder from a backup. This finding ends with the node's next start"
+            )
         if self.is_replaced:
             return "the broker copies the replica from the leader; check the disk, then remove the *-stray folder"
         trim = f"`logctl topic trim {self.topic}:{self.partition} --before-offset {self.end_offset}`"
@@ -110,7 +118,7 @@ def read_storage_faults(
             replicas = next((known.replicas for known in partitions if known.number == one.partition_index), ())
             place = broker, one.topic, one.partition_index, one.offset, one.end_offset
             others = tuple(other for other in replicas if other != broker)
-            found.append(LogDamage(*place, one.description, one.places, one.is_replaced, others))
+            found.append(LogDamage(*place, one.description, one.places, one.is_replaced, others, one.is_lost))
     for error in gathered.missing.values():
         if not found and not log_dirs and not isinstance(error, NotOffered):
             raise error

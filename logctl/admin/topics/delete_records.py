@@ -373,7 +373,9 @@ def _outcome(place: TopicPartition, code: int) -> LogctlError | None:
     if code == errors.NONE or code == errors.REQUEST_TIMED_OUT:
         return None
     hint = ""
-    if code == errors.POLICY_VIOLATION:
+    if code == errors.KAFKA_STORAGE_ERROR:
+        hint = "a deletion needs a working disk with some free space; `logctl cluster health` shows the disk's state"
+    elif code == errors.POLICY_VIOLATION:
         hint = "a topic with cleanup.policy=compact cannot be trimmed: add 'delete' to its cleanup.policy first"
     return refusal(f"cannot delete records from partition {place_text(place)}", code, hint=hint)
 

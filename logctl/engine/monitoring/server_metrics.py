@@ -82,11 +82,11 @@ def of_disks(directories: Sequence[LogDir]) -> list[Family]:
         free.add(free_bytes, directory.path)
         total.add(total_bytes, directory.path)
     read_bytes, written_bytes = disk_bytes()
-    offline = sum(directory.failed for directory in directories)
+    offline = sum(directory.failed or directory.fault is not None for directory in directories)
     return [
         free,
         total,
-        Family("kafka_log_logmanager_offlinelogdirectorycount", "gauge", "Failed log directories.").add(offline),
+        Family("kafka_log_logmanager_offlinelogdirectorycount", "gauge", "Faulty log directories.").add(offline),
         Family(
             "kafka_server_kafkaserver_linux_disk_read_bytes", "gauge", "Disk bytes read by this node."
         ).add(read_bytes),

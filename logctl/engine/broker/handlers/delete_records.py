@@ -4,7 +4,8 @@ The log start offset becomes the given offset, or the high watermark for -1. Rec
 also in the middle of a batch; whole segments are deleted with the next retention check. An offset below the log start
 offset changes nothing. Refused: above the high watermark or negative (OFFSET_OUT_OF_RANGE), a topic that is compacted
 only (POLICY_VIOLATION), an internal topic or `__remote_log_metadata` (INVALID_TOPIC_EXCEPTION). The new log start
-offset is on disk before the answer leaves, so a crash does not bring the records back.
+offset is on disk before it takes effect, so a crash does not bring the records back; if the disk refuses, nothing is
+deleted (KAFKA_STORAGE_ERROR).
 
 The answer also waits until every unfenced follower has the same log start offset on disk, so a new leader does not
 bring the records back either. If that takes longer than `timeout_ms`, the answer is REQUEST_TIMED_OUT with the lowest
@@ -19,7 +20,6 @@ from logctl.engine.broker.partition_lookup import replica_of
 from logctl.engine.broker.partitions.purgatory import DelayedOperation
 from logctl.engine.broker.request import PARKED, Answer, Request
 from logctl.engine.controller.names import INTERNAL_TOPICS
-from logctl.engine.log.disk import DiskFault
 from logctl.security.acl import AclOperation, AclResource
 from logctl.tier.names import METADATA_TOPIC
 from logctl.wire import errors
@@ -53,10 +53,12 @@ def handle(broker: Broker, request: Request[DeleteRecordsRequest], now_ms: int) 
             for topic in request.body.topics
         ]
     )
-    try:
-        broker.replicas.notes.save_start_offsets([cut.replica for cut in cuts])
-    except DiskFault as fault:
-        return refused(request, WireError(errors.KAFKA_STORAGE_ERROR, fault.message))
+    wanted = {cut.replica: cut.offset for cut in sorted(cuts, key=lambda cut: cut.offset)}
+    unchanged = broker.replicas.notes.raise_start_offsets(wanted)
+    for cut in cuts:
+        if cut.replica in unchanged:
+            cut.result.error_code, cut.result.low_watermark = errors.KAFKA_STORAGE_ERROR, _UNKNOWN
+    cuts = [cut for cut in cuts if cut.replica not in unchanged]
     for cut in cuts:
         broker.waiting.stir(cut.replica)
     waiting = DelayedDeleteRecords(broker, request, response, cuts, now_ms + request.body.timeout_ms)
@@ -145,24 +147,23 @@ def _result(
             raise WireError(errors.INVALID_TOPIC_EXCEPTION)
         replica = replica_of(broker, topic, asked.partition_index)
         replica.check_serving()
-        _cut(replica, asked.offset)
+        offset = _checked_offset(replica, asked.offset)
     except WireError as error:
         return _failed(asked, error.code)
     result = DeleteRecordsPartitionResult(asked.partition_index, replica.log.start_offset, errors.NONE)
-    offset = replica.high_watermark if asked.offset == HIGH_WATERMARK else asked.offset
     cuts.append(Cut(replica, offset, replica.leader_epoch, result))
     return result
 
 
-def _cut(replica: Replica, wanted: int) -> None:
-    """Raise the log's start offset. Raises WireError."""
+def _checked_offset(replica: Replica, wanted: int) -> int:
+    """The offset at which the log is to begin. Raises WireError."""
     log = replica.log
     if log.config.compacts and not log.config.deletes:
         raise WireError(errors.POLICY_VIOLATION)
     offset = replica.high_watermark if wanted == HIGH_WATERMARK else wanted
     if not 0 <= offset <= replica.high_watermark:
         raise WireError(errors.OFFSET_OUT_OF_RANGE)
-    log.delete_before(offset)
+    return offset
 
 
 def _failed(asked: DeleteRecordsPartition, code: int) -> DeleteRecordsPartitionResult:

@@ -7,7 +7,7 @@ replaced, until the node stops. Log directories that refuse writes or are closed
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from logctl.engine.broker.request import Request
 from logctl.wire.messages.describe_damage import (
@@ -19,21 +19,30 @@ from logctl.wire.messages.describe_damage import (
 
 if TYPE_CHECKING:
     from logctl.engine.broker.broker import Broker
+    from logctl.engine.broker.partitions.log_dirs import LogDir
+    from logctl.engine.log.disk import DiskFault
 
 API_KEY = 20005
 VERSIONS = (0, 0)
 
+_FULL_AND_CLOSED: Final = (
+    "Enlarge the volume, or remove other programs' files, *-stray folders, or the folder of a partition that has "
+    "another replica in sync; retention frees no space in an offline directory"
+)
+
+
+def _hint(directory: LogDir, fault: DiskFault) -> str:
+    return _FULL_AND_CLOSED if directory.failed and fault.is_full else fault.hint
+
 
 def handle(broker: Broker, request: Request[DescribeDamageRequest], now_ms: int) -> DescribeDamageResponse:
     partitions = [
-        DamagedPartition(
-            topic.name, one.partition, one.offset, one.end_offset, one.description, one.places, one.is_replaced
-        )
+        DamagedPartition(topic.name, *one[1:])
         for one in broker.replicas.damages.reports()
         if (topic := broker.image.topic_by_id(one.topic_id)) is not None
     ]
     log_dirs = [
-        FaultyLogDir(directory.path, directory.failed, fault.message, fault.hint)
+        FaultyLogDir(directory.path, directory.failed, fault.message, _hint(directory, fault))
         for directory in broker.directory_watch.directories
         if (fault := directory.obstacle or directory.fault) is not None
     ]

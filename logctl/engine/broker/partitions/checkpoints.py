@@ -145,6 +145,23 @@ class LogCheckpoints:
         for directory in dict.fromkeys(map(self._directory_of, moved)):
             directory.save_start_offsets(self.bounds(directory))
 
+    def raise_start_offsets(self, wanted: Mapping[Replica, int]) -> set[Replica]:
+        """Let these logs begin at these offsets, once that is on disk. Returns the replicas whose disk has refused;
+        these are unchanged."""
+        refused: set[Replica] = set()
+        for directory in dict.fromkeys(map(self._directory_of, wanted)):
+            here = [one for one in wanted if self._directory_of(one) is directory]
+            raised = {(one.topic, one.partition): wanted[one] for one in here if wanted[one] > one.log.start_offset}
+            try:
+                directory.raise_start_offsets(self.bounds(directory), raised)
+            except DiskFault as fault:
+                self._log_event("disk", f"No records were deleted: {fault.message}. {fault.hint}")
+                refused.update(here)
+            else:
+                for replica in here:
+                    replica.log.delete_before(wanted[replica])
+        return refused
+
     def _directory_of(self, replica: Replica) -> LogDir:
         return self._locations[replica.topic, replica.partition].directory
 

@@ -19,13 +19,14 @@ from collections import deque
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from logctl.engine.controller.image import LOST_DIRECTORY, NO_LEADER, PartitionRegistration
+from logctl.engine.controller.image import LOST_DIRECTORY, NO_LEADER, PartitionRegistration, TopicImage
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.log.scrub import Suspicion
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 
 if TYPE_CHECKING:
+    from logctl.engine.broker.partitions.log_dirs import LogDir, LogPosition
     from logctl.engine.broker.partitions.replica import Replica
     from logctl.engine.broker.partitions.replica_manager import ReplicaManager
     from logctl.engine.log.log import Log
@@ -63,6 +64,7 @@ class DamageReport(NamedTuple):
     description: str
     places: int
     is_replaced: bool = False
+    is_lost: bool = False
 
 
 class DamagedReplica(NamedTuple):
@@ -86,6 +88,12 @@ class DamagedReplicas:
         """Confirm a suspicion, and act on the damage."""
         replica, suspicion = finding
         if replica in self._reported or replica.refusal == _GONE:
+            return
+        directory = self._replicas.log_dir_of(replica)
+        try:
+            directory.check_mounted()
+        except DiskFault as fault:
+            self._replicas.fail(directory, fault)
             return
         try:
             log = replica.log
@@ -114,6 +122,21 @@ class DamagedReplicas:
         in_use = [_report(replica, known) for replica, known in self._waiting.items()]
         leaving = [report for replica, report in self._reported.items() if report and not replica.removed]
         return [*in_use, *leaving, *self._replaced]
+
+    def found_missing(
+        self, topic: TopicImage, place: LogPosition, partition: PartitionRegistration, directory: LogDir
+    ) -> None:
+        """A log has no folder. Report its records as lost if it had some, and there is no other copy."""
+        end_offset = max(directory.recovery_point(place), directory.high_watermark(place))
+        start_offset = directory.start_offset(place) or 0
+        if end_offset <= start_offset or len(partition.replicas) > 1:
+            return
+        if not self._replicas.config_of(topic.name).remote_storage_enable:
+            missing = f"the folder {directory.path_of(place)} is missing"
+            report = DamageReport(topic.topic_id, place.partition, start_offset, end_offset, missing, 1, is_lost=True)
+            self._replaced.append(report)
+            lost = f"{place.folder} has lost its records below offset {end_offset}"
+            self._log_event("recovery", f"{lost}: {missing}. The log begins again at offset 0")
 
     def found_short(self, replica: Replica) -> None:
         """Its log was opened late, and lacks records."""

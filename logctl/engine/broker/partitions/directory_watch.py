@@ -36,7 +36,6 @@ _PROBE_EVERY_MS: Final = 1000
 _SOON_MS: Final = 10_000
 _LONGEST_PAUSE_MS: Final = 300_000
 _PROBE_FILE: Final = "probe.tmp"
-_IDENTITY_FILE: Final = "meta.properties"
 _ROOM_BYTES: Final = 64 << 20
 _ROOM_SHARE: Final = 0.05
 
@@ -175,10 +174,9 @@ def is_worth_waiting(fault: DiskFault) -> bool:
 
 def _probe(directory: LogDir, fault: DiskFault | None) -> DiskFault | None:
     """Write and flush a file in the directory, and beside the file of its fault; return what fails."""
-    disk, root = directory.disk, directory.path
     try:
-        disk.read_file(f"{root}/{_IDENTITY_FILE}")
-        _write_probe_file(directory, root)
+        directory.check_mounted()
+        _write_probe_file(directory, directory.path)
         if fault is not None and fault.is_full:
             _check_room(directory)
         elif fault is not None:

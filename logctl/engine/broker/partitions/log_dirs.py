@@ -14,6 +14,7 @@ until the node reopens (`directory_watch.py`).
 
 from __future__ import annotations
 
+import errno
 import json
 import re
 from collections.abc import Iterable, Iterator, Mapping
@@ -28,6 +29,7 @@ from logctl.engine.log.disk import Disk, DiskFault
 _FOLDER: Final = re.compile(r"(?P<topic>[a-zA-Z0-9._-]{1,249})-(?P<partition>\d+)")
 _FUTURE: Final = re.compile(rf"{_FOLDER.pattern}\.[^.]+-future")
 _FILES: Final = (LOG_START_OFFSETS, COMPACTED, HIGH_WATERMARKS, RECOVERY_POINTS)
+_IDENTITY_FILE: Final = "meta.properties"
 METADATA_FOLDER: Final = "__cluster_metadata-0"
 
 
@@ -71,6 +73,7 @@ class LogDir:
         self.held = 0
         """Replicas that live in it."""
         self.notes: list[str] = []
+        self._had_identity = disk.exists(f"{path}/{_IDENTITY_FILE}")
         self.broker_epoch = _epoch_of_the_last_stop(disk, path)
         self.clean = checkpoints.was_clean_shutdown(disk, path)
         self._files = {name: checkpoints.read_offsets(disk, f"{path}/{name}", self.notes) for name in _FILES}
@@ -91,6 +94,12 @@ class LogDir:
 
     def close(self, fault: DiskFault) -> None:
         self.failed, self.fault, self.obstacle = True, fault, None
+
+    def check_mounted(self) -> None:
+        """Raises DiskFault if the directory has lost its identity, as an unmounted volume's mount point has."""
+        path = f"{self.path}/{_IDENTITY_FILE}"
+        if self._had_identity and not self.disk.exists(path):
+            raise DiskFault("Reading", path, errno.ENOENT, "Mount the volume of the log directory again")
 
     def path_of(self, place: LogPosition) -> str:
         return f"{self.path}/{place.folder}"
@@ -213,6 +222,21 @@ class LogDir:
     def save_start_offsets(self, logs: Iterable[Bounds]) -> None:
         """Note where each log begins. Raises DiskFault."""
         self._write(LOG_START_OFFSETS, {log.place: log.start_offset for log in logs if log.start_offset})
+
+    def raise_start_offsets(self, logs: Iterable[Bounds], raised: Mapping[tuple[str, int], int]) -> None:
+        """Note where each log begins, and where some are about to begin. Raises DiskFault; none is raised then."""
+        present = {log.place: log.start_offset for log in logs if log.start_offset}
+        try:
+            self._write(LOG_START_OFFSETS, {**present, **raised})
+        except DiskFault:
+            self._files[LOG_START_OFFSETS] = present
+            raise
+
+    def save_high_watermarks(self, logs: Iterable[Bounds]) -> None:
+        """Of a closed directory, so that its reopening notices lost logs. Raises DiskFault."""
+        self.check_mounted()
+        marks = {log.place: log.high_watermark for log in logs if log.high_watermark}
+        self._write(HIGH_WATERMARKS, {**self._files[HIGH_WATERMARKS], **marks})
 
     def _write(self, name: str, offsets: checkpoints.Offsets) -> None:
         path = f"{self.path}/{name}"

@@ -204,6 +204,7 @@ class LogLoader:
             return
         if known is not None:
             self.set_aside(place, directory, _OF_ANOTHER_TOPIC)
+        directory.check_mounted()
         directory.save_corrections()
         prepare(self._disk, path, topic_id, notes)
         for note in notes:

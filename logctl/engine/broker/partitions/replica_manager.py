@@ -256,6 +256,7 @@ class ReplicaManager:
         directory = found or self._choose(partition)
         is_lost = found is None and self.losses.is_certain(place, partition, directory, self.directories)
         if found is None:
+            self.damages.found_missing(topic, place, partition, directory)
             directory.forget(place, is_lost=is_lost)
         replica = Replica(
             topic.name,
@@ -365,7 +366,7 @@ class ReplicaManager:
         known = next((one for one in self.directories if one.directory_id == named), None)
         if known is not None:
             return known
-        usable = [one for one in self.directories if not one.failed] or self.directories
+        usable = [one for one in self.directories if not (one.failed or one.fault)] or self.directories
         open_ones = [one for one in usable if not one.cordoned] or usable
         return min(open_ones, key=lambda one: one.held)
 
@@ -494,6 +495,8 @@ class ReplicaManager:
         fenced = [location.replica for location in self._by_name.values() if location.directory is directory]
         for replica in fenced:
             replica.fence()
+            if replica.awake:
+                replica.log.close(clean=False)  # so that removing its files frees their space
         self._log_event(
             "disk",
             f"The log directory {directory.path} and its {_count(len(fenced), 'partition')} are offline until it "
@@ -563,6 +566,7 @@ class ReplicaManager:
         self._removals.rename_all()
         for directory in self.directories:
             if directory.failed:
+                self._run_logging_faults(partial(directory.save_high_watermarks, self.notes.bounds(directory)))
                 continue
             try:
                 locations = (location for location in self._by_name.values() if location.directory is directory)
