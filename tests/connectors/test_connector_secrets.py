@@ -64,6 +64,11 @@ def test_a_secret_inside_a_value_is_masked_there_and_in_traces(template, secret)
         ("anything", "true"),
         ("key.converter", "org.apache.kafka.connect.storage.StringConverter"),
         ("primary.key.mode", "record_key"),
+        ("header.converter", "org.apache.kafka.connect.storage.SimpleHeaderConverter"),
+        ("header.converter.schemas.cache.size", "100"),
+        ("transforms.headerToField.type", "org.example.HeaderToField$Value"),
+        ("bootstrap.servers", "a:9092, b:9092"),
+        ("database", "/var/lib/shop.db"),
     ],
 )
 def test_other_values_are_shown(name, value):
@@ -99,6 +104,13 @@ def test_without_the_types_every_setting_of_the_plugin_is_masked():
         ("project", "SECRET1a2b3c4d5e6f", "*"),
         ("batch.size", "SECRET1", "*"),
         ("host", "ann:SECRET1@db", "*"),
+        ("p.password", "${env:A:-SECRET1}", "*"),
+        ("p.password", "${DB_PASSWORD:-SECRET1}", "*"),
+        ("http.header.x-api-name", "SECRET1", "*"),
+        ("http.header.X-Client-Id", "SECRET1", "*"),
+        ("camel.sink.endpoint.x.header.apikey.name", "SECRET1", "*"),
+        ("w.database", "scott/SECRET1", "*"),
+        ("connection.user", "scott:SECRET1", "*"),
         ("url", "jdbc:sqlserver://db;user=u;password=one SECRET1;encrypt=true", "jdbc:sqlserver://db;*"),
         ("url", "jdbc:postgresql://db/shop?password=ab;SECRET1", "jdbc:postgresql://db/shop?*"),
         ("url", "jdbc:sqlserver://db;password=a@SECRET1", "*"),
@@ -133,7 +145,8 @@ def test_the_value_of_a_config_provider_is_masked_in_a_trace_by_its_form(text):
 
 def test_short_values_and_common_words_of_unknown_settings_stay_in_a_trace():
     secrets = secrets_in({"copies": "1", "query": "select id from orders", "url": "https://vault/x"})
-    trace = "no rows from orders at vault (Task.java:1)"
+    secrets |= secrets_in({"url": "jdbc:sqlserver://db;password={a};rest}"})
+    trace = "not a row from orders at vault (Task.java:1)"
     assert masked_text(trace, secrets) == trace
 
 

@@ -13,8 +13,8 @@ from urllib.parse import unquote
 
 from logctl.security.secrets import HIDDEN, Secret
 
-REFERENCE: Final = re.compile(r"\$\{[^{}:]+:[^{}]+\}")
-"""To a config provider of the worker."""
+REFERENCE: Final = re.compile(r"\$\{(?![^{}]*:[-=]|env:[^{}:]+:)[^{}:]+:[^{}]+\}")
+"""To a config provider of the worker. A text with a default, such as `${env:NAME:-text}`, may hold a secret."""
 _REFERENCE_AFTER_SCHEME: Final = re.compile(rf"(?:[A-Za-z]+ )?{REFERENCE.pattern}")
 _WORDS: Final = (
     r"passw(?:or)?d|passphrase|pwd|secret|token|\bsig|signature|(?:api|access|account|private|secret)[._-]?key"
@@ -58,7 +58,8 @@ def parts_of(value: str) -> set[str]:
     value = REFERENCE.sub(",", value)
     fields = re.findall(r"""[=:/]\s*["'{]?([^=:/?&;,|@"'}\r\n]+)(?=[/?&;,|@"'}\r\n]|=*\Z)""", value)
     words = [word for word in re.findall(r"[\w+%~.-]+", value) if len(word) >= 16 or not word.isalpha()]
-    found = {*fields, *words, value.partition(":")[2]}
+    defaults = re.findall(r":[-=]([^{}]+)\}", value)
+    found = {*fields, *words, *defaults, value.partition(":")[2]}
     return {text.strip() for text in (*found, *map(unquote, found)) if "//" not in text}
 
 

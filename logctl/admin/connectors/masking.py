@@ -43,6 +43,17 @@ _HARMLESS_FORMS: Final = tuple(
     )
 )
 """How the names of harmless settings end, and the form of their values."""
+_HEADER_VALUE: Final = re.compile(
+    r"\.headers?\.(?!converter\b|(?:class|content\.type|delimiter|encoding|fields?|format|format\.class|mode|names?"
+    r"|prefix|separator|size)$)"
+)
+"""In `http.header.X-Client-Id`, the last words name a header, and say nothing about its value."""
+_ALIAS: Final = re.compile(r"^(?:transforms|predicates)\.[^.]+\.")
+_LOGIN_PLACE: Final = re.compile(
+    r"\.(?:catalog|databases?|db|dbname|hosts?|hostname|keyspace|schema|servers|user|username)(?:\.name)?$"
+)
+_LOGIN: Final = re.compile(r"(?:^|, *)(?!env:|file:|keyring:)[\w.$#-]+(?:/|:(?![0-9]{1,5}(?:,|$)|\$\{))")
+"""USER/PASSWORD or USER:PASSWORD, which some drivers accept in place of a name."""
 _RANDOM: Final = re.compile(r"(?=[A-Za-z]*[0-9]+[A-Za-z]+[0-9])[A-Za-z0-9]{16}")
 """Letters and digits as they alternate in a generated key."""
 _HOST: Final = rf"(?:{REFERENCE.pattern}|[\w.-]|\[[0-9a-fA-F:]+\])+(?::(?:[0-9]{{1,5}}|{REFERENCE.pattern}))?"
@@ -53,6 +64,8 @@ _URL: Final = re.compile(
 _DATABASE_SCHEMES: Final = ("jdbc:", "postgres", "mysql", "mongodb", "redis")
 _TRACED_LENGTH_MIN: Final = 4
 """A shorter value of a setting that is merely unknown is not masked in texts: '1' is also a line number."""
+_EMBEDDED_LENGTH_MIN: Final = 3
+"""A shorter password inside a value is masked in texts only by its form: 'a' is also a word."""
 
 
 class MaskingRules(NamedTuple):
@@ -86,7 +99,9 @@ def is_harmless(name: str, value: str, rules: MaskingRules = DEFAULT_RULES) -> b
         return False
     if name in _NEVER_SECRET or value.lower() in ("true", "false") or _matches(name, rules.shown):
         return True
-    words = "." + re.sub(r"[_-]|(?<=[a-z])(?=[A-Z])", ".", name).lower()
+    words = "." + re.sub(r"[_-]|(?<=[a-z])(?=[A-Z])", ".", _ALIAS.sub("", name)).lower()
+    if _HEADER_VALUE.search(words) or (_LOGIN_PLACE.search(words) and _LOGIN.search(value.strip())):
+        return False
     is_plain = any(words.endswith(endings) and form.fullmatch(value.strip()) for endings, form in _HARMLESS_FORMS)
     return is_plain and not _RANDOM.search(value)
 
@@ -120,7 +135,8 @@ def secrets_in(config: Mapping[str, str], rules: MaskingRules = DEFAULT_RULES) -
             continue
         whole = {value, value.strip()} if masked == HIDDEN else set()
         parts = (part for part in parts_of(value) if part not in masked)
-        found.update(embedded_secrets(value), whole if rules.is_secret(name) else ())
+        embedded = (text for text in embedded_secrets(value) if len(text) >= _EMBEDDED_LENGTH_MIN)
+        found.update(embedded, whole if rules.is_secret(name) else ())
         found.update(text for text in (*whole, *parts) if len(text) >= _TRACED_LENGTH_MIN)
     return frozenset(Secret(text) for text in found if text and text != HIDDEN)
 
