@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 
 import pytest
@@ -130,3 +131,19 @@ def test_write_on_the_definitions_is_granted_with_a_warning(rule, warns) -> None
 def test_the_warning_names_the_topics_that_the_service_reaches(operator) -> None:
     grant(operator, SERVICE_PRINCIPAL, "read", "--topic", "payroll")
     assert "read topic payroll" in grant(operator, AUTHOR, "all", "--topic", "_logctl_", "--pattern", "prefixed")
+
+
+def test_the_preview_has_the_commands_that_close_open_definitions_and_results(operator) -> None:
+    def commands() -> list[list[str]]:
+        preview = operator.run("query", "apply", LARGE, "--dry-run").err
+        return [command.split() for command in re.findall(r"`logctl (acl grant [^`]+)`", preview)]
+
+    assert commands() == []
+    grant(operator, AUTHOR, "all", "--topic", "orders")
+    closing = commands()
+    assert [command[-1] for command in closing] == [DEFINITIONS_TOPIC, "LARGE"]
+    assert DEFINITIONS_TOPIC in grant(operator, SERVICE_PRINCIPAL, "read", "--topic", "payroll")
+    for command in closing:
+        operator.run(*command, "-y")
+        grant(operator, AUTHOR, "all", "--topic", command[-1])
+    assert commands() == []

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.access.acl_rules import Filter, Rule, code_of, ineffective, rule_from, word_of
-from logctl.admin.access.sql_service import reach_warnings
+from logctl.admin.access.sql_service import SERVICE_PRINCIPAL, open_definitions_warnings, reach_warnings
 from logctl.admin.changes.acl_ranges import RANGES, unmatched_ranges
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
@@ -118,6 +118,8 @@ class Grant(NamedTuple):
         doubts = (f"the ACL '{rule}' may have no effect: {reason}" for rule in missing if (reason := ineffective(rule)))
         warnings = (*doubts, *unmatched_ranges((rule.host for rule in wanted), snapshot), *_lockouts(missing, present))
         warnings += tuple(reach_warnings(missing, sorted(present)))
+        if any((rule.principal, rule.resource_type) == (SERVICE_PRINCIPAL, "topic") for rule in missing):
+            warnings += tuple(open_definitions_warnings([*present, *missing], None))
         plan = Plan(f"add {_count(missing or self.rules)}", changes, (), notes, warnings, snapshot.cluster_id)
         return plan._replace(steps=(granting(missing),), wants=_looks(missing)) if missing else plan
 

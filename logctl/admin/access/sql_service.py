@@ -24,6 +24,24 @@ def definition_writers(rules: Iterable[Rule]) -> list[str]:
     return sorted({rule.principal for rule in rules if _WRITES_DEFINITIONS.matches(rule)} - {SERVICE_PRINCIPAL})
 
 
+def open_definitions_warnings(rules: Iterable[Rule], allow_without_acl: bool | None) -> list[str]:
+    """A warning if everyone may write definitions because their topic has none of these ACLs."""
+    on_definitions = Filter(resources=_WRITES_DEFINITIONS.resources, pattern_type="match")
+    if allow_without_acl is False or any(map(on_definitions.matches, rules)):
+        return []
+    return [
+        f"topic _logctl_sql_definitions has no ACL: {open_condition(allow_without_acl)}, everyone can define queries, "
+        f"and so use every right of the SQL service; to close the topic, run `logctl acl grant --principal "
+        f"{SERVICE_PRINCIPAL} --operation read --operation describe-configs --operation create "
+        "--topic _logctl_sql_definitions`"
+    ]
+
+
+def open_condition(allow_without_acl: bool | None) -> str:
+    """The clause for a setting that is true, or that the brokers do not show."""
+    return f"{'because' if allow_without_acl else 'if'} allow.everyone.if.no.acl.found=true"
+
+
 def reach_warnings(granted: Iterable[Rule], present: Collection[Rule]) -> list[str]:
     """A warning if the granted ACLs let a principal write definitions, with the topics that this opens."""
     if not (writers := definition_writers(granted)):

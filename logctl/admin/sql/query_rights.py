@@ -11,13 +11,20 @@ ACL lets everyone in. Neither is done unless that setting is known to be false.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.access import acls
 from logctl.admin.access.access_settings import ALLOW_WITHOUT_ACL, AuthorizerSettings, read_settings
 from logctl.admin.access.acl_explanations import AccessCase, explain
 from logctl.admin.access.acl_rules import ANYWHERE, Filter, Rule, code_of, rule_from
-from logctl.admin.access.sql_service import SERVICE_PRINCIPAL, SERVICE_USER, definition_writers
+from logctl.admin.access.sql_service import (
+    SERVICE_PRINCIPAL,
+    SERVICE_USER,
+    definition_writers,
+    open_condition,
+    open_definitions_warnings,
+)
 from logctl.admin.access.users import list_users
 from logctl.admin.changes.executor import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Undo
@@ -93,7 +100,46 @@ def _lacks(authorized_operations: int, operation: str) -> bool:
 
 
 def grant_plan(cluster: Cluster, queries: Collection[QueryDefinition], deadline: Deadline) -> Plan:
-    """Grants the service what it lacks for these queries. For an author who may not grant, the plan only warns."""
+    """Grants the service what it lacks for these queries. For an author who may not grant, the plan only warns. It also
+    warns of result topics that are more open than their inputs."""
+    plan = _service_grant(cluster, queries, deadline)
+    with suppress(AccessDenied, OperationFailed):  # the ACLs are hidden from this login, or the cluster has none
+        if queries and (rules := acls.list_rules(cluster, Filter(), deadline)):
+            access = ClusterAccess(rules, read_settings(cluster, deadline))
+            warnings = open_result_warnings(queries, access, has_service=_knows_service(cluster, rules, deadline))
+            return plan._replace(warnings=(*plan.warnings, *warnings))
+    return plan
+
+
+def open_result_warnings(queries: Iterable[QueryDefinition], access: ClusterAccess, *, has_service: bool) -> list[str]:
+    """A warning for each query that copies records which not everyone may read to a topic without any ACL."""
+    if access.settings.allow_without_acl is False:
+        return []
+    warnings, exposing = [], set[str]()
+    for query in queries:
+        write = service_rule("write", "topic", query.sink.topic)
+        closed = [topic for topic in query.input_topics if topic in exposing or _is_closed(topic, access)]
+        if not closed or access.rules_on(write):
+            continue
+        exposing.add(query.sink.topic)
+        is_service = has_service and query.engine == "logctl"
+        command = _commands([write if is_service else write._replace(principal="User:NAME")])
+        warnings.append(
+            f"the result topic {query.sink.topic} has no ACL: {open_condition(access.settings.allow_without_acl)}, "
+            f"everyone can read there what the query takes from topic {listed(closed)}; to close the result topic, run "
+            f"{command}{'' if is_service else ' for the login that runs the query'}"
+        )
+    return warnings
+
+
+def _is_closed(topic: str, access: ClusterAccess) -> bool:
+    """Whether the topic has ACLs, and these do not let everyone read."""
+    everyone = AccessCase("User:*", "", "read", "topic", topic)
+    has_rules = bool(access.rules_on(service_rule("read", "topic", topic)))
+    return has_rules and not explain(access.rules, everyone, access.settings).allowed
+
+
+def _service_grant(cluster: Cluster, queries: Collection[QueryDefinition], deadline: Deadline) -> Plan:
     if not (needed := service_rules(queries)):
         return _NOTHING
     try:
@@ -144,6 +190,7 @@ def granting(rules: Sequence[Rule], access: ClusterAccess, warnings: Sequence[st
     step = step._replace(sentence=f"grant the SQL service ({SERVICE_PRINCIPAL}) {_text(rules)}")
     if writers := definition_writers(access.rules):
         warnings = [*warnings, f"{listed(writers)} may write definitions, and so can use the SQL service's new rights"]
+    warnings = [*warnings, *open_definitions_warnings([*access.rules, *rules], access.settings.allow_without_acl)]
     changes = tuple(Change(resource, None, {"permission": "allow"}) for resource in step.about)
     return Plan("", changes, (step,), warnings=tuple(warnings), wants=Wants(looks=step.about))
 
@@ -152,12 +199,19 @@ def _managed_access(cluster: Cluster, deadline: Deadline) -> ClusterAccess | Non
     """None for a cluster without ACLs, or without the service's principal. Raises AccessDenied."""
     try:
         rules = acls.list_rules(cluster, Filter(), deadline)
-        is_known = any(rule.principal == SERVICE_PRINCIPAL for rule in rules)
-        if not is_known and not list_users(cluster, deadline, [SERVICE_USER]).users:
-            return None
     except OperationFailed:
         return None
-    return ClusterAccess(rules, read_settings(cluster, deadline))
+    return ClusterAccess(rules, read_settings(cluster, deadline)) if _knows_service(cluster, rules, deadline) else None
+
+
+def _knows_service(cluster: Cluster, rules: Iterable[Rule], deadline: Deadline) -> bool:
+    """Whether the service's principal has an ACL, or is a SCRAM user. Raises AccessDenied."""
+    if any(rule.principal == SERVICE_PRINCIPAL for rule in rules):
+        return True
+    try:
+        return bool(list_users(cluster, deadline, [SERVICE_USER]).users)
+    except OperationFailed:
+        return False
 
 
 def _may_alter_acls(cluster: Cluster, deadline: Deadline) -> bool:

@@ -11,13 +11,20 @@ from logctl.admin.access.acl_rules import Filter
 from logctl.admin.access.acls import list_rules
 from logctl.admin.access.first_users import from_properties
 from logctl.admin.access.secured_folder import login_properties, new_password, write_login
-from logctl.admin.access.sql_service import SERVICE_USER
+from logctl.admin.access.sql_service import SERVICE_USER, open_definitions_warnings
 from logctl.admin.access.users import AlterUser, CreateUser, Credential, list_users
 from logctl.admin.changes.snapshot import observe
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.admin.sql.definition_plans import PlannedStatement, sequence_of
 from logctl.admin.sql.definition_store import read_definitions
-from logctl.admin.sql.query_rights import ClusterAccess, granting, missing_rules, service_rule, service_rules
+from logctl.admin.sql.query_rights import (
+    ClusterAccess,
+    granting,
+    missing_rules,
+    open_result_warnings,
+    service_rule,
+    service_rules,
+)
 from logctl.client.deadline import Backoff, Deadline
 from logctl.errors import AccessDenied
 from logctl.local import start_options
@@ -71,6 +78,8 @@ class ServiceLogin(NamedTuple):
             for query in queries
             if service_rules([query])
         ]
+        warnings += open_definitions_warnings(access.rules, is_open)
+        warnings += open_result_warnings(queries, access, has_service=True)
         plans = [granting(missing, access, warnings)]
         if not (has_user and has_file):  # last, so that an interrupted first start is repeated as a whole
             user = (AlterUser if has_user else CreateUser)(SERVICE_USER, Credential(self.password, "SCRAM-SHA-512"))

@@ -190,8 +190,11 @@ def _cluster_options(folder: Path, kind: str, wait_s: float, *, is_running: bool
     login = ServiceLogin.of(folder)
     with open_session(ClusterTarget(options[1], command_config=str(admin_properties(folder))), wait_s) as session:
         run = plan_change(session, login, Origin("logctl up"))
-        if run.plan.steps or run.plan.warnings:
+        if run.plan.steps:
             carry_out(run, ChangeFlags(yes=True, command="logctl up"))
+        else:
+            for warning in run.plan.warnings:
+                warn(warning)
     if is_running and not login.path.exists():
         warn("the running SQL service keeps its former login: run `logctl service stop sql`, and repeat this command")
     login.store(addresses)
