@@ -89,15 +89,18 @@ def format_node(
     users: Mapping[str, Secret] | None = None,
 ) -> list[str]:
     """Prepare the log directories that the settings name; sentences about what was done. `controllers`: see
-    `LogDirSetup.prepare`. `users`: passwords that a new cluster begins with. Raises LogctlError."""
+    `LogDirSetup.prepare`. `users`: passwords that a new cluster begins with; their directories are closed to other
+    local users. Raises LogctlError."""
     from logctl.engine.storage.first_users import first_users  # hashlib loads OpenSSL, which a node need not wait for
+    from logctl.local.private_folders import close_all_if_unused
 
     settings = Settings.of(entries)
     folders = LogDirSetup(settings, RealDisk(), lambda kind, message: None)
+    warnings = [*settings.repeated, *close_all_if_unused(folders.paths if users else ())]
     try:
         folders.lock()
         done = folders.prepare(cluster_id, new_uuid, wall_ms(), controllers, first_users(users or {}))
-        return [*(f"warning: {message}" for message in settings.repeated), *done]
+        return [*(f"warning: {message}" for message in warnings), *done]
     finally:
         folders.unlock()
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import shlex
+from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 
@@ -20,3 +21,8 @@ def close_if_unused(path: Path, *, create: bool) -> str:
         if path.stat().st_mode & 0o001:
             return f"other local users can enter {path}, which holds records: run `chmod 700 {shlex.quote(str(path))}`"
     return ""
+
+
+def close_all_if_unused(paths: Iterable[str | Path]) -> list[str]:
+    """Create or close the log directories that are about to be formatted; returns the warnings."""
+    return [warning for path in paths if (warning := close_if_unused(Path(path), create=True))]

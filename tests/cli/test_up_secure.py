@@ -91,7 +91,12 @@ def test_a_directory_can_be_formatted_with_a_first_user(logctl: Logctl, tmp_path
     config.write_text(f"node.id=1\nlog.dirs={tmp_path}/log\n", encoding="utf-8")
     command = "node", "format", "--config", str(config), "--user"
     assert "NAME=file:PATH" in logctl(*command, "admin=secret", code=2).err
+    (tmp_path / "log").mkdir()
+    (tmp_path / "log").chmod(0o755)
     logctl(*command, "admin=env:PASSWORD")
+    assert (tmp_path / "log").stat().st_mode & 0o777 == 0o700
+    (tmp_path / "log").chmod(0o755)
+    assert f"chmod 700 {tmp_path}/log" in logctl(*command, "admin=env:PASSWORD").err
     bootstrap = (tmp_path / "log" / "bootstrap.checkpoint").read_bytes()
     assert bootstrap.count(b"admin") == 2, "for both mechanisms"
     assert b"sec,ret" not in bootstrap

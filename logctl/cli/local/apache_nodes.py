@@ -419,7 +419,8 @@ def format_by_config(
     config: str, cluster_id: str | None, settings: Sequence[ConfigFileEntry], flags: ApacheFlags, options: Sequence[str]
 ) -> None:
     """Let Apache's own tool prepare the directories of a config file. `options`: more arguments of that tool."""
-    from logctl.cli.shell.output import note
+    from logctl.cli.shell.output import note, warn
+    from logctl.local.private_folders import close_all_if_unused
 
     laid = _by_config(config, settings, flags)
     log_dir = laid.log_dirs[0]
@@ -431,6 +432,9 @@ def format_by_config(
         return
     have_artifacts(laid.version, laid.kafka_home)
     cluster_id = cluster_id or _new_id()
+    if any(option.startswith("--add-scram") for option in options):
+        for warning in close_all_if_unused(dict.fromkeys([*laid.log_dirs, laid.metadata_dir])):
+            warn(warning)
     laid.format(cluster_id, options)
     note(f"{log_dir} is formatted for node {laid.members[0].node_id} of cluster {cluster_id}")
 
