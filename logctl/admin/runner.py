@@ -33,6 +33,7 @@ from logctl.admin.changes.operation import Operation, Plan, Risk, Unresolved, re
 from logctl.admin.changes.snapshot import Resource, observe
 from logctl.admin.changes.state_check import Remaining, refuse_other_cluster, remaining
 from logctl.admin.contexts.session import Session
+from logctl.admin.contexts.target import refuse_empty_variables
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.errors import Cancelled, DeadlineExceeded, Declined, LogctlError, Unreachable, UsageError
@@ -237,8 +238,20 @@ def run_health_checks(cluster: Cluster, names: Sequence[str], deadline: Deadline
 
 
 def ruling(session: Session, plan: Plan, answer: Answer) -> Ruling:
-    """The guard's decision about a plan in this session."""
+    """The guard's decision about a plan in this session. Raises UsageError if an empty variable has led to the default
+    cluster."""
+    if session.approach.is_default and not _changes_named_service(session, plan):
+        refuse_empty_variables(plan.title)
     return rule(plan, facts(session.guard, session.context, session.expected_cluster_id, answer))
+
+
+def _changes_named_service(session: Session, plan: Plan) -> bool:
+    """Whether the plan changes only a registry or a Connect cluster that a flag or a variable names."""
+    if not (session.target.broker_optional and plan.services):
+        return False
+    from logctl.admin.contexts.services import overriding_urls
+
+    return plan.services.keys() <= overriding_urls(session.target).keys()
 
 
 def facts(level: str, context: str | None, expected_cluster_id: str | None, answer: Answer) -> Facts:

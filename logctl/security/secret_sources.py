@@ -53,6 +53,14 @@ def resolve(text: str, purpose: str, ask: Ask) -> Secret:
     return Secret(expanded(text, purpose))
 
 
+def resolve_nonempty(text: str, purpose: str, ask: Ask) -> Secret:
+    """Resolve the source of a secret that is to be stored. An empty value is refused: a script or a CI system leaves a
+    variable or a file empty when it lacks the secret. Raises UsageError."""
+    if not (secret := resolve(text, purpose, ask)):
+        raise UsageError(f"{purpose}: the value read from {text} is empty", f"{text} must yield the secret")
+    return secret
+
+
 def expanded(text: str, purpose: str) -> str:
     """The text with what `${env:NAME}` and the like stand for in their place."""
     return _PROVIDED.sub(lambda found: _provided(found[1], found[2] or "", found[3], purpose), text)

@@ -8,9 +8,14 @@ from typing import Any
 import pytest
 from support.command_runner import run_command
 
+from logctl.admin.access.acl_rules import check_principal
+from logctl.admin.access.first_users import from_flags
 from logctl.admin.changes.registry import changes, find, written_operation
-from logctl.admin.state.files import load_state
+from logctl.admin.configs.input import refer_secrets
+from logctl.admin.playbooks.parameters import TYPES
+from logctl.admin.state.files import KINDS, load_state
 from logctl.errors import UsageError
+from logctl.services.connect.setting_sources import read_settings
 from logctl.tui.forms.generic_form import GenericForm
 from logctl.tui.forms.tasks import ChangeTask
 
@@ -107,3 +112,38 @@ def test_a_state_file_with_an_empty_restriction_is_refused(tmp_path: Path, entry
 def test_an_empty_name_of_the_cluster_does_not_select_the_default_cluster(flag: str) -> None:
     done = run_command("topic", "delete", "orders", "--dry-run", flag, "")
     assert (done.code, flag in done.err) == (2, True)
+
+
+@pytest.mark.parametrize("section", KINDS)
+def test_a_section_without_a_value_is_refused_when_resources_are_deleted(tmp_path: Path, section: str) -> None:
+    path = tmp_path / "state.yaml"
+    path.write_text(f"owner: ops\nscope: {{topics: ['p*']}}\n{section}:\n")
+    assert not load_state([str(path)]).items
+    for verb in ("plan", "apply"):
+        done = run_command("state", verb, str(path), "--delete", "-b", "127.0.0.1:1")
+        assert (done.code, f"`{section}: []`" in done.err) == (2, True)
+
+
+@pytest.mark.parametrize(("principal", "meant"), [("User:", "User:NAME"), (":ann", "User:ann"), ("ann", "User:ann")])
+def test_the_hint_completes_a_principal(principal: str, meant: str) -> None:
+    with pytest.raises(UsageError) as refused:
+        check_principal(principal)
+    assert refused.value.hint.endswith(f" {meant}")
+
+
+@pytest.mark.parametrize(
+    "read",
+    [
+        lambda source: refer_secrets({"ssl.key.password": source}, input),
+        lambda source: from_flags([f"admin={source}"], input),
+        lambda source: read_settings(None, [f"ssl.key.password={source}"], input, print, lambda value: ()),
+        lambda source: TYPES["secret"].read("storepass", source),
+    ],
+    ids=["broker setting", "first user", "worker setting", "playbook parameter"],
+)
+def test_a_source_that_yields_an_empty_secret_is_refused(read, tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setenv("BLANK", "")
+    (tmp_path / "blank").touch(mode=0o600)
+    for source in ("env:BLANK", f"file:{tmp_path}/blank"):
+        with pytest.raises(UsageError, match=source):
+            read(source)

@@ -206,6 +206,18 @@ def test_the_environment_names_cluster_and_context(
     assert "the host name does not resolve" in run("topic", "list", code=7)[1]
 
 
+@pytest.mark.parametrize("variable", ["LOGCTL_BOOTSTRAP_SERVER", "LOGCTL_CONTEXT"])
+def test_an_empty_variable_allows_reads_but_no_change_of_the_default_cluster(
+    run: Run, cluster: ScriptedCluster, monkeypatch: pytest.MonkeyPatch, variable: str
+) -> None:
+    keep(Context("a", cluster.bootstrap, guard="read-only"), current="a")
+    monkeypatch.setenv(variable, "")
+    assert run("topic", "list", "-o", "name")[0] == "orders\n"
+    assert variable in run("topic", "delete", "orders", "-y", code=2)[1]
+    assert variable in run("node", "exec", "all", "true", code=2)[1]
+    run("topic", "delete", "orders", "-y", "-C", "a", code=5)  # reaches the guard
+
+
 def test_without_a_cluster_the_error_names_the_next_step(run: Run) -> None:
     assert "start a node with `logctl up`, or name a cluster with -b" in run("topic", "list", code=2)[1]
 

@@ -133,6 +133,20 @@ def test_apply_reads_the_sources_of_secrets_and_warns_of_other_sources(worker, t
     assert result.err.count("sent to the worker as literal text") == 1
 
 
+def test_a_source_with_an_empty_value_is_refused(worker, monkeypatch):
+    monkeypatch.setenv("BLANK", "")
+    before = dict(worker.config)
+    applied = worker.logctl("connector apply -", json.dumps(before | {"db.password": "env:BLANK"}).encode())
+    changed = worker.logctl(f"connector set {before['name']} hook.url=env:BLANK")
+    assert [(result.code, "env:BLANK" in result.err) for result in (applied, changed)] == [(2, True)] * 2
+    assert worker.config == before
+
+
+def test_an_empty_context_variable_does_not_stop_the_change_of_a_named_service(worker, monkeypatch):
+    monkeypatch.setenv("LOGCTL_CONTEXT", "")
+    assert worker.logctl(f"connector set {worker.config['name']} poll.interval.ms=7").code == 0
+
+
 @pytest.mark.parametrize("setting", ["db.pass=hunter2", "pin=hunter2", "url=https://ann:hunter2@db/"])
 def test_set_refuses_a_clear_secret(worker, setting):
     refused = worker.logctl(f"connector set out {setting}")

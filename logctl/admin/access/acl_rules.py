@@ -124,9 +124,11 @@ def check_principal(principal: str) -> None:
     """Raises UsageError for a principal without its type."""
     kind, colon, name = principal.partition(":")
     if not colon or not kind or not name:
-        raise UsageError(
-            f"{principal!r} is not a valid principal", f"include the principal type: User:{principal or 'NAME'}"
-        )
+        if colon and kind:
+            hint = f"add the name: {kind}:NAME"
+        else:
+            hint = f"include the principal type: User:{kind or name or 'NAME'}"
+        raise UsageError(f"{principal!r} is not a valid principal", hint)
 
 
 def pattern_meant(names: Iterable[tuple[str, str]], given: str | None) -> str:

@@ -8,7 +8,7 @@ from pathlib import Path
 from logctl.errors import UsageError
 from logctl.files.properties import read
 from logctl.security.sasl.jaas import parse
-from logctl.security.secret_sources import is_reference, resolve
+from logctl.security.secret_sources import is_reference, resolve_nonempty
 from logctl.security.secrets import Secret
 
 
@@ -22,7 +22,7 @@ def from_flags(texts: Sequence[str], ask: Callable[[str], str]) -> dict[str, Sec
                 f"--user {name}: expected a user name, '=' and where to read the password, such as file:PATH",
                 "write --user NAME=file:PATH",
             )
-        found[name] = resolve(place, f"the password of {name}", ask)
+        found[name] = resolve_nonempty(place, f"the password of {name}", ask)
     return found
 
 

@@ -14,7 +14,7 @@ from logctl.admin.configs.changes import Edit
 from logctl.amounts import plain_setting
 from logctl.errors import UsageError
 from logctl.files.properties import Pair, read
-from logctl.security.secret_sources import WAYS, Ask, is_reference, refuse_open_to_others, resolve
+from logctl.security.secret_sources import WAYS, Ask, is_reference, refuse_open_to_others, resolve_nonempty
 from logctl.security.secrets import Secret, looks_secret
 
 
@@ -75,7 +75,7 @@ def _referred(name: str, value: str, ask: Ask) -> Secret:
             f"{name}: a secret on the command line can be read by others",
             f"give the secret as {WAYS}, or in a private file with --add-config-file",
         )
-    return resolve(value, name, ask)
+    return resolve_nonempty(value, name, ask)
 
 
 def from_file(path: str, ask: Ask) -> dict[str, Edit]:
@@ -100,6 +100,6 @@ def _plain(path: str, pair: Pair) -> str:
 
 def _kept(path: str, name: str, value: str, ask: Ask) -> Secret:
     if is_reference(value):
-        return resolve(value, name, ask)
+        return resolve_nonempty(value, name, ask)
     refuse_open_to_others(path, os.stat(path), name)
     return Secret(value)

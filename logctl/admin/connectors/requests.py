@@ -16,7 +16,7 @@ from logctl.admin.connectors.rest import ConnectApi
 from logctl.admin.connectors.secret_settings import refuse_clear_secrets, settings_to_read, with_secrets
 from logctl.admin.connectors.status import connector_names, matches, read_connector, unknown_connector
 from logctl.errors import OperationFailed, UsageError
-from logctl.security.secret_sources import resolve
+from logctl.security.secret_sources import resolve_nonempty
 from logctl.security.secrets import Secret
 
 if TYPE_CHECKING:
@@ -114,7 +114,7 @@ class PatchSettings(NamedTuple):
             rules = masking_rules(api, kept | _revealed(given))
             refuse_clear_secrets(given, rules)
             for key in settings_to_read(session, name, given, rules):
-                given[key] = resolve(revealed(given[key]), key, session.ask)
+                given[key] = resolve_nonempty(revealed(given[key]), key, session.ask)
                 session.deadline.renew()
             definitions.append(ConnectorDefinition(name, kept | _revealed(given)))
         return validated(session, ApplyConnectors(tuple(definitions)))

@@ -15,7 +15,7 @@ from logctl.admin.connectors.masking import MaskingRules, is_harmless
 from logctl.admin.connectors.plugins import masking_rules
 from logctl.admin.connectors.rest import ConnectApi
 from logctl.errors import UsageError
-from logctl.security.secret_sources import WAYS, is_reference, resolve
+from logctl.security.secret_sources import WAYS, is_reference, resolve_nonempty
 from logctl.security.secrets import HIDDEN, Secret
 
 if TYPE_CHECKING:
@@ -64,7 +64,7 @@ def with_secrets(
     rules = masking_rules(ConnectApi(session.cluster, session.deadline), config)
     for key in settings_to_read(session, definition.name, config, rules):
         try:
-            config[key] = resolve(config[key], f"{key} of connector {definition.name}", session.ask).reveal()
+            config[key] = resolve_nonempty(config[key], f"{key} of connector {definition.name}", session.ask).reveal()
         except UsageError as error:
             if warnings is None:
                 raise UsageError(f"{definition.where}: {error.message}", error.hint) from None

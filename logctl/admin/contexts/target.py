@@ -12,6 +12,7 @@ The current context holds only when nothing else names a cluster. Properties: th
 
 from __future__ import annotations
 
+import os
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple, NoReturn
 
@@ -58,7 +59,8 @@ def mirror_side(word: str) -> ClusterTarget:
 
 
 class Approach(NamedTuple):
-    """Where to begin, how to enter, and the context in force. `protocol`: as security.protocol names it."""
+    """Where to begin, how to enter, and the context in force. `protocol`: as security.protocol names it.
+    `is_default`: nothing named a cluster, so this is the current context or the local node."""
 
     addresses: Sequence[Address]
     client_id: str = "logctl"
@@ -66,9 +68,22 @@ class Approach(NamedTuple):
     context: Context | None = None
     protocol: str = "PLAINTEXT"
     warnings: Sequence[str] = ()
+    is_default: bool = False
 
     def client(self) -> Client:
         return Client(self.addresses, self.client_id, self.access)
+
+
+def refuse_empty_variables(what: str) -> None:
+    """Refuse a change of the default cluster if a variable that names a cluster is set but empty: the script may have
+    meant another cluster. `what`: 'delete topic orders'. Raises UsageError."""
+    for variable in ("LOGCTL_BOOTSTRAP_SERVER", "LOGCTL_CONTEXT"):
+        if os.environ.get(variable) == "":
+            raise UsageError(
+                f"cannot {what}: {variable} is set but empty, and nothing else names the cluster",
+                f"give {variable} a value, name the cluster with -C or -b, or unset {variable} to change the default "
+                "cluster",
+            )
 
 
 def refuse_to_ask(purpose: str) -> NoReturn:
@@ -87,7 +102,7 @@ def approach(target: ClusterTarget, ask: Ask = refuse_to_ask) -> Approach:
 
     if has_more or target.bootstrap or there_are_some():
         return _elaborate(target, ask)
-    return Approach(_local(target))
+    return Approach(_local(target), is_default=True)
 
 
 def _elaborate(target: ClusterTarget, ask: Ask) -> Approach:
@@ -97,7 +112,8 @@ def _elaborate(target: ClusterTarget, ask: Ask) -> Approach:
     flags = properties.from_flags(target.properties)
     file, warnings = properties.from_file(target.command_config) if target.command_config else ([], [])
     context = load().named(target.context) if target.context else None
-    if context is None and not (target.bootstrap or _address_in(flags) or _address_in(file)):
+    is_default = context is None and not (target.bootstrap or _address_in(flags) or _address_in(file))
+    if is_default:
         contexts = load()
         context = contexts.named(contexts.current) if contexts.current else None
     given, more_warnings = of_context(context) if context is not None else ([], [])
@@ -106,7 +122,7 @@ def _elaborate(target: ClusterTarget, ask: Ask) -> Approach:
         named = context.bootstrap_servers
     known = properties.assemble([*given, *file, *flags], ask, [*more_warnings, *warnings], named or "")
     addresses = _addresses(known, context, target)
-    return Approach(addresses, known.client_id, known.access(), context, known.protocol, known.warnings)
+    return Approach(addresses, known.client_id, known.access(), context, known.protocol, known.warnings, is_default)
 
 
 def of_context(context: Context) -> tuple[list[Given], list[str]]:

@@ -11,7 +11,7 @@ from logctl.admin.playbooks.model import SECRET, Playbook, PlaybookParameter
 from logctl.admin.playbooks.secret_values import evaluate
 from logctl.durations import parse_duration_s
 from logctl.errors import UsageError
-from logctl.security.secret_sources import is_reference, resolve
+from logctl.security.secret_sources import is_reference, resolve_nonempty
 from logctl.security.secrets import Secret
 
 _NAME: Final = re.compile(r"[A-Za-z0-9._-]{1,249}")
@@ -43,7 +43,7 @@ def _list(given: Any) -> list[str]:
 def _secret(given: Any) -> Secret:
     """The secret that a text is or refers to."""
     text: str = given.reveal() if isinstance(given, Secret) else _text(given)
-    return resolve(text, "secret parameter", _refuse_prompt) if is_reference(text) else Secret(text)
+    return resolve_nonempty(text, "secret parameter", _refuse_prompt) if is_reference(text) else Secret(text)
 
 
 def _refuse_prompt(purpose: str) -> str:

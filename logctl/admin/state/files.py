@@ -179,13 +179,27 @@ def thing_of(wanted: Wanted) -> Rule | str:
 # -- reading -----------------------------------------------------------------------------------------------------------
 
 
-def load_state(paths: Iterable[str]) -> Declared:
-    """What the files (and those in the folders) declare. Raises UsageError that names file, line and field."""
+def load_state(paths: Iterable[str], *, deletes: bool = False) -> Declared:
+    """What the files (and those in the folders) declare. `deletes`: undeclared resources are to be deleted. Raises
+    UsageError that names file, line and field."""
     files = files_of(paths)
     documents = [document for file in files for document in read_documents(file)]
     if not documents:
         raise UsageError(f"no topics, ACLs or other resources are declared in {', '.join(files)}")
+    if deletes:
+        _refuse_valueless_sections(documents)
     return declared_in(documents, files)
+
+
+def _refuse_valueless_sections(documents: Iterable[Value]) -> None:
+    """A template leaves a section without a value when it lacks its input. Raises UsageError."""
+    for document in documents:
+        for name, section in document.pairs().items():
+            if name in KINDS and section.is_null:
+                raise section.wrong(
+                    "the section has no value, which --delete does not accept",
+                    f"list the section's entries, or write `{name}: []` to declare that there are none",
+                )
 
 
 def declared_in(documents: Iterable[Value], files: Sequence[str] = ()) -> Declared:

@@ -62,7 +62,7 @@ class ApplyFiles(NamedTuple):
 
     def resolve(self, session: Session) -> ApplyState:
         """Raises UsageError for files that cannot be read or contradict each other."""
-        declared = load_state(self.paths)
+        declared = load_state(self.paths, deletes=self.delete)
         state = ApplyState(declared, self.delete, local_topics=local_service_topics)
         if any(declared.of(kind) or declared.scoped(kind) for kind in (*SERVICE_KINDS, "registry")):
             from logctl.admin.state.service_plan import service_operations

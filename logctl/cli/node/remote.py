@@ -235,9 +235,12 @@ def exec_command(
       logctl node exec kafka-1,kafka-2 -- sh -c 'ls /var/log | wc -l'
     """
     from logctl.admin.contexts.inventory import select
+    from logctl.admin.contexts.target import refuse_empty_variables
     from logctl.admin.remote.events import RemoteFailed, last_lines
     from logctl.cli.shell.confirm import confirm_command
 
+    if not context:
+        refuse_empty_variables("run a command on the machines of the current context")
     found, remote = _opened(context, at_once, connect_timeout)
     with remote:
         names = select(remote.hosts, [] if nodes == "all" else nodes.split(","))

@@ -200,7 +200,7 @@ def _metrics_address(common: dict[str, Any]) -> tuple[str, int] | None:
 
 
 def _call(target: ClusterTarget, ask: Callable[[str], str], writes: bool) -> ServiceCall:
-    from logctl.admin.contexts.target import approach
+    from logctl.admin.contexts.target import approach, refuse_empty_variables
 
     if writes and os.environ.get("LOGCTL_READ_ONLY", "") not in ("", "0"):
         raise Declined(
@@ -210,6 +210,8 @@ def _call(target: ClusterTarget, ask: Callable[[str], str], writes: bool) -> Ser
     found = approach(target, ask)
     for warning in found.warnings:
         warn(warning)
+    if writes and found.is_default:
+        refuse_empty_variables("start a service that writes to the cluster")
     if writes and found.context is not None and found.context.guard == "read-only":
         raise Declined(
             f"context {found.context.name} is read-only, and this service writes to the cluster",

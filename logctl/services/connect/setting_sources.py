@@ -8,7 +8,7 @@ from pathlib import Path
 
 from logctl.errors import UsageError
 from logctl.files.properties import read
-from logctl.security.secret_sources import WAYS, Ask, is_reference, others_may_enter, resolve
+from logctl.security.secret_sources import WAYS, Ask, is_reference, others_may_enter, resolve_nonempty
 from logctl.services.connect.settings import is_secret_setting
 
 FindSecrets = Callable[[str], Collection[str]]
@@ -22,7 +22,7 @@ def read_settings(
     settings = (_of_file(config, warn, embedded) if config else {}) | dict(_of_flag(pair, embedded) for pair in pairs)
     for name, value in settings.items():
         if is_secret_setting(name) and value.startswith(("env:", "file:", "keyring:", "prompt:")):
-            settings[name] = resolve(value, name, ask).reveal()
+            settings[name] = resolve_nonempty(value, name, ask).reveal()
     return settings
 
 
