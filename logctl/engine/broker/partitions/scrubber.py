@@ -4,7 +4,7 @@ Theory of operation
 -------------------
 A pass over all logs with records begins soon after the start, and again `log.scrub.interval.ms` after its end. A job
 beside the broker's thread reads about 1 MiB; the pause behind it keeps `log.scrub.io.max.bytes.per.second`. A log that
-compaction, an upload or a fetch waits for (`ensure_checked`) comes first and is read without pauses.
+compaction, an upload, a fetch or another broker's damaged replica waits for comes first and is read without pauses.
 
 A log that is not open stays closed while its files are sound. At the first finding it is opened and scrubbed again,
 since only an open log can confirm a finding. Derived files are rebuilt at once; damage goes to `damaged_replicas.py`.
@@ -38,8 +38,9 @@ _LEAST_JOB_BYTES: Final = 256 << 10
 class _Task:
     """The scrub of one replica. `log` is None if the log was not open at the beginning."""
 
-    def __init__(self, replica: Replica, plan: ScrubPlan, start_offset: int) -> None:
+    def __init__(self, replica: Replica, plan: ScrubPlan, start_offset: int, began_ms: int) -> None:
         self.replica = replica
+        self.began_ms = began_ms
         self.log = replica.log if replica.awake else None
         self.segments = {segment.base: segment for segment in self.log.segments} if self.log else {}
         self.scrub = Scrub(plan)
@@ -82,6 +83,8 @@ class Scrubber:
         self._queue: dict[Replica, None] = {}
         self._urgent: dict[Replica, None] = {}
         self._tasks: dict[Replica, _Task] = {}
+        self._scrubbed_ms: dict[Replica, int] = {}
+        """When the last complete scrub began, of the replicas that another broker has asked about; -1 before."""
         self._returned: _Task | None = None
         """The task whose job has ended, until its findings are acted on."""
         self._first_pass_ms: int | None = None
@@ -105,6 +108,15 @@ class Scrubber:
         if not replica.log.is_checked:
             self._urgent[replica] = None
         return replica.log.is_checked
+
+    def ensure_scrubbed_since(self, replica: Replica, since_ms: int) -> bool:
+        """Whether a scrub of the log that began at or after this time has ended; if not, one soon has."""
+        if replica not in self._scrubbed_ms:
+            self._scrubbed_ms = {one: ms for one, ms in self._scrubbed_ms.items() if not one.removed} | {replica: -1}
+        if self._scrubbed_ms[replica] >= since_ms:
+            return True
+        self._urgent[replica] = None
+        return False
 
     def next_deadline_ms(self) -> int | None:
         if self._pool is None or self._pool.running or not self._replicas.is_started:
@@ -151,12 +163,12 @@ class Scrubber:
 
     def _new_task(self, replica: Replica) -> _Task:
         if replica.awake:
-            return _Task(replica, replica.log.scrub_plan(), replica.log.start_offset)
+            return _Task(replica, replica.log.scrub_plan(), replica.log.start_offset, self._broker.clock())
         directory, place = self._replicas.log_dir_of(replica), LogPosition(replica.topic, replica.partition)
         config, path = self._replicas.config_of(replica.topic), directory.path_of(place)
         end_offset = directory.recovery_point(place)
         plan = ScrubPlan(directory.disk, path, config.compacts, config.index_interval_bytes, end_offset)
-        return _Task(replica, plan, directory.start_offset(place) or 0)
+        return _Task(replica, plan, directory.start_offset(place) or 0, self._broker.clock())
 
     def _read(self, task: _Task, read_bytes: int) -> None:
         rate = self._broker.settings.integer("log.scrub.io.max.bytes.per.second")
@@ -192,7 +204,7 @@ class Scrubber:
             except WireError:
                 self._end(task.replica)  # the failure to open the log is in the node's log already
         elif task.is_complete:
-            self._end(task.replica)
+            self._complete(task)
 
     def _repair(self, task: _Task, log: Log) -> None:
         for found in task.findings:
@@ -206,12 +218,17 @@ class Scrubber:
             if log.epochs.dirty:
                 self._broker.appends.dirty.add(log)
             self._broker.waiting.stir(task.replica)
-            self._end(task.replica)
+            self._complete(task)
         self._log_notes(log.notes, f"{log.name}: ")
 
     def _log_notes(self, notes: list[str], prefix: str = "") -> None:
         while notes:
             self._broker.log_event("recovery", prefix + notes.pop(0))
+
+    def _complete(self, task: _Task) -> None:
+        if task.replica in self._scrubbed_ms:
+            self._scrubbed_ms[task.replica] = task.began_ms
+        self._end(task.replica)
 
     def _end(self, replica: Replica) -> None:
         for known in (self._queue, self._urgent, self._tasks):
