@@ -124,13 +124,22 @@ def other_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Cause
         yield _blocking_move(evidence.view, replication, blocked)
     elif replication:
         yield _replication(evidence.view, replication)
-    for found in by_check(unexplained.take(lambda finding: finding.serious)).values():
-        yield _of_check(evidence, found)
+    for check, found in by_check(unexplained.take(lambda finding: finding.serious)).items():
+        yield from _by_remedy(evidence, found) if check == "damaged-logs" else [_of_check(evidence, found)]
     if skipped:
         title = f"{counted(len(by_check(skipped)), 'health check')} could not run"
         detail = skipped[0].obstacle.message if skipped[0].obstacle else ""
         hint, effects = skipped[0].hint, effects_of(skipped)
         yield cause("other", "warning", "cluster", title, detail, hint=hint, effects=effects, variant="skipped")
+
+
+def _by_remedy(evidence: Evidence, found: Sequence[HealthFinding]) -> Iterator[Cause]:
+    """One cause for each hint, for a check whose hints apply only to their own subjects."""
+    by_hint: dict[str, list[HealthFinding]] = {}
+    for finding in found:
+        by_hint.setdefault(finding.hint, []).append(finding)
+    for alike in by_hint.values():
+        yield _of_check(evidence, alike) | {"name": f"other {alike[0].check} {alike[0].subject}"}
 
 
 def _blocked_by_moves(view: ClusterView, found: Sequence[HealthFinding]) -> list[str]:
