@@ -335,3 +335,12 @@ def test_enable_warns_of_a_local_size_below_the_segment_size(logctl: TierCommand
     logctl("topic create coarse --config segment.bytes=4MiB")
     assert "segment.bytes (4.0 MiB)" in logctl.text("tier enable coarse --local-size 2MiB --dry-run")
     assert "segment.bytes" not in logctl.text("tier enable coarse --local-size 4MiB --dry-run")
+
+
+def test_create_and_config_set_warn_of_a_local_size_below_the_segment_size(logctl: TierCommands) -> None:
+    create = "topic create rough --config remote.storage.enable=true --config local.retention.bytes=2MiB"
+    assert "segment.bytes (1.0 GiB)" in logctl.text(f"{create} --dry-run")
+    assert "warning" not in logctl.text(f"{create} --config segment.bytes=2MiB")
+    for change in ("set --topic rough local.retention.bytes=1MiB", "unset --topic rough segment.bytes"):
+        assert "below its segment.bytes" in logctl.text(f"config {change} --dry-run")
+    assert logctl.text("tier enable rough --local-size 1MiB --dry-run").count("below its segment.bytes") == 1

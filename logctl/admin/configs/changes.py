@@ -17,7 +17,8 @@ from logctl.admin.changes.config_values import entries_of, same_value, unset_val
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, Wants
 from logctl.admin.configs.listing import LIST_HINT
-from logctl.admin.configs.losses import keeping, losses
+from logctl.admin.configs.local_size import LOCAL_SIZE_SETTINGS, local_size_warnings
+from logctl.admin.configs.losses import inherited, keeping, losses
 from logctl.admin.configs.setting_names import OF_BROKERS, settings_known
 from logctl.amounts import is_byte_rate, is_small_rate, small_rate_warning
 from logctl.client.capabilities import need
@@ -211,7 +212,13 @@ class _Part:
         return f"{name} is already {self._concealed(name, edit)} on {self.entity}"
 
     def warnings(self) -> list[str]:
-        return [*self._doubts(), *self.losses, *_small_rates(self._texts)]
+        return [*self._doubts(), *self.losses, *_small_rates(self._texts), *self._small_local_size()]
+
+    def _small_local_size(self) -> Iterator[str]:
+        if self.entity.kind == "topic" and self._texts.keys() & LOCAL_SIZE_SETTINGS:
+            values = {name: inherited(one) if name in self._texts else one.value for name, one in self.known.items()}
+            given = {name: text for name, text in self._texts.items() if text is not None}
+            yield from local_size_warnings(self.entity.name, values | given)
 
     def _is_listed(self, name: str) -> bool:
         """True as well where it is not known which settings there are."""

@@ -10,8 +10,8 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Snapshot, Wants
 from logctl.admin.changes.tier_undo import CONFIGURE, TOTAL_LIMITS
 from logctl.admin.configs.changes import ChangeSettings
+from logctl.admin.configs.local_size import local_size_warnings
 from logctl.admin.configs.losses import inherited
-from logctl.admin.listings.units import size_text
 from logctl.admin.tier.listing import limits_text
 from logctl.admin.tier.settings import AS_TOTAL, LOCAL_LIMITS, STORES, tier_of, tier_state
 from logctl.admin.topics.tier_status import COPY_DISABLE, is_true, topic_tier
@@ -128,7 +128,7 @@ class EnableTier(NamedTuple):
         risk = max(step.risk, Risk.SAFE if settings.is_tiered else Risk.DISRUPTIVE)
         plan = settings.tier_plan(title, edits, step._replace(risk=risk, undo=undo))
         problems = (snapshot.states.get(STORES) or {}).get("problems", ())
-        warnings = (*plain.warnings, *self._warnings(after), *problems[:_BROKERS_SHOWN])
+        warnings = tuple(dict.fromkeys([*plain.warnings, *self._warnings(after), *problems[:_BROKERS_SHOWN]]))
         return plan._replace(summary=(self._summary(after),), warnings=warnings)
 
     def _refuse_unfit(self, settings: _TopicSettings, snapshot: Snapshot) -> None:
@@ -183,14 +183,7 @@ class EnableTier(NamedTuple):
                 f"the local retention of topic {self.topic} equals its total retention, "
                 "so uploads to remote storage free no disk space; give --local-retention or --local-size"
             )
-        segment_bytes = int(after.get("segment.bytes") or 0)
-        if tier.local_retention_bytes is not None and 0 <= tier.local_retention_bytes < segment_bytes:
-            yield (
-                f"the local size of topic {self.topic} ({size_text(tier.local_retention_bytes)}) is below its "
-                f"segment.bytes ({size_text(segment_bytes)}): only closed segments are uploaded and removed, so each "
-                f"partition can keep up to {size_text(segment_bytes)} on the disks alone; lower the segment size with "
-                f"`logctl config set --topic {self.topic} segment.bytes=SIZE`"
-            )
+        yield from local_size_warnings(self.topic, after)
 
 
 class DisableTier(NamedTuple):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
@@ -10,6 +10,8 @@ from logctl.admin.changes.config_values import same_value
 from logctl.admin.changes.executor import ExplainedOutcomes
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, Topic, Wants
+from logctl.admin.configs.local_size import local_size_warnings
+from logctl.admin.configs.setting_names import OF_BROKERS, settings_known
 from logctl.admin.topics.topics import TopicSelection, no_match
 from logctl.admin.wording import counted
 from logctl.client.deadline import Backoff, Deadline
@@ -17,7 +19,7 @@ from logctl.client.names import check_name, refuse_patterns, unknown_topics
 from logctl.client.pending_deletion import PENDING_HINT, pending_deletions
 from logctl.client.routing import Cluster, refusal
 from logctl.errors import Declined, LogctlError, OperationFailed, UsageError
-from logctl.tier.names import METADATA_TOPIC
+from logctl.tier.names import METADATA_TOPIC, TOPIC_SWITCH
 from logctl.wire import errors
 
 # -- several at once -------------------------------------------------------------------------------------------------
@@ -79,7 +81,7 @@ class CreateTopic(NamedTuple):
     if_not_exists: bool = False
 
     def wants(self) -> Wants:
-        return Wants((self.name,), configs=True)
+        return Wants((self.name,), configs=True, looks=(OF_BROKERS,) if TOPIC_SWITCH in self.configs else ())
 
     def plan(self, snapshot: Snapshot) -> Plan:
         self.check()
@@ -98,7 +100,8 @@ class CreateTopic(NamedTuple):
             Risk.DESTRUCTIVE,
         )
         step = Step("topic.create", self._sentence(), self._arguments(), about=(there,), undo=back)
-        return Plan(title, (change,), (step,), (), self._warnings(), snapshot.cluster_id, self.wants())
+        warnings = tuple(self._warnings(snapshot))
+        return Plan(title, (change,), (step,), (), warnings, snapshot.cluster_id, self.wants()._replace(looks=()))
 
     def check(self) -> None:
         """Check the arguments without a request to the cluster. Raises UsageError."""
@@ -163,10 +166,11 @@ class CreateTopic(NamedTuple):
             "assignment": [list(replicas) for replicas in self.assignment],
         }
 
-    def _warnings(self) -> tuple[str, ...]:
+    def _warnings(self, snapshot: Snapshot) -> Iterator[str]:
         if "." in self.name and "_" in self.name:
-            return ("a topic name with both '.' and '_' can collide with another topic in metric names",)
-        return ()
+            yield "a topic name with both '.' and '_' can collide with another topic in metric names"
+        defaults = {one.name.removeprefix("log."): one.value for one in settings_known(snapshot, OF_BROKERS)}
+        yield from local_size_warnings(self.name, {**defaults, **self.configs})
 
 
 def create(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> dict[Any, Any]:
