@@ -6,6 +6,7 @@ The folder itself is never created here: where a volume is not mounted, uploads 
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from itertools import chain
@@ -15,7 +16,8 @@ from typing import BinaryIO, Final
 from logctl.fsync import fsync
 from logctl.tier.store import ObjectMissing, StoredObject, StoreFault
 
-_PARTIAL: Final = ".partial"
+_PARTIAL: Final = re.compile(r"(.+?)(\.[0-9a-f]{16})?\.partial")
+"""The file of an unfinished put. Each put has its own, because replicas may repair an object at the same time."""
 _CREATE_ATTEMPTS: Final = 10
 _SYNC_BYTES: Final = 8 << 20
 """Written between two flushes, so that the flush of a log on the same disk never waits for a whole segment."""
@@ -27,7 +29,7 @@ class FolderStore:
         self.url = root.as_uri()
 
     def put(self, key: str, parts: Iterable[bytes], size_bytes: int) -> None:
-        path, partial = self._root / key, self._root / f"{key}{_PARTIAL}"
+        path, partial = self._root / key, self._root / f"{key}.{os.urandom(8).hex()}.partial"
         folders = self._folders_of(key)
         with self._faults("written"):
             file = _create(partial, folders)
@@ -68,9 +70,9 @@ class FolderStore:
     def delete(self, keys: Sequence[str]) -> None:
         with self._faults("written"):
             self._root.stat()
-            for key in keys:
-                for name in (key, f"{key}{_PARTIAL}"):
-                    (self._root / name).unlink(missing_ok=True)
+            paths = [self._root / key for key in keys]
+            for path in (*paths, *_partials_of(set(paths))):
+                path.unlink(missing_ok=True)
             for folders in {tuple(self._folders_of(key)) for key in keys}:
                 with suppress(FileNotFoundError):
                     _sync_folder(folders[-1] if folders else self._root)
@@ -131,6 +133,15 @@ def _create(path: Path, folders: Sequence[Path]) -> BinaryIO:
         except FileNotFoundError:
             if not (attempts := attempts - 1):
                 raise
+
+
+def _partials_of(paths: set[Path]) -> Iterator[Path]:
+    """The files of unfinished puts of these objects."""
+    for folder in {path.parent for path in paths}:
+        with suppress(FileNotFoundError):
+            for name in [name for name in os.listdir(folder) if name.endswith(".partial")]:
+                if (found := _PARTIAL.fullmatch(name)) and folder / found[1] in paths:
+                    yield folder / name
 
 
 def _sync_folder(folder: Path) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import random
 import struct
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -116,6 +117,20 @@ def test_a_missing_folder_is_not_to_be_replaced_by_an_empty_folder(tmp_path: Pat
     with pytest.raises(StoreFault) as raised:
         FolderStore(tmp_path / "away").delete(["key"])
     assert "Create an empty folder only if no segment" in raised.value.hint
+
+
+def test_puts_of_one_object_do_not_share_a_file(made: MadeTopic) -> None:
+    def parts() -> Iterator[bytes]:
+        yield b"first"
+        made.store.put("a/0.log", [b"the other put"], 13)
+        yield b" put"
+
+    made.store.put("a/0.log", parts(), 9)
+    assert made.store.get("a/0.log") == b"first put"
+    for name in ("0.log.partial", f"0.log.{'a' * 16}.partial", kept := f"1.log.{'a' * 16}.partial"):
+        (made.root / "a" / name).touch()
+    made.store.delete(["a/0.log"])
+    assert [one.key for one in made.store.objects("a")] == [f"a/{kept}"]
 
 
 def test_duplicates_replace_damaged_segments(made: MadeTopic) -> None:
