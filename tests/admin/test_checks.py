@@ -457,3 +457,10 @@ def test_listeners_beyond_the_machine_without_a_login_are_open(listeners: str, f
     protocols = "PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL,inner:SSL"
     settings = {"listener.security.protocol.map": protocols, "listener.name.inner.ssl.client.auth": "required"}
     assert open_listeners({"listeners": listeners, **settings}) == found
+
+
+def test_the_hint_for_a_damaged_tiered_log_begins_with_the_store() -> None:
+    view = changed(storage_faults=StorageFaults((LogDamage(2, "orders", 0, 41, 42, "a checksum does not match"),)))
+    [plain], [tiered] = (judge(one, ["damaged-logs"]) for one in (view, view._replace(tiers={"orders": None})))
+    assert "tier status" not in plain.hint
+    assert tiered.hint.index("tier status orders") < tiered.hint.index("topic trim")

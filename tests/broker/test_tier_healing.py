@@ -10,11 +10,13 @@ from support.logs import numbered
 from support.tier_node import BATCH_BYTES, INTERVAL_MS, TOPIC, TierNode
 from support.transaction_requests import RawProducer
 
+from logctl.engine.broker.partitions.damaged_replicas import DamagedReplica
 from logctl.engine.broker.tiering import metadata_reader
 from logctl.engine.broker.tiering.continuation import LogContinuation
 from logctl.engine.broker.tiering.local_copy import LocalCopy
 from logctl.engine.broker.tiering.segment_check import SegmentCheck
 from logctl.engine.log.log import REPLICATION
+from logctl.engine.log.scrub import Suspicion
 from logctl.tier.names import TierTask
 from logctl.tier.objects import INDEXES, LOG, MANIFEST
 from logctl.tier.store import ObjectMissing
@@ -143,6 +145,48 @@ def test_a_damaged_local_segment_replaces_no_object(node):
     assert repair(node, 0) == errors.NONE
     node.configure(local_retention_bytes="1")
     assert (node.store.content, node.log().local_start_offset, node.read()) == (sound, 6, values)
+
+
+def suspect(node, *place):
+    """Report a place as the scrub does. Returns the offsets of the damage that remains."""
+    damages = node.broker.replicas.damages
+    damages.found(DamagedReplica(node.broker.replicas.get(TOPIC, 0), Suspicion(*place)))
+    assert damages.reports()
+    node.run()
+    return [report.offset for report in damages.reports()]
+
+
+@pytest.mark.parametrize("is_stopped", [False, True])
+@pytest.mark.parametrize("how", ["changed", "removed while running", "removed while stopped"])
+def test_the_store_serves_the_records_of_a_damaged_local_segment(node, how, is_stopped):
+    values, place = node.write(10), (3, 0)
+    node.configure(remote_log_copy_disable=str(is_stopped).lower())
+    segment = node.log().segments[1]
+    if how == "changed":
+        segment.file().pwritev([b"x"], 100)
+    elif how == "removed while running":
+        segment.release()
+        node._disk.remove(segment.path(".log"))
+    else:
+        lose(node, f"{3:020d}.log")
+        place = 0, 3 * BATCH_BYTES, 3
+    assert suspect(node, *place) == []
+    assert (node.log().local_start_offset, node.read(), failing(node)) == (6, values, [])
+
+
+def test_damage_stays_reported_if_its_object_is_lost_too(node):
+    node.write(10)
+    harm(node, node.store.named()[0], "lost")
+    node.log().segments[0].file().pwritev([b"x"], 100)
+    assert (suspect(node, 0, 0), failing(node)) == ([0], [TierTask.LOCAL_RETENTION])
+
+
+def test_a_gap_that_was_uploaded_stays_reported(node):
+    node.configure(remote_log_copy_disable="true")
+    node.write(10)
+    lose(node, f"{3:020d}.log")
+    node.configure(remote_log_copy_disable="false")
+    assert (node.store.start_offsets(), suspect(node, 0, 3 * BATCH_BYTES, 3)) == ([0, 6], [3])
 
 
 @pytest.mark.parametrize("position", [7, 15, 100], ids=["base offset", "leader epoch", "record"])
@@ -317,12 +361,15 @@ def test_a_log_that_has_taken_other_records_keeps_them_and_the_objects(node, mon
     node.configure(local_retention_bytes="1")
     assert (node.read(), node.store.content) == (values, stored)
     assert failing(node) == [TierTask.LOCAL_RETENTION, TierTask.CONTINUATION]
+    values += node.write(6)
+    assert (node.store.content, TierTask.UPLOAD in failing(node)) == (stored, True)
     harm(node, node.store.named()[0], "lost")
     assert repair(node, 0) == errors.KAFKA_STORAGE_ERROR
 
     node.configure(remote_storage_enable="false", remote_log_delete_on_disable="true")
     node.configure(remote_storage_enable="true")
-    assert (node.log().local_start_offset, node.read(), failing(node)) == (6, values, [])
+    node.run(INTERVAL_MS)
+    assert (node.log().local_start_offset, node.read(), failing(node)) == (12, values, [])
 
 
 # -- what is not uploaded ----------------------------------------------------------------------------------------------

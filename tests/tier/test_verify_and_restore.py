@@ -42,6 +42,7 @@ from logctl.errors import OperationFailed, UsageError
 from logctl.tier.objects import MANIFEST, key_of
 from logctl.tier.store import ObjectStore
 from logctl.wire import records
+from logctl.wire.checksum import crc32c
 
 pytestmark = pytest.mark.integration
 
@@ -132,6 +133,30 @@ def test_repair_believes_only_the_objects_that_it_reads(
     shutil.copytree(folder, tmp_path / "copy" / folder.name)
     (gone := stored_files(tmp_path / "copy", "copied")[0]).unlink()
     assert gone.name in logctl.text(f"tier repair copied --tier {tmp_path / 'copy'}", code=1)
+
+
+def test_repair_advises_no_deletion_when_the_store_refuses(logctl: TierCommands, address: str, bucket: Path) -> None:
+    create_tiered(address, "refused", local_retention_bytes="-2")
+    write_values(address, "refused", numbered(60))
+    wait_until(lambda: (row := logctl.tier("refused"))["remote_segments"] and not row["backlog_bytes"], "the uploads")
+    (blocked := stored_files(bucket, "refused")[0]).unlink()
+    blocked.mkdir()
+    output = logctl.text("tier repair refused", code=1)
+    assert ("free space" in output, "topic trim" in output) == (True, False)
+
+
+def test_verify_finds_other_records_than_the_leader_has(logctl: TierCommands, address: str, bucket: Path) -> None:
+    create_tiered(address, "reused", local_retention_bytes="-2")
+    write_values(address, "reused", numbered(60))
+    wait_until(lambda: (row := logctl.tier("reused"))["remote_segments"] and not row["backlog_bytes"], "the uploads")
+    assert findings(logctl, "reused --read-all") == []
+    path = stored_files(bucket, "reused")[0]
+    data = bytearray(path.read_bytes())
+    last = list(records.iter_batches(memoryview(data)))[-1]
+    last[-2] ^= 1
+    last[records.CRC_START - 4 : records.CRC_START] = crc32c(last[records.CRC_START :]).to_bytes(4)
+    path.write_bytes(data)
+    assert findings(logctl, "reused") == findings(logctl, "reused --read-all") == [("conflicting", path.name)]
 
 
 def test_uploads_and_deletions_during_verify_are_no_findings(
@@ -343,3 +368,16 @@ def test_restore_names_replaced_records_and_can_select_them(logctl: TierCommands
     logctl(f"{restore} --up-to-segment {key}x", code=2)
     logctl(f"{restore} --up-to-segment {key}")
     assert read_values(address, "forked") == [value_of(offset) for offset in range(8)]
+
+
+def test_restore_never_joins_two_logs_of_one_leader_epoch(logctl: TierCommands, address: str, tmp_path: Path) -> None:
+    made = MadeTopic(tmp_path / "store", "begun")
+    old = [made.put_range(0, 4), made.put_range(4, 8)]
+    new = [made.put([batch_at(offset, 2) for offset in (start, start + 2)]) for start in (6, 10)]
+    restore = f"tier restore begun --tier {made.root}"
+    refusal = logctl.text(f"{restore} --skip-damaged", code=1)
+    for name, last, offsets in ("older", old[-1], range(8)), ("newer", new[-1], range(6, 14)):
+        option = f"--up-to-segment {key_of(last, '')}"
+        assert option in refusal
+        logctl(f"{restore} {option} --as {name}")
+        assert read_values(address, name) == list(map(value_of, offsets))

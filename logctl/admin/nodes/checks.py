@@ -441,7 +441,8 @@ def _uncompacted(view: ClusterView, limits: HealthThresholds) -> Iterator[_Findi
 
 def _damaged_logs(view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]:
     for one in view.storage_faults.damage:
-        yield _Finding(Severity.INFO if one.is_replaced else Severity.CRITICAL, one.subject, one.sentence, one.hint)
+        hint = one._replace(is_tiered=one.topic in view.tiers).hint
+        yield _Finding(Severity.INFO if one.is_replaced else Severity.CRITICAL, one.subject, one.sentence, hint)
 
 
 def _expiring_certificates(view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]:

@@ -27,6 +27,7 @@ class LogDamage(NamedTuple):
     is_replaced: bool = False
     others: tuple[int, ...] = ()
     is_lost: bool = False
+    is_tiered: bool = False
 
     @property
     def subject(self) -> str:
@@ -49,6 +50,12 @@ class LogDamage(NamedTuple):
             )
         if self.is_replaced:
             return "the broker copies the replica from the leader; check the disk, then remove the *-stray folder"
+        if self.is_tiered:
+            return (
+                "the broker serves these records from remote storage as soon as it has read their objects; `logctl "
+                f"tier status {self.topic} --partitions` shows errors and what is uploaded. Only for records that are "
+                f"not in remote storage: {self._replace(is_tiered=False).hint}"
+            )
         trim = f"`logctl topic trim {self.topic}:{self.partition} --before-offset {self.end_offset}`"
         if self.others:
             return (

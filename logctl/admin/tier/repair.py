@@ -37,6 +37,7 @@ _NO_COPY_HINT: Final = (
     "start any stopped broker that has the partition, and repeat the command; otherwise restore the objects from a "
     "backup, or give up their records with `logctl topic trim`"
 )
+_FAILED_HINT: Final = "remove the causes named above, such as a full store or a stopped broker, and repeat the command"
 
 
 class _FaultySegment(NamedTuple):
@@ -196,10 +197,11 @@ class _RepairRun:
         repaired = len(self._segments) - len(failures)
         sentence = f"repaired {counted(repaired, 'remote segment')}, and read the objects back"
         left = _shown([*failures, *self._left])
+        hint = _FAILED_HINT if failures else _NO_COPY_HINT
         if left and repaired:
-            return {_RESOURCE: PartialFailure(f"{sentence}; other faults remain", left, _NO_COPY_HINT)}
+            return {_RESOURCE: PartialFailure(f"{sentence}; other faults remain", left, hint)}
         if left:
-            return {_RESOURCE: OperationFailed(f"no segment was repaired: {'; '.join(left)}", _NO_COPY_HINT)}
+            return {_RESOURCE: OperationFailed(f"no segment was repaired: {'; '.join(left)}", hint)}
         outcomes = ExplainedOutcomes([_RESOURCE])
         outcomes.sentences[_RESOURCE], outcomes.seen[_RESOURCE] = sentence, {BY_STEP: True}
         return outcomes

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, Wants, observe
 from logctl.admin.listings.units import size_text
+from logctl.admin.tier.histories import histories_text
 from logctl.admin.tier.restore_batches import RestoredBatches
 from logctl.admin.tier.restore_run import KEPT_SETTINGS, check_target, refuse_faults, restored_resource
 from logctl.admin.tier.restore_selection import PartitionSelection, select_records
@@ -102,6 +103,11 @@ class RestoreRequest(NamedTuple):
                     f"--up-to-segment: {key} is no usable segment in {folder}, or its partition was named twice",
                     "give the key of one segment for a partition, as the warning of a restore names it",
                 )
+        if unchosen := [one for one in selections if len(one.histories) > 1 and one.number not in chosen]:
+            raise OperationFailed(
+                "; ".join(histories_text(one.histories) for one in unchosen),
+                "restore each log into a topic of its own, with its --up-to-segment and another --as NAME",
+            )
         return selections
 
     def _folder(self, store: ObjectStore) -> str:
@@ -228,6 +234,8 @@ def _partition_warnings(selection: PartitionSelection) -> Iterator[str]:
         )
     if selection.replaced:
         yield f"not restored: {replaced_text(selection.replaced)}"
+    if len(selection.histories) > 1:
+        yield f"only the log up to {selection.newest} is restored: {histories_text(selection.histories)}"
     yield from selection.warnings
 
 

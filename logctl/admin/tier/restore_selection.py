@@ -3,6 +3,7 @@
 The store also has duplicates, overlaps, and after an unclean election other records at the same offsets. The leader
 epochs stored with a partition's newest segment decide which count (`RemoteSegment.shared_end`). The transaction indexes
 name the aborted transactions, and the producer snapshot before a gap or the end names those without a known outcome.
+Segments of logs that the epochs cannot tell apart (`histories.py`) are never selected together.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from logctl.admin.tier import store_contents as contents
+from logctl.admin.tier.histories import History, histories
 from logctl.admin.tier.store_contents import AbortedRange, SegmentName
 from logctl.tier import objects
 from logctl.tier.objects import Manifest
@@ -40,7 +42,8 @@ class PartitionSelection:
     """`undecided`: transactions without a known outcome; their `marker_offset` is where the stored records end.
     `faults`: sentences about records that are lost. `newest`: the stem of the segment whose history counts.
     `unusable`: the first offset and the end of each segment in `faults`; None if no manifest gives the end.
-    `replaced`: the segments with records that the selected history does not have."""
+    `replaced`: the segments with records that the selected history does not have. `histories`: all logs that the
+    partition's segments belong to; the selection is from one of them."""
 
     number: int
     newest: str = ""
@@ -52,6 +55,7 @@ class PartitionSelection:
     faults: list[str] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
     replaced: list[RemoteSegment] = field(default_factory=list)
+    histories: list[History] = field(default_factory=list)
 
     @property
     def size_bytes(self) -> int:
@@ -139,8 +143,13 @@ def _read(store: ObjectStore, name: SegmentName, sizes: dict[str, int]) -> _Read
 
 def _select(store: ObjectStore, number: int, read: list[_ReadSegment], newest: str | None) -> PartitionSelection:
     """A segment whose history or snapshot turns out damaged is set aside, and the selection is made again."""
+    found = histories(store, (one.manifest.segment for one in read if one.manifest))
+    stems = [{objects.key_of(segment, "") for segment in history} for history in found]
+    if len(stems) > 1:
+        kept = next((some for some in stems if newest in some), stems[-1])
+        read = [one for one in read if one.manifest is None or one.name.stem in kept]
     while True:
-        selection = PartitionSelection(number)
+        selection = PartitionSelection(number, histories=found)
         blamed = _fill(store, selection, read, newest)
         if blamed is None:
             return selection

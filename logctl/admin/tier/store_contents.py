@@ -24,6 +24,7 @@ BATCH_MAX_BYTES: Final = 256 << 20
 """A larger length is taken for damage, so that a wrong length cannot load a whole segment into memory."""
 
 _SEGMENT_KEY: Final = re.compile(r"[^/]+/(0|[1-9]\d{0,9})/(\d{20})-[\w-]{22}(?=\.)", re.ASCII)
+OFFSET_ENTRY: Final = Struct(">ii")
 _ABORTED: Final = Struct(">hqqqq")
 _SNAPSHOT_HEADER: Final = Struct(">hIi")
 _PRODUCER: Final = Struct(">q30xq")
@@ -98,18 +99,18 @@ class CheckedBatch(NamedTuple):
 
 
 def stored_batches(
-    store: ObjectStore, segment: RemoteSegment, threads: int = 1
+    store: ObjectStore, segment: RemoteSegment, threads: int = 1, position: int = 0
 ) -> Generator[CheckedBatch | ObjectDamaged, None, None]:
-    """The batches of a segment, with checksums and offsets checked. A damaged batch yields its error; reading goes on
-    only if a valid batch follows. Raises StoreFault if the store fails."""
+    """The batches of a segment from a position on, with checksums and offsets checked. A damaged batch yields its
+    error; reading goes on only if a valid batch follows. Raises StoreFault if the store fails."""
     key, size = objects.key_of(segment, objects.LOG), segment.size_bytes
 
     def read(start: int) -> bytes | memoryview:
         return objects.read_range(store, key, start, min(RANGE_BYTES, size - start))
 
-    starts = range(0, size, RANGE_BYTES)
+    starts = range(position, size, RANGE_BYTES)
     ranges = in_parallel(read, starts, threads) if threads > 1 and size > RANGE_BYTES else map(read, starts)
-    next_offset, position, after_damage = segment.start_offset, 0, False
+    next_offset, after_damage = segment.start_offset, False
     try:
         for data in _framed(ranges):
             try:
@@ -167,6 +168,13 @@ class AbortedRange(NamedTuple):
 
 def invalid_index(store: ObjectStore, manifest: Manifest, reason: str) -> ObjectDamaged:
     return objects.damaged(store, objects.key_of(manifest.segment, objects.INDEXES), reason)
+
+
+def position_before(store: ObjectStore, manifest: Manifest, offset: int) -> int:
+    """Where the offset index lets a search for this offset begin. Raises StoreFault."""
+    data, segment = objects.read_index(store, manifest, IndexKind.OFFSET), manifest.segment
+    entries = () if len(data) % OFFSET_ENTRY.size else OFFSET_ENTRY.iter_unpack(data)
+    return max([0, *(position for delta, position in entries if segment.start_offset + delta <= offset)])
 
 
 def aborted_in(store: ObjectStore, manifest: Manifest) -> list[AbortedRange]:

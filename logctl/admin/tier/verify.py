@@ -9,6 +9,8 @@ before it deletes a segment. So the order of the reads excludes false findings:
     4. the metadata again    a segment with a new event is no suspect
     5. log start offsets
 
+The segments that the leader still has are compared with its log: the first and the last, and each that is read whole.
+
 --timeout limits each wait, not the whole check.
 """
 
@@ -27,6 +29,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import size_text
 from logctl.admin.tier import store_contents as contents
+from logctl.admin.tier.histories import contradicts_leader, histories, histories_text
 from logctl.admin.tier.store_access import open_named_store, reported_url
 from logctl.admin.tier.verify_listing import VERIFIED_TIERS, TierFinding, TierFindingKind, VerifiedTier
 from logctl.admin.tier.verify_segment import ObjectFaults, check_segment
@@ -34,15 +37,17 @@ from logctl.admin.topics.tier_metadata import MetadataFollower
 from logctl.admin.wording import counted, listed
 from logctl.client.names import unknown_topics
 from logctl.client.positions import list_offsets
-from logctl.errors import Cancelled, LogctlError, OperationFailed
+from logctl.errors import AccessDenied, Cancelled, LogctlError, OperationFailed
 from logctl.tier import objects
 from logctl.tier.catalogue import PartitionSegments
 from logctl.tier.names import EARLIEST_LOCAL
+from logctl.tier.other_records import remedy
 from logctl.tier.segment import Epochs, RemotePartition, RemoteSegment
 from logctl.tier.store import ObjectDamaged, ObjectMissing, ObjectStore
 from logctl.wire.primitives import uuid_text
 
 _EARLIEST: Final = -2
+_LATEST: Final = -1
 _PROGRESS_S: Final = 0.2
 _NOT_READ: Final = "the content of record batches and indexes; --read-all reads them"
 
@@ -78,6 +83,8 @@ def verify_tier(
     not_checked = [] if read_all else [_NOT_READ]
     if verifier.in_progress:
         not_checked.append(f"{counted(verifier.in_progress, 'segment')} with an upload or deletion in progress")
+    if verifier.unreadable:
+        not_checked.append(f"whether the logs of {listed(verifier.unreadable)} match their segments; that needs Read")
     for sentence in not_checked:
         session.front_end.note(f"not checked: {sentence}")
     if others := verifier.other_folders:
@@ -100,7 +107,8 @@ def _is_tiered(topic: Topic) -> bool:
 
 
 class TierVerifier:
-    """`reads` tells whether to read all bytes of a segment. `faulty`: the segments with missing or damaged objects."""
+    """`reads` tells whether to read all bytes of a segment. `faulty`: the segments with missing or damaged objects.
+    `unreadable`: the topics whose records the user may not read."""
 
     def __init__(
         self, session: Session, store: ObjectStore, show: Callable[[str], None], reads: Callable[[RemoteSegment], bool]
@@ -108,6 +116,7 @@ class TierVerifier:
         self.faulty: list[tuple[RemoteSegment, ObjectFaults]] = []
         self.failures: dict[str, LogctlError] = {}
         self.other_folders: list[str] = []
+        self.unreadable: list[str] = []
         self.in_progress = 0
         self._session = session
         self._store = store
@@ -230,6 +239,7 @@ class TierVerifier:
         findings = list(self._faults(check))
         if topic is not None and _is_tiered(topic) and check.local_starts:
             findings += self._uncovered(check, topic)
+            findings += self._conflicts(check, topic)
         findings += self._orphans(check)
         self._warn_of_replaced(check)
         if check.error is not None:
@@ -282,6 +292,35 @@ class TierVerifier:
                     problem = f"Offsets {start} to {gap_end - 1} are neither on disk nor in a remote segment"
                     yield _finding("uncovered", number, problem, None, start, gap_end)
                 start = max(start, end)
+
+    def _conflicts(self, check: _TopicCheck, topic: Topic) -> Iterator[TierFinding]:
+        ends = self._offsets(check, topic, _LATEST)
+        for known in self._partitions.get((check.name, check.topic_id), ()):
+            number = known.partition.partition
+            try:
+                if len(found := histories(self._store, known.finished)) > 1:
+                    problem = f"{histories_text(found)}. {remedy(check.name)}"
+                    yield _finding("conflicting", number, problem, objects.key_of(found[1][0], objects.LOG))
+                if number in ends and number in check.local_starts and check.name not in self.unreadable:
+                    yield from self._conflict_with_leader(known, check.local_starts[number], ends[number])
+            except AccessDenied:
+                self.unreadable.append(check.name)
+            except Cancelled:
+                raise
+            except LogctlError as error:
+                check.error = error
+
+    def _conflict_with_leader(self, known: PartitionSegments, local_start: int, end: int) -> Iterator[TierFinding]:
+        """At most one finding, for the first such segment."""
+        local = [one for one in known.finished if max(one.start_offset, local_start) < min(one.end_offset, end)]
+        for segment in (one for one in local if one in (local[0], local[-1]) or self._reads(one)):
+            offset, key = min(segment.end_offset, end) - 1, objects.key_of(segment, objects.LOG)
+            if contradicts_leader(self._store, segment, offset, self._session.cluster, self._session.deadline):
+                topic, _, number = known.partition
+                problem = f"The object {key} has other records than the leader's log at offset {offset}"
+                span = segment.start_offset, segment.end_offset
+                yield _finding("conflicting", number, f"{problem}. {remedy(topic)}", key, *span)
+                return
 
     def _valid_ranges(self, segments: Sequence[RemoteSegment]) -> list[tuple[int, int]]:
         """Without the records that a later leader has replaced."""

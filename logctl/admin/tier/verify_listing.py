@@ -10,14 +10,15 @@ from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.units import size_text
 from logctl.admin.wording import counted
 
-TierFindingKind = Literal["missing", "damaged", "uncovered", "orphaned"]
+TierFindingKind = Literal["missing", "damaged", "uncovered", "orphaned", "conflicting"]
 
 
 class TierFinding(TypedDict):
     kind: Annotated[
         TierFindingKind,
         "kind of fault: missing or damaged (an object in remote storage), uncovered (offsets that are neither on disk "
-        "nor in a remote segment) or orphaned (an object that belongs to no segment)",
+        "nor in a remote segment), orphaned (an object that belongs to no segment) or conflicting (a segment has other "
+        "records than the leader's log or another segment at the same offsets)",
     ]
     partition: int | None
     first_offset: int | None

@@ -15,7 +15,6 @@ from logctl.tier.store import ObjectDamaged, ObjectMissing, ObjectStore
 from logctl.wire import records
 from logctl.wire.errors import WireError
 
-_OFFSET_ENTRY: Final = Struct(">ii")
 _TIME_ENTRY: Final = Struct(">qi")
 
 ObjectFaults = dict[str, ObjectDamaged]
@@ -77,7 +76,7 @@ class _IndexCheck:
         contents.epoch_history(store, manifest)
         contents.open_transactions_after(store, manifest)
         self._aborted = {entry.marker_offset: entry for entry in contents.aborted_in(store, manifest)}
-        self._offsets = _entries(store, manifest, IndexKind.OFFSET, _OFFSET_ENTRY)
+        self._offsets = _entries(store, manifest, IndexKind.OFFSET, contents.OFFSET_ENTRY)
         self._times = _entries(store, manifest, IndexKind.TIMESTAMP, _TIME_ENTRY)
         self._open: dict[int, int] = {}
         self._lacks_abort = False

@@ -36,7 +36,7 @@ def handle(broker: Broker, request: Request[RepairRemoteSegmentRequest], now_ms:
     if repair.error is None:
         return RepairRemoteSegmentResponse(is_running=not repair.is_done)
     is_shown = broker.authorization.may_on_cluster(request, AclOperation.DESCRIBE_CONFIGS)
-    message = repair.error.message if is_shown else None
+    message = f"{repair.error.message}. {repair.error.hint}".removesuffix(". ") if is_shown else None
     return RepairRemoteSegmentResponse(error_code=errors.KAFKA_STORAGE_ERROR, error_message=message)
 
 

@@ -7,7 +7,8 @@ offset again and again, as a follower does that refuses a batch. A damaged repli
 sync, because others would copy the damage, or miss what is gone. So as soon as another member is in sync, the broker
 reports the directory LOST for the replica (as `lost_replicas.py` does). The controller removes it from the in-sync set
 and elects another leader. Then the folder is set aside, with everything in it, and the replica copies from the new
-leader, beginning with an empty log. While no other replica is in sync, the damaged one stays in use.
+leader, beginning with an empty log. While no other replica is in sync, the damaged one stays in use; a
+tiered replica then removes the damaged segments whose records the store has (`tiering/partition.py`).
 
 A log that is shorter than a clean shutdown left it is worse, because followers would truncate theirs. It is reported as
 lost at once, and not served until then.
@@ -41,12 +42,13 @@ _ONLY_COPY: Final = "There is no other replica, so the log stays in use; `logctl
 
 
 class Damage(NamedTuple):
-    """Records that cannot be read, from `offset` up to `end_offset`."""
+    """Records that cannot be read, from `offset` up to `end_offset`. `is_gap`: they are missing behind `segment`."""
 
     offset: int
     end_offset: int
     description: str
     segment: Segment
+    is_gap: bool
 
     def is_in(self, log: Log) -> bool:
         """False once these records are deleted or truncated."""
@@ -79,6 +81,7 @@ class DamagedReplicas:
         self._node_id = node_id
         self._replicas = replicas
         self._log_event = log_event
+        self.on_found: Callable[[Replica], None] = lambda replica: None
         self._waiting: dict[Replica, dict[int, Damage]] = {}
         """Replicas that stay in use because no other replica is in sync, with their damage by offset."""
         self._reported: dict[Replica, DamageReport | None] = {}
@@ -103,13 +106,19 @@ class DamagedReplicas:
         if not description or segment is None:
             return
         offset = max(suspicion.offset, suspicion.base)
-        damage = Damage(offset, log.offset_behind_damage(segment, suspicion.position), description, segment)
+        end_offset = log.offset_behind_damage(segment, suspicion.position)
+        damage = Damage(offset, end_offset, description, segment, suspicion.position >= segment.size)
         known = self._waiting.setdefault(replica, {})
         if damage.is_in(log) and offset not in known:
             known[offset] = damage
             remedy = _COPIED_AGAIN if replica.size > 1 else _ONLY_COPY
             self._log_event("recovery", f"{log.name} is damaged at offset {offset}: {description}. {remedy}")
+            self.on_found(replica)
         self.tell()
+
+    def in_use(self, replica: Replica) -> list[Damage]:
+        """The damage of an open log that no other replica can replace, by offset."""
+        return [one for _, one in sorted(self._waiting.get(replica, {}).items()) if one.is_in(replica.log)]
 
     def check_sent(self, replica: Replica, offset: int, length_bytes: int) -> None:
         """Check batches that a follower fetches again and again. Raises DiskFault, WireError."""
@@ -177,5 +186,5 @@ class DamagedReplicas:
 
 
 def _report(replica: Replica, known: dict[int, Damage]) -> DamageReport:
-    offset, end_offset, description, _ = known[min(known)]
+    offset, end_offset, description, *_ = known[min(known)]
     return DamageReport(replica.topic_id, replica.partition, offset, end_offset, description, len(known))

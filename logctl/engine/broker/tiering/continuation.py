@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Final, cast
 
 from logctl.engine.broker.tiering import blocks
 from logctl.engine.broker.tiering.follower_restart import read_remote_part
-from logctl.engine.broker.tiering.segment_check import OtherRecords, StoredFile, differ
+from logctl.engine.broker.tiering.segment_check import OtherRecords, StoredFile
 from logctl.engine.broker.transactions.marker_writer import Marker, write_markers
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.log.epochs import LeaderEpochs
@@ -27,6 +27,7 @@ from logctl.engine.log.remote_part import RemotePart, set_aside_segments
 from logctl.engine.log.replay import replay_producers
 from logctl.tier import objects
 from logctl.tier.events import SegmentState
+from logctl.tier.other_records import differ
 from logctl.tier.store import ObjectDamaged
 from logctl.wire import records
 from logctl.wire.errors import WireError
@@ -161,6 +162,7 @@ class LogContinuation:
         self._has_job = False
         self._partition.wake()
         if isinstance(error, OtherRecords):
+            self._partition.uploader.note_conflict(error)
             self._release()
         self.fault.failed(error, self._tier.broker.clock())
 

@@ -7,7 +7,7 @@ be removed already. A `LocalCopy` is made on the broker's thread, and holds the 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from errno import EIO
+from errno import EIO, ENOENT
 from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -105,6 +105,9 @@ class LocalCopy:
         self._bounds: list[tuple[File, int, int | None, int | None]] = []
         """Of each file its size, and where to look for the segment's first and last batch if these lie within it."""
         for local, end_offset in log.segments_between(offset, segment.end_offset):
+            if _is_missing(local):
+                self.knows_producers = False
+                continue
             self._history.append((local.file(), local.size))
             if end_offset > segment.start_offset:
                 first = local.position_for(segment.start_offset) if local.base < segment.start_offset else None
@@ -151,6 +154,17 @@ class LocalCopy:
             IndexKind.LEADER_EPOCH: self._epochs,
             **({IndexKind.TRANSACTION: encode_aborted(aborted)} if aborted else {}),
         }
+
+
+def _is_missing(local: Segment) -> bool:
+    """Whether the segment's file was removed while it was not open. Raises DiskFault."""
+    try:
+        local.file()
+    except DiskFault as fault:
+        if fault.code != ENOENT:
+            raise
+        return True
+    return False
 
 
 def _position_of(offset: int, file: File, position: int, size: int, rest: Rest) -> int:

@@ -8,7 +8,7 @@ from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from logctl.engine.broker.tiering.local_copy import LocalCopy
-from logctl.engine.broker.tiering.segment_check import SegmentCheck
+from logctl.engine.broker.tiering.segment_check import OtherRecords, SegmentCheck
 from logctl.engine.log.disk import DiskFault
 
 if TYPE_CHECKING:
@@ -52,6 +52,8 @@ class ObjectChecks:
             tier.deletion.note_repair(check.segment)
         if check.repaired and error is None:
             tier.log_event(f"{check.repaired}. It was uploaded again from the local log of {partition.key.name}")
+        if isinstance(error, OtherRecords):
+            partition.uploader.note_conflict(error)
         done(error)
 
     def request(self, repair_id: int, segment: RemoteSegment) -> RequestedRepair:

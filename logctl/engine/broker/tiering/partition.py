@@ -2,7 +2,8 @@
 
 The leader uploads (`uploader.py`), applies the total retention, and marks remote segments for deletion. Every replica
 applies the local retention. It removes local segments only after it has itself read their records in the store, and
-repairs the objects first if necessary (`object_checks.py`).
+repairs the objects first if necessary (`object_checks.py`). A damaged segment that no other replica can replace is
+removed the same way, with all before it and whatever the local retention, so that the store serves its records.
 
 A remote segment is marked for deletion only when all in-sync replicas have reported a start offset above it. So no new
 leader needs it, and a leader that was replaced without noticing deletes nothing.
@@ -27,6 +28,7 @@ from logctl.tier.names import METADATA_TOPIC
 from logctl.tier.segment import RemotePartition
 
 if TYPE_CHECKING:
+    from logctl.engine.broker.partitions.damaged_replicas import Damage
     from logctl.engine.broker.partitions.replica import Replica
     from logctl.engine.broker.tiering.remote_log import RemotePiece
     from logctl.engine.broker.tiering.tiered_storage import TieredStorage
@@ -124,9 +126,6 @@ class TieredPartition:
             if self.uploads:
                 self.uploader.advance(known, now_ms)
             self._mark_for_deletion(known)
-        if not self.uploads:
-            self.removal_fault.forget()
-            return
         try:
             self._remove_local(now_ms)
         except DiskFault as fault:
@@ -154,7 +153,10 @@ class TieredPartition:
 
     def _remove_local(self, now_ms: int) -> None:
         log, remote = self.replica.log, self.remote
-        end_offset = log.locally_expired_end(self._wall.at(now_ms), min(self.replica.high_watermark, remote.end_offset))
+        up_to = min(self.replica.high_watermark, remote.end_offset)
+        end_offset = self._damaged_end(up_to)
+        if not end_offset and self.uploads:
+            end_offset = log.locally_expired_end(self._wall.at(now_ms), up_to)
         if end_offset <= log.local_start_offset or (remote.holes and not log.has_remote_mark):
             self.removal_fault.forget()
             return
@@ -166,6 +168,22 @@ class TieredPartition:
         elif not self._is_checking and not self.wait_for(self.removal_fault, now_ms):
             self._is_checking = True
             self._check(list(islice(remote.pieces(checked_end, end_offset), _CHECKED_AT_ONCE)), 0, remote.generation)
+
+    def _damaged_end(self, up_to: int) -> int:
+        """The end of the damaged local segments below `up_to` whose records the store has; 0 without such segments."""
+        end_offset = 0
+        for damage in self.tier.broker.replicas.damages.in_use(self.replica):
+            closed = self.replica.log.closed_segment_at(damage.segment.base)
+            if closed is None or closed[1] > up_to or self._has_same_gap(damage):
+                break
+            end_offset = closed[1]
+        return end_offset
+
+    def _has_same_gap(self, damage: Damage) -> bool:
+        """Whether the segment before a gap was uploaded when the gap was already there."""
+        stored = (piece.segment for piece in self.remote.pieces(damage.end_offset - 1, damage.end_offset))
+        local = damage.segment.base, damage.segment.size
+        return damage.is_gap and any(one is None or (one.start_offset, one.size_bytes) == local for one in stored)
 
     def _remove_checked(self, end_offset: int, now_ms: int) -> None:
         broker, log = self.tier.broker, self.replica.log

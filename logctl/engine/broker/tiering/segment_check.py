@@ -23,17 +23,15 @@ from logctl.errors import OperationFailed
 from logctl.tier import objects
 from logctl.tier.names import VERIFY_COMMAND
 from logctl.tier.objects import IndexKind, TransformedSegment
+from logctl.tier.other_records import differ, remedy
 from logctl.tier.store import ObjectDamaged, ObjectMissing
 from logctl.wire.checksum import crc32c
 
 if TYPE_CHECKING:
     from logctl.engine.broker.jobs import Rest
-    from logctl.engine.log.scan import Header
     from logctl.tier.segment import RemoteSegment
     from logctl.tier.store import ObjectStore
 
-_DELETE_HORIZON: Final = 0x40
-"""The attribute of a batch that compaction has rewritten."""
 _NO_COPY_HINT: Final = (
     f"Run {VERIFY_COMMAND} with --repair, which asks every replica for the segment. If no replica has it, restore the "
     "object from a backup, or give up its records with `logctl topic trim`"
@@ -44,20 +42,12 @@ class OtherRecords(OperationFailed):
     """The log has lost records, and took new ones at their offsets while the store still had the old."""
 
     def __init__(self, store: ObjectStore, segment: RemoteSegment, offset: int) -> None:
-        topic = segment.partition.topic
+        self.segment = segment
         super().__init__(
             f"The object {objects.key_of(segment, objects.LOG)} in {store.url} has other records than the log of "
             f"{segment.partition.name} at offset {offset}; both are kept",
-            f"Save the stored records with `logctl tier restore {topic} --tier URL --as NAME`. Then run `logctl tier "
-            f"disable {topic} --delete`, wait until the objects are deleted, and run `logctl tier enable {topic}`",
+            remedy(segment.partition.topic),
         )
-
-
-def differ(one: Header, other: Header) -> bool:
-    """Whether two sound batches with a common offset have other records. Compaction, before the topic was tiered, may
-    have left fewer records in one of them; it keeps a batch's offsets."""
-    is_compacted = any(header[12] <= header[6] or header[5] & _DELETE_HORIZON for header in (one, other))
-    return (one[0], one[6]) != (other[0], other[6]) or (one[4] != other[4] and not is_compacted)
 
 
 class StoredFile:

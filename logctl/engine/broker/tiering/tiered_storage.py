@@ -99,6 +99,7 @@ class TieredStorage:
         self._round_ms = 0
         self._create_ms = 0
         self._moved_starts: dict[Replica, None] = {}
+        broker.replicas.damages.on_found = self._damage_found
         self.reader.follow(image.topics.get(METADATA_TOPIC))
         for replica in filter(self._is_tiered, broker.replicas):
             self.partition_of(replica).continuation.begin()
@@ -158,6 +159,10 @@ class TieredStorage:
         known = self.reader.segments_of(partition)
         if known is not None and self.deletion.concerns(known):
             self.deletion.wake()
+
+    def _damage_found(self, replica: Replica) -> None:
+        if self._is_tiered(replica):
+            self.wake(replica)
 
     def _begin_round(self) -> None:
         self._round_ms = 0

@@ -4,7 +4,8 @@
 
 Each step begins when the one before is seen to be complete. A failed put is repeated under the same segment id, so a
 bucket that is away for hours leaves one unfinished segment. Only records below the last stable offset are uploaded,
-and only once the scrub has checked the log's abort index.
+and only once the scrub has checked the log's abort index. A log that is known to have other records than the store
+uploads nothing, so that the store does not get segments of two logs.
 """
 
 from __future__ import annotations
@@ -24,6 +25,7 @@ from logctl.tier.segment import RemoteSegment
 if TYPE_CHECKING:
     from logctl.engine.broker.jobs import PooledJob, Rest
     from logctl.engine.broker.tiering.partition import TieredPartition
+    from logctl.engine.broker.tiering.segment_check import OtherRecords
     from logctl.engine.log.log import Log
     from logctl.engine.log.segment import Segment
     from logctl.errors import LogctlError
@@ -50,6 +52,8 @@ class Uploader:
         """The log that the current segment is from, and its count of truncations."""
         self._job: PooledJob[Any] | None = None
         self._upload: _Upload | None = None
+        self._conflict: tuple[OtherRecords, Log, int] | None = None
+        """With the log that it is about, and its count of truncations."""
 
     @property
     def segment_id(self) -> bytes | None:
@@ -77,13 +81,28 @@ class Uploader:
             self.cancel()  # another leader has taken it for abandoned
         if self._upload is not None:
             self._job = self._tier.uploads.submit(partial(self._put, self._upload), self._uploaded, self._failed)
-        elif (due := self._next_segment(now_ms)) is not None:
+        elif (due := self._next_segment(now_ms)) is None:
+            self.stop()
+        elif (conflict := self._open_conflict(known)) is not None:
+            self.fault.failed(conflict, now_ms)
+        else:
             log = self._partition.replica.log
             export, self._source = log.export(*due), (log, log.cut_count)
             self.waiting_since_ms = now_ms if self.waiting_since_ms < 0 else self.waiting_since_ms
             self._job = self._tier.uploads.submit(export.inspect, partial(self._inspected, export), self._failed)
-        else:
-            self.stop()
+
+    def note_conflict(self, error: OtherRecords) -> None:
+        """Begin no upload until the contradicting segment is deleted, or the log is truncated."""
+        if (replica := self._partition.replica).awake:
+            self._conflict = error, replica.log, replica.log.cut_count
+
+    def _open_conflict(self, known: PartitionSegments) -> OtherRecords | None:
+        if self._conflict is not None:
+            error, log, cut_count = self._conflict
+            if log is self._partition.replica.log and log.cut_count == cut_count and known.is_finished(error.segment):
+                return error
+        self._conflict = None
+        return None
 
     def stop(self) -> None:
         """This replica has nothing to upload."""
