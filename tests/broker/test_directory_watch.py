@@ -148,3 +148,16 @@ def test_a_reopening_reports_a_log_that_has_gone_before_any_checkpoint(disk):
     node.restart()
     [lost] = node.ask(DescribeDamageRequest(), 0).partitions
     assert (lost.topic, lost.end_offset, lost.is_lost) == ("orders", 1, True)
+
+
+def test_an_only_log_that_is_shorter_than_its_clean_stop_left_it_is_reported(disk):
+    node = started(disk)
+    segment = f"/data/node-1/orders-0/{0:020d}.log"
+    first_batch_bytes = disk.file_size(segment)
+    append(node)
+    node.parts.close()
+    disk.open(segment).truncate(first_batch_bytes)
+    node.crash()
+    assert node.broker.replicas.get("orders", 0).log.end_offset == 1
+    [lost] = node.ask(DescribeDamageRequest(), 0).partitions
+    assert (lost.offset, lost.end_offset, lost.is_lost) == (1, 2, True)

@@ -36,7 +36,8 @@ class LogDamage(NamedTuple):
     @property
     def sentence(self) -> str:
         if self.is_lost:
-            return f"the only replica has lost its records below offset {self.end_offset}: {self.description}"
+            offsets = f"from offset {self.offset} to {self.end_offset - 1}"
+            return f"the only replica has lost its records {offsets}: {self.description}"
         state = "was set aside after damage" if self.is_replaced else "is damaged"
         more = f" and in {counted(self.places - 1, 'later place')}" if self.places > 1 else ""
         return f"the replica {state} at offset {self.offset}{more}: {self.description}"
@@ -45,7 +46,7 @@ class LogDamage(NamedTuple):
     def hint(self) -> str:
         if self.is_lost:
             return (
-                "the partition's offsets begin again at 0: move its consumer groups with `logctl group reset`, or stop "
+                "new records get these offsets again: move the consumer groups with `logctl group reset`, or stop "
                 "the node and restore the folder from a backup. This finding ends with the node's next start"
             )
         if self.is_replaced:

@@ -138,14 +138,20 @@ class DamagedReplicas:
         """A log has no folder. Report its records as lost if it had some, and there is no other copy."""
         end_offset = max(directory.recovery_point(place), directory.high_watermark(place))
         start_offset = directory.start_offset(place) or 0
-        if end_offset <= start_offset or len(partition.replicas) > 1:
-            return
-        if not self._replicas.config_of(topic.name).remote_storage_enable:
-            missing = f"the folder {directory.path_of(place)} is missing"
-            report = DamageReport(topic.topic_id, place.partition, start_offset, end_offset, missing, 1, is_lost=True)
-            self._replaced.append(report)
-            lost = f"{place.folder} has lost its records below offset {end_offset}"
-            self._log_event("recovery", f"{lost}: {missing}. The log begins again at offset 0")
+        if end_offset > start_offset and len(partition.replicas) == 1:
+            self._note_loss(topic.topic_id, place, 0, end_offset, f"the folder {directory.path_of(place)} is missing")
+
+    def check_end(self, replica: Replica, log: Log, place: LogPosition, directory: LogDir) -> None:
+        """Report the loss if the only copy of a log, just opened, ends below what was flushed."""
+        if log.written_end < (end_offset := directory.recovery_point(place)):
+            self._note_loss(replica.topic_id, place, log.written_end, end_offset, f"the end of {log.path} is missing")
+
+    def _note_loss(self, topic_id: bytes, place: LogPosition, offset: int, end_offset: int, reason: str) -> None:
+        """A tiered log continues behind its remote segments, and reports that itself."""
+        if not self._replicas.config_of(place.topic).remote_storage_enable:
+            self._replaced.append(DamageReport(topic_id, place.partition, offset, end_offset, reason, 1, is_lost=True))
+            lost = f"{place.folder} has lost its records from offset {offset} to {end_offset - 1}"
+            self._log_event("recovery", f"{lost}: {reason}. New records get these offsets again")
 
     def found_short(self, replica: Replica) -> None:
         """Its log was opened late, and lacks records."""

@@ -333,8 +333,10 @@ class ReplicaManager:
                 replica.closed_at,
                 takes_back=takes_back,
             )
-            if replica.size == 1 and location.directory.lower(location.place, log.written_end):
-                location.directory.save_corrections()
+            if replica.size == 1:
+                self.damages.check_end(replica, log, location.place, location.directory)
+                if location.directory.lower(location.place, log.written_end):
+                    location.directory.save_corrections()
             if location.directory.is_cut_short(location.place, log.written_end):
                 log.close(clean=False)
                 self.damages.found_short(replica)
