@@ -161,3 +161,10 @@ def test_an_only_log_that_is_shorter_than_its_clean_stop_left_it_is_reported(dis
     assert node.broker.replicas.get("orders", 0).log.end_offset == 1
     [lost] = node.ask(DescribeDamageRequest(), 0).partitions
     assert (lost.offset, lost.end_offset, lost.is_lost) == (1, 2, True)
+
+
+def test_a_failed_metadata_log_closes_the_replicas_in_its_directory(disk):
+    node = started(disk)
+    node.parts.metadata.on_flush_failed(DiskFault("Writing", "/data/node-1/__cluster_metadata-0/x", errno.EIO))
+    node.pass_time(0)
+    assert node.broker.replicas.get("orders", 0).fenced

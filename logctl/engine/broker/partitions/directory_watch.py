@@ -112,9 +112,8 @@ class DirectoryWatch:
         if self.next_deadline_ms() is None:
             return
         home, fault = self.directories[0], self._broker.metadata.log.failed
-        if fault is not None and not home.failed:  # it holds no partitions
-            home.close(fault)
-            self._broker.log_event("disk", f"The metadata log cannot be written: {fault.message}. {fault.hint}".strip())
+        if fault is not None:
+            self._broker.replicas.fail(home, fault)
         if not self._has_closed and self._is_any_closed():
             self._has_closed = True
             self._probe_ms = now_ms + self._next_pause_ms(now_ms)
