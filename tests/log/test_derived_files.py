@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 from collections.abc import Callable
 from pathlib import Path
 
@@ -9,8 +10,8 @@ import pytest
 from support.compaction import clean, committed, markers
 from support.logs import NOW, batch, marker, numbered, real_log
 
-from logctl.engine.log import abort_replay
-from logctl.engine.log.disk import RealDisk
+from logctl.engine.log import abort_replay, transaction_index
+from logctl.engine.log.disk import DiskFault, RealDisk
 from logctl.engine.log.log import CLIENT, COORDINATOR, Log, LogConfig
 from logctl.engine.log.scrub import Scrub, SegmentFindings
 
@@ -53,7 +54,7 @@ def scrub(log: Log) -> list[SegmentFindings]:
     findings = [step for step in running.steps() if isinstance(step, SegmentFindings)]
     for segment, found in zip(log.segments, findings, strict=True):
         log.repair(segment, found)
-    log.end_scrub(running.epoch_ranges)
+    assert log.end_scrub(running.epoch_ranges, 7, is_replicated=False) is None
     return findings
 
 
@@ -215,3 +216,55 @@ def test_an_older_snapshot_does_not_reopen_a_transaction_that_compaction_removed
         path.unlink()
     (Path(log.path) / f"{1:020}.snapshot").write_bytes(older)
     assert real_log(tmp_path, config=config).producers.first_unstable_offset is None
+
+
+def remove_indexes(folder: Path) -> dict[str, bytes]:
+    """Returns the abort indexes that were there."""
+    before = {path.name: path.read_bytes() for path in folder.glob("*.txnindex")}
+    for path in folder.glob("*index"):
+        path.unlink()
+    return before
+
+
+@pytest.mark.parametrize("has_snapshots", [True, False])
+@pytest.mark.parametrize("use", ["open", "crash", "read", "truncate", "read after a removal while open"])
+def test_no_offset_index_returns_without_its_abort_index(folder: Path, use: str, has_snapshots: bool) -> None:
+    """Apache Kafka rebuilds an abort index only where the offset index is missing."""
+    opened_before = reopened(folder) if "while open" in use else None
+    before = remove_indexes(folder)
+    for path in () if has_snapshots else folder.glob("*.snapshot"):
+        path.unlink()
+    log = opened_before or real_log(folder.parent, config=CONFIG, clean=use != "crash", recovery_point=40)
+    if use == "truncate":
+        log.truncate_to(log.segments[1].base - 1)
+    for segment in log.segments if "read" in use else ():
+        segment.position_for(segment.base)
+    log.close(clean=True)
+    indexed = [path.with_suffix(".txnindex") for path in folder.glob("*.index")]
+    assert indexed
+    for path in indexed:
+        expected = [one for one in transaction_index.decode(before.get(path.name, b"")) if one[2] < log.end_offset]
+        assert transaction_index.load(RealDisk(), str(path)) == expected
+
+
+def test_a_small_log_gets_its_abort_index_back(tmp_path: Path) -> None:
+    log = real_log(tmp_path)
+    transaction(log, 0, commit=False)
+    log.close(clean=True)
+    before = remove_indexes(Path(log.path))
+    assert real_log(tmp_path).had_abort_index
+    assert remove_indexes(Path(log.path)) == before
+
+
+def test_the_scrub_writes_no_offset_index_after_a_failed_abort_index(
+    folder: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def fail(disk: RealDisk, path: str, entries: object) -> None:
+        raise DiskFault("write", path, errno.ENOSPC)
+
+    log = reopened(folder)
+    remove_indexes(folder)
+    monkeypatch.setattr(transaction_index, "rewrite", fail)
+    found = next(step for step in Scrub(log.scrub_plan()).steps() if isinstance(step, SegmentFindings))
+    log.repair(log.segments[0], found)
+    assert not list(folder.glob("*index"))

@@ -9,14 +9,17 @@ compaction, or by damage. There the stored entry is kept, provided that the rema
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from logctl.engine.log.disk import File
+from logctl.engine.log.producers import NO_OFFSET, ProducerStates
 from logctl.engine.log.scan import Header, Scanner
-from logctl.engine.log.segment import Segment
 from logctl.engine.log.transaction_index import AbortedTransaction
 from logctl.wire import records
 from logctl.wire.errors import WireError
+
+if TYPE_CHECKING:
+    from logctl.engine.log.segment import Segment
 
 _MARKER_SEARCH_BYTES: Final = 4 << 20
 """How far one fetch reads behind its own records, on the thread that serves requests."""
@@ -113,6 +116,18 @@ def aborted_in_range(segments: Sequence[Segment], position: int, length_bytes: i
             break
         position, range_end = 0, range_end - segment.size
     return None if undecided else sorted(found, key=lambda entry: entry[1])
+
+
+def open_transactions(producers: ProducerStates | None) -> dict[int, int] | None:
+    """Producer id -> first offset of its open transaction; None if the producers are not known."""
+    if producers is None:
+        return None
+    return {key: state.transaction_start for key, state in producers.items() if state.transaction_start != NO_OFFSET}
+
+
+def is_abort_marker(file: File, position: int, header: Header) -> bool:
+    """Raises DiskFault."""
+    return bool(header[5] & records.CONTROL and _aborts(file, position, header))
 
 
 def _aborts(file: File, position: int, header: Header) -> bool | None:

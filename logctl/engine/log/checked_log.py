@@ -11,11 +11,11 @@ from __future__ import annotations
 
 import errno
 from contextlib import suppress
-from itertools import pairwise
 
 from logctl.engine.log import transaction_index
 from logctl.engine.log.abort_replay import aborted_in_range
 from logctl.engine.log.disk import DiskFault
+from logctl.engine.log.epoch_check import judge
 from logctl.engine.log.epochs import FILE_NAME as EPOCHS_FILE
 from logctl.engine.log.epochs import EpochRange, LeaderEpochs
 from logctl.engine.log.gaps import Gaps
@@ -107,11 +107,14 @@ class CheckedLog(RetainedLog):
         try:
             offset = self._history.end_at(segment, position) if offset < 0 else offset
             scanner = Scanner(segment.file(), position, segment.size, next_offset=offset)
-            next(iter(scanner), None)
+            _, header = next(iter(scanner), (0, None))
         except DiskFault as fault:
             if fault.code != errno.EIO:
                 raise
             return fault.message
+        if header and (header[2], header[0], header[0] + header[6]) == self.epochs.disputed_batch:
+            place = f"position {position} of {segment.path('.log')}"
+            return f"the leader epoch {header[2]} of the record batch at {place} contradicts the log's other epochs"
         if scanner.damage:
             return f"{scanner.damage} at position {scanner.position} of {segment.path('.log')}"
         if segment is self._active or position < segment.size:
@@ -145,21 +148,34 @@ class CheckedLog(RetainedLog):
     def repair(self, segment: Segment, found: SegmentFindings) -> None:
         """Replace the derived files of a segment that has not been truncated or replaced since the scrub began.
         Nothing may be staged if `found` has an index. `notes` reports each repair, and each failure to write."""
-        self._take_aborted(segment, found.aborted)
+        has_abort_index = self._take_aborted(segment, found.aborted)
         try:
-            if found.new_index is not None:
+            if found.new_index is not None and has_abort_index:  # see `lost_abort_index.py`
                 self._replace_index(segment, found.new_index)
             if found.snapshot is not None:
                 self._snapshots.replace_lost(*found.snapshot)
         except DiskFault as fault:
             self._note_failed_repair(fault)
 
-    def end_scrub(self, ranges: list[EpochRange]) -> None:
-        """`repair` has had every segment. Correct the leader epochs if the batches contradict them."""
+    def end_scrub(self, ranges: list[EpochRange], leader_epoch: int, *, is_replicated: bool) -> Suspicion | None:
+        """`repair` has had every segment. Rebuild wrong leader epochs, or return the batch whose epoch is damaged.
+
+        Where either may be wrong, a replicated log is damaged. The only copy follows its batches, as any later replica
+        will. `leader_epoch`: the partition's current epoch. Raises DiskFault, WireError.
+        """
         self._history.checked_from = 0
-        are_ordered = all(before[0] < after[0] for before, after in pairwise(ranges))  # no checksum covers them
-        if not are_ordered or self.epochs.agrees_with(ranges, self.start_offset):
-            return
+        batch, is_checkpoint_wrong = judge(self._history, ranges, self.epochs, self.start_offset, leader_epoch)
+        if batch and not is_replicated and (is_checkpoint_wrong or self.epochs.agrees_with([batch], self.start_offset)):
+            batch = None
+        self.epochs.disputed_batch, self.epochs.is_doubted = batch, batch is not None
+        if batch is not None:
+            segment, position = self._history.locate(batch[1])
+            return Suspicion(segment.base, position, batch[1])
+        if is_checkpoint_wrong:
+            self._rebuild_epochs([one for one in ranges if one[2] >= self.start_offset])
+        return None
+
+    def _rebuild_epochs(self, ranges: list[EpochRange]) -> None:
         old = self.epochs.entries
         epochs = LeaderEpochs(entry for entry in old if entry[0] <= ranges[0][0] and entry[1] < ranges[0][1])
         later = [entry for entry in old if entry[0] > ranges[-1][0] and entry[1] > ranges[-1][2]]
@@ -169,7 +185,8 @@ class CheckedLog(RetainedLog):
         self.epochs.entries, self.epochs.dirty, self._last_epoch = epochs.entries, True, epochs.latest
         self.notes.append(f"{self.path}/{EPOCHS_FILE} did not match the record batches and was rebuilt")
 
-    def _take_aborted(self, segment: Segment, derived: list[AbortedTransaction]) -> None:
+    def _take_aborted(self, segment: Segment, derived: list[AbortedTransaction]) -> bool:
+        """Returns whether the file has these entries now."""
         checked_from, path = self._history.checked_from, segment.path(".txnindex")
         entries = [entry for entry in derived if entry.last_offset < checked_from]
         entries += segment.aborted.ended_from(checked_from) if segment.aborted is not None else ()
@@ -181,6 +198,8 @@ class CheckedLog(RetainedLog):
                 self.notes.append(f"{path} {'did not match its segment' if stored else 'was missing'} and was rebuilt")
         except DiskFault as fault:
             self._note_failed_repair(fault)
+            return False
+        return True
 
     def _replace_index(self, segment: Segment, rebuilt: GrowingIndex) -> None:
         was_sealed, segment.growing = segment.growing is None, rebuilt

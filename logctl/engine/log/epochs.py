@@ -1,7 +1,7 @@
 """The start offset of each leader epoch, by which the common part of diverged logs is found (KIP-101, KIP-279).
 
-`leader-epoch-checkpoint` holds the entries in the text format of checkpoints.py. It only saves reading the batches,
-which have the same information.
+`leader-epoch-checkpoint` holds the entries in the text format of checkpoints.py. The batches have the same
+information; `epoch_check.py` decides when the two disagree.
 """
 
 from __future__ import annotations
@@ -22,11 +22,15 @@ EpochRange = tuple[int, int, int]
 class LeaderEpochs:
     """(epoch, start offset) in rising order of both. `dirty`: changed since `encode` was last written durably."""
 
-    __slots__ = ("dirty", "entries")
+    __slots__ = ("dirty", "disputed_batch", "entries", "is_doubted")
 
     def __init__(self, entries: Iterable[tuple[int, int]] = ()) -> None:
         self.entries: list[tuple[int, int]] = list(entries)
         self.dirty = False
+        self.is_doubted = False
+        """The entries may be wrong: a batch or the partition's epoch contradicts them, and no scrub has cleared it."""
+        self.disputed_batch: EpochRange | None = None
+        """The batch that the last scrub has found damaged in its epoch."""
 
     @classmethod
     def decode(cls, data: bytes) -> LeaderEpochs:

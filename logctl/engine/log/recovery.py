@@ -17,7 +17,8 @@ A wrong checksum below the recovery point ends no log: the scrub reports that ba
 Indexes behind the recovery point are rebuilt on the way. Producers come from the newest snapshot not ahead of the
 log's end and the headers behind it; leader epochs from their checkpoint and the same headers. Any of these small
 files may be missing or damaged: they are set aside and the log is read instead. Then the recovered files are flushed,
-so that everything in the log is durable. The derived files of older segments are left to the scrub (`scrub.py`).
+so that everything in the log is durable. The derived files of older segments are left to the scrub (`scrub.py`),
+and so is an epoch checkpoint that only one batch contradicts (`epoch_check.py`).
 
 A log whose first segment has no index entry yet is read as a whole anyway, so it may lack index files and snapshots.
 """
@@ -32,6 +33,7 @@ from logctl.engine.log import transaction_index as aborted_transactions
 from logctl.engine.log.checkpoints import set_aside
 from logctl.engine.log.config import LogConfig
 from logctl.engine.log.directory import METADATA_FILE
+from logctl.engine.log.epoch_check import MAX_EPOCH, judge, read_ranges
 from logctl.engine.log.epochs import FILE_NAME as EPOCHS_FILE
 from logctl.engine.log.epochs import LeaderEpochs
 from logctl.engine.log.first_copy import FirstCopy
@@ -91,6 +93,7 @@ class Recovery:
         self._gaps = Gaps(self._disk, path, compacts=config.compacts)
         self._touched: list[Segment] = []
         self._flushed_end = 0
+        self._has_restored_aborts = False
         self._names: list[str] = []
         """The files that the folder had before any segment was read."""
 
@@ -122,7 +125,7 @@ class Recovery:
             names = self._disk.listdir(self._path)
         history = LogSegments(segments, self._notes)
         history.checked_from = end_offset
-        history.had_abort_index = any(name.endswith(".txnindex") for name in names)
+        history.had_abort_index = self._has_restored_aborts or any(name.endswith(".txnindex") for name in names)
         marked = remote_part.marked_start_offset(self._disk, self._path) if remote_part.MARK in names else None
         lowest_start = (marked or 0) if self._config.remote_storage_enable else segments[0].base
         start_offset = max(lowest_start, log_start_offset or 0)
@@ -253,6 +256,9 @@ class Recovery:
         is_loaded = segment.base < verified_from and not is_unindexed and segment.load_index()
         if not is_loaded:
             segment.begin()
+            if segment.base < verified_from and segment.restore_abort_index(verified_from):
+                self._notes.append(f"{segment.path('.txnindex')} was missing and was rebuilt")
+                self._has_restored_aborts = True
         scanner = segment.scan_from(verified_from, check_from=self._flushed_end)
         index = segment.growing
         assert index is not None
@@ -370,10 +376,15 @@ def _end_compacted_transactions(found: RecoveredLog) -> None:
 
 
 def _check_last_epochs(epochs: LeaderEpochs, found: RecoveredLog, verified_from: int) -> None:
-    """Compare the last entries, by which followers truncate their logs, with the batches. Raises ValueError."""
+    """Compare the last entries, by which followers truncate their logs, with the batches. Raises ValueError if the
+    checkpoint is wrong for certain."""
     starts = [start for _, start in epochs.entries]
     first = max(found.start_offset, found.history.bases[0], min([*starts, verified_from - 1]))
     offsets = {verified_from - 1, *(start - back for start in starts[1:][-_CHECKED_EPOCHS:] for back in (0, 1))}
     located = (found.history.epoch_range_at(offset) for offset in sorted(offsets) if first <= offset < verified_from)
-    if not epochs.agrees_with((batch for batch in located if batch is not None and batch[2] < verified_from), first):
+    if epochs.agrees_with((batch for batch in located if batch is not None and batch[2] < verified_from), first):
+        return
+    verdict = judge(found.history, read_ranges(found.history, verified_from), epochs, first, MAX_EPOCH)
+    if verdict.is_checkpoint_wrong and verdict.batch is None:
         raise ValueError("the record batches have other epochs")
+    epochs.is_doubted = True

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from logctl.engine.log.disk import File
-from logctl.engine.log.epochs import LeaderEpochs
+from logctl.engine.log.epochs import UNDEFINED, LeaderEpochs
 from logctl.engine.log.producers import CompletedTransaction, ProducerStates
 from logctl.engine.log.scan import Header, Scanner
 from logctl.engine.log.segments import LogSegments
@@ -33,6 +33,7 @@ def replay(
             last_offset = header[0] + header[6]
             if header[2] != latest and last_offset >= epochs_from:
                 latest = header[2]
+                epochs.is_doubted |= latest != UNDEFINED and latest < epochs.at(header[0] - 1)
                 epochs.assign(latest, header[0])
             if last_offset >= from_offset and header[9] >= 0:
                 completed = _apply(producers, file, at, header)

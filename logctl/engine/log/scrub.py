@@ -12,14 +12,15 @@ from collections.abc import Callable, Generator, Iterator, Mapping
 from typing import Final, NamedTuple
 
 from logctl.engine.log import index, producer_snapshot, transaction_index
-from logctl.engine.log.abort_replay import AbortReplay
+from logctl.engine.log.abort_replay import AbortReplay, open_transactions
 from logctl.engine.log.disk import Disk, DiskFault, File
+from logctl.engine.log.epoch_check import add_batch
 from logctl.engine.log.epochs import FILE_NAME as EPOCHS_FILE
 from logctl.engine.log.epochs import EpochRange, LeaderEpochs
 from logctl.engine.log.gaps import Gaps, segment_bases
 from logctl.engine.log.index import GrowingIndex
 from logctl.engine.log.index_check import IndexCheck
-from logctl.engine.log.producers import NO_OFFSET, ProducerStates
+from logctl.engine.log.producers import ProducerStates
 from logctl.engine.log.replay import replay_producers
 from logctl.engine.log.scan import Scanner, next_sound_batch
 from logctl.engine.log.segment import OpenFiles, Segment
@@ -95,18 +96,18 @@ class Scrub:
             return  # a replica that is new, or comes back empty
         first, *later = sizes
         self._producers = self._read_snapshot(first)
-        self._aborts = AbortReplay(first, None if self.plan.compacts else _open_transactions(self._producers))
+        self._aborts = AbortReplay(first, None if self.plan.compacts else open_transactions(self._producers))
         for base, following in zip(sizes, [*later, None], strict=True):
             yield (yield from self._segment(base, sizes[base], following))
 
-    def has_right_epoch_file(self, start_offset: int) -> bool:
+    def has_right_epochs(self, start_offset: int, leader_epoch: int) -> bool:
         """After the last step, of a log that is not open. Raises DiskFault."""
         path = f"{self.plan.path}/{EPOCHS_FILE}"
         try:
             epochs = LeaderEpochs.decode(self._disk.read_file(path) if self._disk.exists(path) else b"")
         except ValueError:
             epochs = LeaderEpochs()
-        return epochs.agrees_with(self.epoch_ranges, start_offset)
+        return epochs.latest <= leader_epoch and epochs.agrees_with(self.epoch_ranges, start_offset)
 
     def _segment(self, base: int, size: int, following: int | None) -> Generator[int, None, SegmentFindings]:
         stored = transaction_index.content(self._disk, self._path(base, ".txnindex"))
@@ -146,7 +147,7 @@ class Scrub:
                 for at, header in batches:
                     check.add(at, header)
                     self._aborts.add(file, at, header)
-                    self._add_epoch(header[2], header[0], header[0] + header[6])
+                    add_batch(self.epoch_ranges, header[2], header[0], header[0] + header[6])
                 read_bytes, position, offset = scanner.position - position, scanner.position, scanner.next_offset
                 yield max(read_bytes, len(batches) * _LEAST_BATCH_BYTES)
         except DiskFault as fault:
@@ -168,12 +169,6 @@ class Scrub:
         if following is None:
             return self.plan.end_offset > end.offset
         return following < end.offset or bool(self._gaps.loss(end.base, end.offset, following))
-
-    def _add_epoch(self, epoch: int, first_offset: int, last_offset: int) -> None:
-        ranges = self.epoch_ranges
-        if ranges and ranges[-1][0] == epoch:
-            first_offset = ranges.pop()[1]
-        ranges.append((epoch, first_offset, last_offset))
 
     def _lost_snapshot(self, base: int, size: int, following: int, *, is_readable: bool) -> tuple[int, bytes] | None:
         """Compaction removes batches that a snapshot has recorded, so only other logs get a new snapshot."""
@@ -202,9 +197,3 @@ class Scrub:
 
     def _path(self, base: int, suffix: str) -> str:
         return f"{self.plan.path}/{base:020d}{suffix}"
-
-
-def _open_transactions(producers: ProducerStates | None) -> dict[int, int] | None:
-    if producers is None:
-        return None
-    return {key: state.transaction_start for key, state in producers.items() if state.transaction_start != NO_OFFSET}

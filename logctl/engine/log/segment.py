@@ -26,6 +26,7 @@ from logctl.engine.log import index
 from logctl.engine.log.checkpoints import set_aside
 from logctl.engine.log.descriptors import DescriptorBudget
 from logctl.engine.log.disk import Disk, File, RealDisk, RealFile
+from logctl.engine.log.lost_abort_index import restore_abort_index
 from logctl.engine.log.scan import Scanner
 from logctl.engine.log.transaction_index import AbortedTransaction, LoadedIndex
 from logctl.wire.errors import WireError
@@ -238,6 +239,7 @@ class Segment:
         Returns the offset behind the last batch. The segment is open for writing afterwards.
         """
         if self.growing is None and not self.load_index():
+            self.restore_abort_index(offset)
             self.begin()
         self.size = self.staged_size = position
         if self._unstamped_from is not None:
@@ -255,8 +257,14 @@ class Segment:
 
     def rebuild_index(self) -> None:
         """Write a sealed segment's index files anew from its batches. Durable on return. Raises DiskFault."""
+        self.restore_abort_index()
         self.reindex()
         self.seal_as(*self.index_paths())
+
+    def restore_abort_index(self, end_offset: int = 1 << 63) -> bool:
+        """See `lost_abort_index.py`; call it before lost index files are written again. Raises DiskFault."""
+        directory = self._path.rpartition("/")[0]
+        return self.size > 0 and restore_abort_index(self._files.disk, directory, self.base, self.file(), end_offset)
 
     def seal_as(self, path: str, time_path: str) -> None:
         """No more batches will come: write the index files as a whole, durably, under these names. Raises DiskFault."""

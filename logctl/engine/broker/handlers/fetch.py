@@ -252,6 +252,8 @@ class Fetching:
         if asked.last_fetched_epoch >= 0:
             diverging = _diverging(replica, asked.last_fetched_epoch, asked.fetch_offset)
             if diverging is not None:
+                if replica.log.epochs.is_doubted and self.follower in replica.isr:
+                    raise WireError(errors.NOT_LEADER_OR_FOLLOWER)  # or the next leader truncates acknowledged records
                 return _partition_data(replica, asked.partition, replica.last_stable_offset, None, None, diverging)
         if self.follower != _NOT_A_REPLICA:
             return self._read_to_copy(wanted, replica)

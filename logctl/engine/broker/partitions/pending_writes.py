@@ -46,6 +46,7 @@ class Appends:
 
     `owners` holds, for each log that may be flushed, the function to call when its flushed end has moved.
     `fenced`: logs that accept no more appends, and whose directory the server has not closed yet.
+    `doubted`: replicas whose leader epochs may be wrong, until the scrubber has taken them.
     """
 
     def __init__(self, wall: WallClock | None = None) -> None:
@@ -55,6 +56,7 @@ class Appends:
         self.dirty: set[Log] = set()
         self.owners: dict[Log, Callable[[], None]] = {}
         self.fenced: list[Log] = []
+        self.doubted: dict[Replica, None] = {}
         self._note_fenced = self.fenced.append
         self.traffic: TrafficByTopic | None = None
         """None without a metrics endpoint."""

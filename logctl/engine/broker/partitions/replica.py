@@ -161,6 +161,7 @@ class Replica(WatchKey):
         committed = max(log.local_start_offset, min(self.known_mark, own_end))
         self.high_watermark = own_end if self.size == 1 else committed
         self.epoch_start = log.end_offset
+        self._check_epochs()
         if self.followers is not None:
             log.begin_epoch(self.leader_epoch)
         if self.size > 1:
@@ -183,6 +184,7 @@ class Replica(WatchKey):
         begins = self.leader_id != leader_id or self.leader_epoch != partition.leader_epoch
         self.leader_id, self.leader_epoch = leader_id, partition.leader_epoch
         self.isr, self.size = partition.isr, len(partition.replicas)
+        self._check_epochs()
         if begins:
             self._begin_reign()
         if self.refusal != errors.KAFKA_STORAGE_ERROR and not self.is_held:
@@ -216,10 +218,20 @@ class Replica(WatchKey):
             self.followers, self.leader_high_watermark = None, UNKNOWN
         self.leader_id, self.leader_epoch, self.is_held = partition.leader, partition.leader_epoch, False
         self.isr, self.size = partition.isr, len(partition.replicas)
+        self._check_epochs()
         if self.refusal != errors.KAFKA_STORAGE_ERROR:
             self.refusal = errors.NOT_LEADER_OR_FOLLOWER
         self._fail_pending(errors.NOT_LEADER_OR_FOLLOWER)
         self._waiting.stir(self)
+
+    def _check_epochs(self) -> None:
+        """Have the log scrubbed at once if recovery or the partition's epoch contradicts its leader epochs."""
+        if not self.awake:
+            return
+        epochs = self.log.epochs
+        epochs.is_doubted |= self.size > 1 and 0 <= self.leader_epoch < epochs.latest
+        if epochs.is_doubted and epochs.disputed_batch is None:
+            self._appends.doubted[self] = None
 
     def hold(self) -> None:
         """Refuse the requests to this leader until `release`, with an error that every client retries."""

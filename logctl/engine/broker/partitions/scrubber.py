@@ -5,6 +5,7 @@ Theory of operation
 A pass over all logs with records begins soon after the start, and again `log.scrub.interval.ms` after its end. A job
 beside the broker's thread reads about 1 MiB; the pause behind it keeps `log.scrub.io.max.bytes.per.second`. A log that
 compaction, an upload, a fetch or another broker's damaged replica waits for comes first and is read without pauses.
+So is a log whose leader epochs are in doubt.
 
 A log that is not open stays closed while its files are sound. At the first finding it is opened and scrubbed again,
 since only an open log can confirm a finding. Derived files are rebuilt at once; damage goes to `damaged_replicas.py`.
@@ -19,6 +20,7 @@ from typing import TYPE_CHECKING, Final
 from logctl.engine.broker.jobs import JobPool, JobRunner, Rest
 from logctl.engine.broker.partitions.damaged_replicas import DamagedReplica
 from logctl.engine.broker.partitions.log_dirs import LogPosition
+from logctl.engine.log.disk import DiskFault
 from logctl.engine.log.scrub import Scrub, ScrubPlan, SegmentFindings
 from logctl.wire.errors import WireError
 
@@ -48,7 +50,7 @@ class _Task:
         """Not acted on yet."""
         self.is_complete = False
         self.has_wrong_epochs = False
-        self._start_offset = start_offset
+        self._start_offset, self._leader_epoch = start_offset, replica.leader_epoch
         self._cut_count = self.log.cut_count if self.log else 0
         self._steps: Iterator[int | SegmentFindings] = self.scrub.steps()
 
@@ -62,7 +64,8 @@ class _Task:
             if read_bytes >= _JOB_BYTES:
                 return read_bytes
             rest(0)
-        self.has_wrong_epochs = self.log is None and not self.scrub.has_right_epoch_file(self._start_offset)
+        if self.log is None:
+            self.has_wrong_epochs = not self.scrub.has_right_epochs(self._start_offset, self._leader_epoch)
         self.is_complete = True
         return read_bytes
 
@@ -121,7 +124,7 @@ class Scrubber:
     def next_deadline_ms(self) -> int | None:
         if self._pool is None or self._pool.running or not self._replicas.is_started:
             return None
-        if self._returned is not None or self._replicas.files.notes:
+        if self._returned is not None or self._replicas.files.notes or self._broker.appends.doubted:
             return 0
         if self._urgent:
             return self._retry_ms
@@ -137,6 +140,8 @@ class Scrubber:
         if due_ms is None or now_ms < due_ms:
             return
         self._log_notes(self._replicas.files.notes)
+        self._urgent |= self._broker.appends.doubted
+        self._broker.appends.doubted.clear()
         if self._returned is not None and not self._act_on(self._returned):
             return
         self._returned = None
@@ -214,12 +219,22 @@ class Scrubber:
                 for suspicion in found.suspicions:
                     self._replicas.damages.found(DamagedReplica(task.replica, suspicion))
         if task.is_complete:
-            log.end_scrub(task.scrub.epoch_ranges)
+            self._judge_epochs(task, log)
             if log.epochs.dirty:
                 self._broker.appends.dirty.add(log)
             self._broker.waiting.stir(task.replica)
             self._complete(task)
         self._log_notes(log.notes, f"{log.name}: ")
+
+    def _judge_epochs(self, task: _Task, log: Log) -> None:
+        replica = task.replica
+        try:
+            suspicion = log.end_scrub(task.scrub.epoch_ranges, replica.leader_epoch, is_replicated=replica.size > 1)
+        except (DiskFault, WireError) as error:
+            self._broker.log_event("disk", f"The leader epochs of {log.name} cannot be checked: {error.message}")
+            return
+        if suspicion is not None:
+            self._replicas.damages.found(DamagedReplica(replica, suspicion))
 
     def _log_notes(self, notes: list[str], prefix: str = "") -> None:
         while notes:
