@@ -18,6 +18,7 @@ from logctl.admin.groups.lag import PartitionLag
 from logctl.admin.groups.lag_verdict import LagVerdict
 from logctl.admin.moves.throttles import RATES, REPLICAS, Throttles
 from logctl.admin.nodes.checks import HealthFinding, Severity, judge, verdict
+from logctl.admin.nodes.damage import LogDamage, StorageFaults, with_intact_copies
 from logctl.admin.nodes.health import ClusterView, ReassignmentProgress
 from logctl.admin.nodes.health_monitor import HealthReport
 from logctl.admin.nodes.quorum import Quorum, QuorumReplica
@@ -501,3 +502,32 @@ def test_data_is_reused_in_proportion_to_its_cost(cost_s, fresh_s):
         with reuse.reading("lag", 0.0, 100):
             pass
     assert [at_s for at_s in (5, 60, 121) if reuse.is_fresh("lag", at_s)] == fresh_s
+
+
+def damage_hints(*damage):
+    faults = StorageFaults(with_intact_copies(damage, topic("orders", isr=(1, 2))))
+    return [cause["hint"] for cause in causes(SOUND._replace(storage_faults=faults))]
+
+
+def test_each_damaged_log_has_a_remedy_that_applies_to_its_topic():
+    plain = LogDamage(1, "plain", 0, 4, 5, "a checksum does not match")
+    compacted = plain._replace(topic="compacted", is_compact_only=True)
+    internal = (plain._replace(topic=name) for name in ("__consumer_offsets", "__transaction_state"))
+    hints = damage_hints(plain, compacted, *internal)
+    assert len(hints) == 4
+    assert all("read_committed" in hint for hint in hints)
+    trims = {hint.split("topic trim ")[1].split()[0]: hint for hint in hints if "topic trim" in hint}
+    needs_policy = {place: "cleanup.policy=compact,delete" in hint for place, hint in trims.items()}
+    assert needs_policy == {"plain:0": False, "compacted:0": True}
+
+
+@pytest.mark.parametrize(
+    ("second", "intact_on"),
+    [({"offset": 9, "end_offset": 10}, {1, 2}), ({}, set()), ({"offset": 0, "end_offset": 1, "places": 2}, {1})],
+    ids=["other records", "the same records", "perhaps the same records"],
+)
+def test_a_damaged_replica_is_named_as_a_source_only_of_records_that_it_has(second, intact_on):
+    first = LogDamage(1, "orders", 0, 4, 5, "a checksum does not match", others=(2, 3))
+    hints = damage_hints(first, first._replace(broker=2, others=(1, 3), **second))
+    assert {broker for broker in (1, 2, 3) for hint in hints if f"orders:0 --to {broker}" in hint} == intact_on
+    assert not any("topic trim" in hint for hint in hints if "--to" in hint)

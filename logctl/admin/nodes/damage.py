@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from logctl.admin.changes.snapshot import Topic
+from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.wording import counted
+from logctl.client.coordinator_faults import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
 from logctl.client.deadline import Deadline
 from logctl.client.link import Address, NotOffered
 from logctl.client.routing import Cluster, refusal
+from logctl.tier.names import METADATA_TOPIC
 
 _FENCED_PATIENCE_S: Final = 0.5
+_TRANSACTIONS: Final = "If the log has transactions, read_committed results around the damage are unreliable"
 
 
 class LogDamage(NamedTuple):
@@ -28,6 +31,13 @@ class LogDamage(NamedTuple):
     others: tuple[int, ...] = ()
     is_lost: bool = False
     is_tiered: bool = False
+    is_compact_only: bool = False
+    intact_on: int | None = None
+    """If every in-sync replica is damaged: a broker among them that has these records."""
+
+    @property
+    def is_internal(self) -> bool:
+        return self.topic in (OFFSETS_TOPIC, TRANSACTIONS_TOPIC, METADATA_TOPIC)
 
     @property
     def subject(self) -> str:
@@ -50,24 +60,65 @@ class LogDamage(NamedTuple):
                 "the node and restore the folder from a backup. This finding ends with the node's next start"
             )
         if self.is_replaced:
-            return "the broker copies the replica from the leader; check the disk, then remove the *-stray folder"
+            return (
+                "the broker copies the replica from the leader; check the disk, and keep the *-stray folder until the "
+                "replica is in sync again"
+            )
         if self.is_tiered:
             return (
                 "the broker serves these records from remote storage as soon as it has read their objects; `logctl "
                 f"tier status {self.topic} --partitions` shows errors and what is uploaded. Only for records that are "
                 f"not in remote storage: {self._replace(is_tiered=False).hint}"
             )
-        trim = f"`logctl topic trim {self.topic}:{self.partition} --before-offset {self.end_offset}`"
-        if self.others:
+        return f"check the broker's disk; {self._remedy}. {_TRANSACTIONS}"
+
+    @property
+    def _remedy(self) -> str:
+        if self.intact_on is not None:
             return (
-                "check the broker's disk; the replica is replaced once another replica is in sync. A replica that "
-                f"lacks the damaged records catches up only after {trim}, which deletes all earlier records too"
+                f"every in-sync replica is damaged, so all stay in use, but broker {self.intact_on} has these records "
+                f"intact. To repair, stop broker {self.broker}, move the damaged file out of its folder, and copy in "
+                f"the file with the same name and size from broker {self.intact_on}, if that file is undamaged. Until "
+                f"then `logctl partition transfer-leader {self._place} --to {self.intact_on}` serves the records"
             )
+        if self.others:
+            replaced = "the replica is replaced once a scrub has found another in-sync replica undamaged"
+            if self.is_internal:
+                return f"{replaced}. If there is none, stop the node and restore the file from a backup"
+            return f"{replaced}. If there is none, a replica that lacks the records catches up only after {self._trim}"
+        restore = "Stop the node and restore the file from a backup"
+        if self.topic == OFFSETS_TOPIC:
+            return (
+                f"there is no other replica. {restore}, or move that segment's files (NUMBER.*) out of the folder. "
+                "Groups then lose the offsets that they committed in that segment: set them with `logctl group reset`"
+            )
+        if self.is_internal:
+            return f"there is no other replica, and an internal topic cannot be trimmed. {restore}"
         return (
-            "check the broker's disk; there is no other replica, and the other records are still served. Stop the node "
-            f"and restore the file from a backup, or move consumers to offset {self.end_offset} with `logctl group "
-            f"reset`. {trim} deletes the damaged records and all earlier records"
+            f"there is no other replica, and the other records are still served. {restore}, or move consumers to "
+            f"offset {self.end_offset} with `logctl group reset`. The finding also ends with {self._trim}"
         )
+
+    @property
+    def _place(self) -> str:
+        return f"{self.topic}:{self.partition}"
+
+    @property
+    def _trim(self) -> str:
+        trim = (
+            f"`logctl topic trim {self._place} --before-offset {self.end_offset}`, which deletes the damaged records "
+            "and all earlier records"
+        )
+        if not self.is_compact_only:
+            return trim
+        return (
+            f"{trim}. The topic is compacted: first run `logctl config set cleanup.policy=compact,delete "
+            f"retention.ms=-1 retention.bytes=-1 --topic {self.topic}`, and afterwards set cleanup.policy=compact again"
+        )
+
+    def spares(self, other: LogDamage) -> bool:
+        """Whether this replica is known to have the first damaged records of the other replica."""
+        return other.end_offset <= self.offset or (self.places == 1 and self.end_offset <= other.offset)
 
 
 class LogDirFault(NamedTuple):
@@ -122,12 +173,30 @@ def read_storage_faults(
         if response.error_code:
             raise refusal(f"cannot ask broker {broker} for damaged logs", response.error_code)
         for one in response.partitions:
-            partitions = topics[one.topic].partitions if one.topic in topics else ()
-            replicas = next((known.replicas for known in partitions if known.number == one.partition_index), ())
+            known = _partition(topics, one.topic, one.partition_index)
             place = broker, one.topic, one.partition_index, one.offset, one.end_offset
-            others = tuple(other for other in replicas if other != broker)
-            found.append(LogDamage(*place, one.description, one.places, one.is_replaced, others, one.is_lost))
+            others = tuple(other for other in known.replicas if other != broker) if known else ()
+            damage = LogDamage(*place, one.description, one.places, one.is_replaced, others, one.is_lost)
+            found.append(damage._replace(is_compact_only=one.is_compact_only))
     for error in gathered.missing.values():
         if not found and not log_dirs and not isinstance(error, NotOffered):
             raise error
-    return StorageFaults(tuple(found), log_dirs, frozenset(running))
+    return StorageFaults(with_intact_copies(found, topics), log_dirs, frozenset(running))
+
+
+def with_intact_copies(found: Sequence[LogDamage], topics: Mapping[str, Topic]) -> tuple[LogDamage, ...]:
+    """Set `intact_on` in the partitions whose in-sync replicas are all damaged."""
+    in_use = {(one.topic, one.partition, one.broker): one for one in found if not (one.is_replaced or one.is_lost)}
+
+    def intact_on(damage: LogDamage) -> int | None:
+        known = _partition(topics, damage.topic, damage.partition)
+        keys = [(damage.topic, damage.partition, broker) for broker in known.isr] if known else []
+        if not all(key in in_use for key in keys):
+            return None
+        return next((in_use[key].broker for key in keys if in_use[key].spares(damage)), None)
+
+    return tuple(one._replace(intact_on=intact_on(one)) for one in found)
+
+
+def _partition(topics: Mapping[str, Topic], topic: str, number: int) -> Partition | None:
+    return next((one for one in topics[topic].partitions if one.number == number), None) if topic in topics else None

@@ -26,8 +26,8 @@ API_KEY = 20005
 VERSIONS = (0, 0)
 
 _FULL_AND_CLOSED: Final = (
-    "Enlarge the volume, or remove other programs' files, *-stray folders, or the folder of a partition that has "
-    "another replica in sync; retention frees no space in an offline directory"
+    "Enlarge the volume, or remove other programs' files, *-stray folders whose partition was copied again, or the "
+    "folder of a partition that has another replica in sync; retention frees no space in an offline directory"
 )
 
 
@@ -35,9 +35,14 @@ def _hint(directory: LogDir, fault: DiskFault) -> str:
     return _FULL_AND_CLOSED if directory.failed and fault.is_full else fault.hint
 
 
+def _is_compact_only(broker: Broker, topic: str) -> bool:
+    config = broker.replicas.config_of(topic)
+    return config.compacts and not config.deletes
+
+
 def handle(broker: Broker, request: Request[DescribeDamageRequest], now_ms: int) -> DescribeDamageResponse:
     partitions = [
-        DamagedPartition(topic.name, *one[1:])
+        DamagedPartition(topic.name, *one[1:], is_compact_only=_is_compact_only(broker, topic.name))
         for one in broker.replicas.damages.reports()
         if (topic := broker.image.topic_by_id(one.topic_id)) is not None
     ]
