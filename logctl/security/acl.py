@@ -178,6 +178,7 @@ _ROWS: Final[dict[int, tuple[str, str]]] = {
     20004: ("ALTER:TOPIC", "the text of a storage error needs DESCRIBE_CONFIGS:CLUSTER"),
     20005: ("DESCRIBE:CLUSTER", ""),
     20006: ("CLUSTER_ACTION:CLUSTER", ""),
+    20007: ("CLUSTER_ACTION:CLUSTER", ""),
 }
 
 

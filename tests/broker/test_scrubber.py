@@ -11,8 +11,11 @@ from support.topics import alter, produce
 from support.transaction_node import TransactionNode
 from support.transaction_requests import Identity
 
+from logctl.engine.broker.replication.replica_checks import ReplicaChecks
 from logctl.engine.controller.image import ResourceType
 from logctl.engine.log import abort_replay
+from logctl.wire.messages.api_versions import ApiVersion, ApiVersionsResponse
+from logctl.wire.messages.check_replica import CheckReplicaRequest
 from logctl.wire.messages.compact_partitions import CompactPartitionsRequest, CompactPartitionsTopic
 from logctl.wire.messages.describe_damage import DescribeDamageRequest
 
@@ -134,6 +137,38 @@ def test_damage_is_found_by_the_next_pass_and_takes_no_other_record_away(node: S
     assert bytes(node.producer.fetch(0).records) == content
     node.replica.log.delete_before(4)
     assert node.damage() == []
+
+
+@pytest.mark.parametrize("is_damaged", [False, True])
+def test_a_replica_counts_as_sound_only_after_a_new_scrub(node: ScrubbedNode, is_damaged: bool) -> None:
+    produce(node, b"value")
+    node.scrub()
+    if is_damaged:
+        flip(node.files("*.log")[0], -1)
+    first = node.ask(CheckReplicaRequest(node.replica.topic_id, 0), 0)
+    assert not first.is_sound
+    node.scrub(200)
+    assert node.ask(CheckReplicaRequest(node.replica.topic_id, 0, first.since_ms), 0).is_sound != is_damaged
+    assert not node.ask(CheckReplicaRequest(node.replica.topic_id, 0), 0).is_sound
+
+
+@pytest.mark.parametrize(("offered", "is_given_up"), [(None, False), ([18, 20007], False), ([18], True)])
+def test_only_a_broker_without_the_api_counts_as_sound_unasked(
+    node: ScrubbedNode, monkeypatch: pytest.MonkeyPatch, offered: list[int] | None, is_given_up: bool
+) -> None:
+    """No CheckReplica request gets a response. `offered` is None for a broker that cannot be reached."""
+    versions = offered and ApiVersionsResponse(api_keys=[ApiVersion(key, 0, 0) for key in offered])
+
+    def send(node_id: int, lane: str, request: Any, done: Any, timeout_ms: int) -> None:
+        done(None if isinstance(request, CheckReplicaRequest) else versions)
+
+    produce(node, b"value")
+    flip(node.files("*.log")[0], -1)
+    node.scrub()
+    monkeypatch.setattr(node.broker, "send_to_node", send)
+    node.replica.isr, node.replica.size = (node.broker.node_id, 9), 2
+    ReplicaChecks(node.broker).tick(node.broker.clock())
+    assert node.broker.replicas.damages.is_reported(node.replica) == is_given_up
 
 
 def test_a_pass_keeps_its_rate(tmp_path: Path) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from pathlib import Path
 
@@ -85,3 +86,36 @@ def test_a_move_ends_although_the_running_leader_is_damaged(room: Accidents) -> 
     room.replicas_match("moved")
     assert set_aside(room.nodes[2], "moved")
     assert "moved-0 on broker 2" in run_command("cluster", "health", "damaged-logs", "-o", "json", *server).out
+
+
+def test_replicas_that_are_all_damaged_stay_in_use_until_one_is_repaired(room: Accidents) -> None:
+    fill(room, "both", [2, 3])
+    first, second = room.nodes[2], room.nodes[3]
+    damaged = segments(first, "both")[0]
+    content = damaged.read_bytes()
+    flip_a_bit(damaged)
+    flip_a_bit(segments(second, "both")[2])
+    server = ("-b", room.bootstrap)
+
+    def remedies() -> set[str]:
+        health = run_command("cluster", "health", "damaged-logs", "-o", "json", *server).out
+        return set(re.findall(r"transfer-leader both:0 --to (\d)", health))
+
+    scrub = ("--broker-defaults", "-y", *server)
+    assert run_command("config", "set", "log.scrub.interval.ms=1000", *scrub).code == 0
+    wait_until(lambda: remedies() == {"2", "3"}, "health to name the intact copy of each damaged batch")
+    assert run_command("config", "set", "--delete-config", "log.scrub.interval.ms", *scrub).code == 0
+    room.wait_in_sync("both", members=[2, 3])
+    producer = Producer({"bootstrap.servers": room.bootstrap, "acks": "all"})
+    outcomes: list[object] = []
+    producer.produce("both", b"next", on_delivery=lambda error, _: outcomes.append(error))
+    producer.flush(60)
+    assert outcomes == [None]
+    assert not set_aside(first, "both") + set_aside(second, "both")
+
+    first.stop()
+    damaged.write_bytes(content)
+    first.start()
+    wait_until(lambda: set_aside(second, "both"), "the replica that is still damaged to be set aside")
+    room.wait_in_sync("both", members=[2, 3])
+    room.replicas_match("both")

@@ -330,6 +330,7 @@ CASES: Final = (
     PermissionCase("ALTER TOPIC orders", TOPIC, "RepairRemoteSegment", 0, {"topic": "orders"}),
     _cluster("DESCRIBE", "DescribeDamage", 0),
     _cluster("CLUSTER_ACTION", "DescribeReplicatedOffset", 0),
+    _cluster("CLUSTER_ACTION", "CheckReplica", 0),
 )
 
 

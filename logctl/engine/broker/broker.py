@@ -25,6 +25,7 @@ from logctl.engine.broker.producer_ids import ProducerIds
 from logctl.engine.broker.quotas.client_quotas import ClientQuotas
 from logctl.engine.broker.replication.directory_assignments import AssignmentsManager
 from logctl.engine.broker.replication.isr_manager import IsrManager
+from logctl.engine.broker.replication.replica_checks import ReplicaChecks
 from logctl.engine.broker.replication.replicated_offsets import offset_for_round
 from logctl.engine.broker.replication.throttles import ReplicationQuotas
 from logctl.engine.broker.request import HERE, PARKED, Answer, Request
@@ -180,6 +181,7 @@ class Broker:
             self.settings.integer("broker.session.timeout.ms"),
         )
         self.components.add(self.isr_manager, exchanges=True)
+        self.components.add(ReplicaChecks(self))
 
     def restart_behind_remote_part(self, replica: Replica, start_offset: int) -> None:
         """The leader has the next record of this follower only in remote storage."""

@@ -94,6 +94,7 @@ SERVED: Final = (
     20004,  # RepairRemoteSegment
     20005,  # DescribeDamage
     20006,  # DescribeReplicatedOffset
+    20007,  # CheckReplica
 )
 
 SERVED_BY_CONTROLLER: Final = (

@@ -4,11 +4,11 @@ Theory of operation
 -------------------
 Damage is found by the scrub (`scrubber.py`), by compaction and uploads, and by a leader whose follower fetches one
 offset again and again, as a follower does that refuses a batch. A damaged replica must neither lead nor be in
-sync, because others would copy the damage, or miss what is gone. So as soon as another member is in sync, the broker
-reports the directory LOST for the replica (as `lost_replicas.py` does). The controller removes it from the in-sync set
-and elects another leader. Then the folder is set aside, with everything in it, and the replica copies from the new
-leader, beginning with an empty log. While no other replica is in sync, the damaged one stays in use; a
-tiered replica then removes the damaged segments whose records the store has (`tiering/partition.py`).
+sync, because others would copy the damage, or miss what is gone. So as soon as another in-sync replica is found sound
+(`replication/replica_checks.py`), the broker reports the directory LOST for the replica (as `lost_replicas.py` does).
+The controller removes it from the in-sync set and elects another leader. Then the folder is set aside, with everything
+in it, and the replica copies from the new leader, beginning with an empty log. Until then the damaged replica stays in
+use and in sync; a tiered replica removes the damaged segments whose records the store has (`tiering/partition.py`).
 
 A log that is shorter than a clean shutdown left it is worse, because followers would truncate theirs. It is reported as
 lost at once, and not served until then.
@@ -37,7 +37,7 @@ _GONE: Final = errors.UNKNOWN_TOPIC_OR_PARTITION
 """What a replica answers that is not held here any more."""
 _REMEMBERED_REPLACEMENTS: Final = 100
 _SHORT: Final = "is shorter than at the last clean shutdown"
-_COPIED_AGAIN: Final = "The log is copied again from the leader once another replica is in sync"
+_COPIED_AGAIN: Final = "The log is copied again from the leader once another in-sync replica is found undamaged"
 _ONLY_COPY: Final = "There is no other replica, so the log stays in use; `logctl cluster health` has the remedies"
 
 
@@ -83,7 +83,7 @@ class DamagedReplicas:
         self._log_event = log_event
         self.on_found: Callable[[Replica], None] = lambda replica: None
         self._waiting: dict[Replica, dict[int, Damage]] = {}
-        """Replicas that stay in use because no other replica is in sync, with their damage by offset."""
+        """Replicas that stay in use until another in-sync replica is found sound, with their damage by offset."""
         self._reported: dict[Replica, DamageReport | None] = {}
         self._replaced: deque[DamageReport] = deque(maxlen=_REMEMBERED_REPLACEMENTS)
 
@@ -108,17 +108,19 @@ class DamagedReplicas:
         offset = max(suspicion.offset, suspicion.base)
         end_offset = log.offset_behind_damage(segment, suspicion.position)
         damage = Damage(offset, end_offset, description, segment, suspicion.position >= segment.size)
-        known = self._waiting.setdefault(replica, {})
-        if damage.is_in(log) and offset not in known:
-            known[offset] = damage
+        if damage.is_in(log) and not self._is_known(replica, offset):
+            self._waiting.setdefault(replica, {})[offset] = damage
             remedy = _COPIED_AGAIN if replica.size > 1 else _ONLY_COPY
             self._log_event("recovery", f"{log.name} is damaged at offset {offset}: {description}. {remedy}")
             self.on_found(replica)
-        self.tell()
 
     def in_use(self, replica: Replica) -> list[Damage]:
-        """The damage of an open log that no other replica can replace, by offset."""
+        """The damage of an open log that is not given up, by offset."""
         return [one for _, one in sorted(self._waiting.get(replica, {}).items()) if one.is_in(replica.log)]
+
+    def _is_known(self, replica: Replica, offset: int) -> bool:
+        known = self._waiting.get(replica, {}).get(offset)
+        return known is not None and known.is_in(replica.log)
 
     def check_sent(self, replica: Replica, offset: int, length_bytes: int) -> None:
         """Check batches that a follower fetches again and again. Raises DiskFault, WireError."""
@@ -127,8 +129,7 @@ class DamagedReplicas:
 
     def reports(self) -> list[DamageReport]:
         """The damaged logs that are in use, and those that were replaced since the start."""
-        self.tell()
-        in_use = [_report(replica, known) for replica, known in self._waiting.items()]
+        in_use = [_report(replica, self._waiting[replica]) for replica in self.replicas_in_use()]
         leaving = [report for replica, report in self._reported.items() if report and not replica.removed]
         return [*in_use, *leaving, *self._replaced]
 
@@ -160,15 +161,28 @@ class DamagedReplicas:
         replica.fence()
         self._tell(replica)
 
-    def tell(self) -> None:
-        """Report the replicas that another may replace by now, and forget damage that is no longer in a log."""
+    @property
+    def has_replicated(self) -> bool:
+        """Whether a damaged replica in use has other replicas."""
+        return bool(self._waiting) and any(replica.size > 1 for replica in self._waiting)
+
+    def replicas_in_use(self) -> list[Replica]:
+        """The damaged replicas that are not given up. Forgets damage that is no longer in a log."""
         for replica, known in list(self._waiting.items()):
             is_open = replica.refusal != _GONE and replica.awake
             self._waiting[replica] = {key: one for key, one in known.items() if is_open and one.is_in(replica.log)}
             if not self._waiting[replica]:
                 del self._waiting[replica]
-            elif set(replica.isr) - {self._node_id}:
-                self._tell(replica)
+        return list(self._waiting)
+
+    def has(self, replica: Replica) -> bool:
+        """Whether the replica is known to be damaged."""
+        return replica in self._reported or replica in self.replicas_in_use()
+
+    def give_up(self, replica: Replica, sound_broker: int) -> None:
+        """Report a damaged replica as lost, if the sound replica on that broker is still in sync."""
+        if replica in self.replicas_in_use() and sound_broker in replica.isr:
+            self._tell(replica)
 
     def _tell(self, replica: Replica) -> None:
         known = self._waiting.pop(replica, None)
@@ -180,8 +194,6 @@ class DamagedReplicas:
 
     def may_be_replaced(self, replica: Replica, partition: PartitionRegistration) -> bool:
         """Whether the controller has taken note, and another one leads. Says so once."""
-        if replica in self._waiting:
-            self.tell()
         if replica not in self._reported or partition.directory_of(self._node_id) != LOST_DIRECTORY:
             return False
         if partition.leader in (NO_LEADER, self._node_id):
