@@ -106,6 +106,8 @@ def test_without_the_types_every_setting_of_the_plugin_is_masked():
         ("host", "ann:SECRET1@db", "*"),
         ("p.password", "${env:A:-SECRET1}", "*"),
         ("p.password", "${DB_PASSWORD:-SECRET1}", "*"),
+        ("p.password", "${DB_PASSWORD:SECRET1}", "*"),
+        ("k.name", "${env:A:-SECRET1}", "*"),
         ("http.header.x-api-name", "SECRET1", "*"),
         ("http.header.X-Client-Id", "SECRET1", "*"),
         ("camel.sink.endpoint.x.header.apikey.name", "SECRET1", "*"),
@@ -170,3 +172,7 @@ def test_the_dashboards_form_shows_only_harmless_settings():
     assert mask_secrets(" ".join(typed), field.is_secret_pair) == f"tasks.max=4 headers={'•' * 14} url={'•' * 14}"
     request = form.request({"connector": "sink", "settings": typed, "unset": (), "pattern": False})
     assert request.task.command_line(request.arguments).endswith("sink tasks.max=4 headers=prompt: url=prompt:")
+
+
+def test_a_reference_to_what_is_no_variable_name_is_masked():
+    assert masked_value("p.password", "${env:A-default}") == "(not shown)"

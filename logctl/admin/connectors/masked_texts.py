@@ -13,8 +13,8 @@ from urllib.parse import unquote
 
 from logctl.security.secrets import HIDDEN, Secret
 
-REFERENCE: Final = re.compile(r"\$\{(?![^{}]*:[-=]|env:[^{}:]+:)[^{}:]+:[^{}]+\}")
-"""To a config provider of the worker. A text with a default, such as `${env:NAME:-text}`, may hold a secret."""
+REFERENCE: Final = re.compile(r"\$\{(?![^{}]*:[-=]|env:\w*[^\w}]|[A-Z0-9_]+:[^{}:]+\})[^{}:]+:[^{}]+\}")
+"""To a config provider of the worker. A default, as in `${env:NAME:-text}` or `${NAME:text}`, may be a secret."""
 _REFERENCE_AFTER_SCHEME: Final = re.compile(rf"(?:[A-Za-z]+ )?{REFERENCE.pattern}")
 _WORDS: Final = (
     r"passw(?:or)?d|passphrase|pwd|secret|token|\bsig|signature|(?:api|access|account|private|secret)[._-]?key"

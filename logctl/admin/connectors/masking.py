@@ -39,7 +39,7 @@ _HARMLESS_FORMS: Final = tuple(
     (tuple(f".{ending}" for ending in endings.split()), re.compile(form))
     for endings, form in (
         (_QUANTITIES, r"-?[0-9.]+ ?[A-Za-z]{0,7}"),
-        (_PLAIN_SETTINGS, r"""(?!.*://)(?:, +|[^\s=@;"'])+"""),
+        (_PLAIN_SETTINGS, r"""(?!.*://|.*\$\{[^}]*:-)(?:, +|[^\s=@;"'])+"""),
     )
 )
 """How the names of harmless settings end, and the form of their values."""

@@ -123,7 +123,8 @@ def open_result_warnings(queries: Iterable[QueryDefinition], access: ClusterAcce
             continue
         exposing.add(query.sink.topic)
         is_service = has_service and query.engine == "logctl"
-        command = _commands([write if is_service else write._replace(principal="User:NAME")])
+        write = write if is_service else write._replace(principal="User:NAME")
+        command = _commands([write, write._replace(operation="read")])  # other queries may read the result
         warnings.append(
             f"the result topic {query.sink.topic} has no ACL: {open_condition(access.settings.allow_without_acl)}, "
             f"everyone can read there what the query takes from topic {listed(closed)}; to close the result topic, run "
