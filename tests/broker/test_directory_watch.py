@@ -120,12 +120,18 @@ def test_the_pause_doubles_while_a_directory_closes_again_at_once(disk):
     assert seconds_until_reopened() == 1
 
 
-def test_records_stay_when_the_disk_refuses_their_deletion(disk):
+@pytest.mark.parametrize("is_unmounted", [False, True])
+def test_records_stay_when_the_disk_refuses_their_deletion(disk, is_unmounted):
     node = started(disk)
     request = DeleteRecordsRequest([DeleteRecordsTopic("orders", [DeleteRecordsPartition(0, 1)])], 1000)
-    disk.accident = Accident(errno.ENOSPC, CHANGES)
+    if is_unmounted:
+        disk.rename("/data/node-1/meta.properties", "/data/away")
+    else:
+        disk.accident = Accident(errno.ENOSPC, CHANGES)
     assert node.ask(request, 2).topics[0].partitions[0].error_code == errors.KAFKA_STORAGE_ERROR
     disk.heal()
+    if is_unmounted:
+        disk.rename("/data/away", "/data/node-1/meta.properties")
     node.parts.directories[0].save_corrections()
     assert node.broker.replicas.get("orders", 0).log.start_offset == 0
     node.crash()
@@ -148,6 +154,9 @@ def test_a_reopening_reports_a_log_that_has_gone_before_any_checkpoint(disk):
     node.restart()
     [lost] = node.ask(DescribeDamageRequest(), 0).partitions
     assert (lost.topic, lost.end_offset, lost.is_lost) == ("orders", 1, True)
+    close_directory(node, errno.EIO)
+    node.restart()
+    assert node.ask(DescribeDamageRequest(), 0).partitions == [lost]
 
 
 def test_an_only_log_that_is_shorter_than_its_clean_stop_left_it_is_reported(disk):

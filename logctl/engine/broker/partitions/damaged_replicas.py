@@ -85,7 +85,7 @@ class DamagedReplicas:
         self._waiting: dict[Replica, dict[int, Damage]] = {}
         """Replicas that stay in use until another in-sync replica is found sound, with their damage by offset."""
         self._reported: dict[Replica, DamageReport | None] = {}
-        self._replaced: deque[DamageReport] = deque(maxlen=_REMEMBERED_REPLACEMENTS)
+        self.past_reports: deque[DamageReport] = deque(maxlen=_REMEMBERED_REPLACEMENTS)
 
     def found(self, finding: DamagedReplica) -> None:
         """Confirm a suspicion, and act on the damage."""
@@ -131,7 +131,7 @@ class DamagedReplicas:
         """The damaged logs that are in use, and those that were replaced since the start."""
         in_use = [_report(replica, self._waiting[replica]) for replica in self.replicas_in_use()]
         leaving = [report for replica, report in self._reported.items() if report and not replica.removed]
-        return [*in_use, *leaving, *self._replaced]
+        return [*in_use, *leaving, *self.past_reports]
 
     def found_missing(
         self, topic: TopicImage, place: LogPosition, partition: PartitionRegistration, directory: LogDir
@@ -150,7 +150,8 @@ class DamagedReplicas:
     def _note_loss(self, topic_id: bytes, place: LogPosition, offset: int, end_offset: int, reason: str) -> None:
         """A tiered log continues behind its remote segments, and reports that itself."""
         if not self._replicas.config_of(place.topic).remote_storage_enable:
-            self._replaced.append(DamageReport(topic_id, place.partition, offset, end_offset, reason, 1, is_lost=True))
+            report = DamageReport(topic_id, place.partition, offset, end_offset, reason, 1, is_lost=True)
+            self.past_reports.append(report)
             lost = f"{place.folder} has lost its records from offset {offset} to {end_offset - 1}"
             self._log_event("recovery", f"{lost}: {reason}. New records get these offsets again")
 
@@ -199,7 +200,7 @@ class DamagedReplicas:
         if partition.leader in (NO_LEADER, self._node_id):
             return False
         if (report := self._reported.pop(replica)) is not None:
-            self._replaced.append(report._replace(is_replaced=True))
+            self.past_reports.append(report._replace(is_replaced=True))
         return True
 
 

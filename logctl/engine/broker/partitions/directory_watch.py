@@ -21,6 +21,7 @@ which the node must let go of it.
 from __future__ import annotations
 
 import errno
+from collections import deque
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -30,6 +31,7 @@ from logctl.engine.log.disk import DiskFault
 
 if TYPE_CHECKING:
     from logctl.engine.broker.broker import Broker
+    from logctl.engine.broker.partitions.damaged_replicas import DamageReport
     from logctl.engine.broker.partitions.log_dirs import LogDir
 
 _PROBE_EVERY_MS: Final = 1000
@@ -45,10 +47,12 @@ Probed = list[DiskFault | None]
 
 @dataclass(slots=True)
 class Reopenings:
-    """What a process remembers across reopenings. `has_served`: clients were admitted at some time."""
+    """What a process remembers across reopenings. `has_served`: clients were admitted at some time. `damage_reports`:
+    of replaced and lost logs."""
 
     has_served: bool = False
     pause_ms: int = 0
+    damage_reports: deque[DamageReport] | None = None
 
 
 class DirectoryWatch:
@@ -68,6 +72,8 @@ class DirectoryWatch:
         self._broker = broker
         self.directories = directories
         self._past = past
+        damages = broker.replicas.damages
+        past.damage_reports = damages.past_reports = past.damage_reports or damages.past_reports
         self._on_reopen = on_reopen
         self._on_fatal = on_fatal
         self._served_from_ms: int | None = None

@@ -234,7 +234,6 @@ class LogDir:
 
     def save_high_watermarks(self, logs: Iterable[Bounds]) -> None:
         """Of a closed directory, so that its reopening notices lost logs. Raises DiskFault."""
-        self.check_mounted()
         marks = {log.place: log.high_watermark for log in logs if log.high_watermark}
         self._write(HIGH_WATERMARKS, {**self._files[HIGH_WATERMARKS], **marks})
 
@@ -243,6 +242,7 @@ class LogDir:
         if name in self._outdated or offsets != self._files[name] or not self.disk.exists(path):
             self._files[name] = offsets
             self._outdated.add(name)
+            self.check_mounted()
             checkpoints.write_offsets(self.disk, path, offsets)
             self._outdated.remove(name)
 
