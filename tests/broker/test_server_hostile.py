@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import random
 import struct
+from functools import partial
 from pathlib import Path
+from select import select
 
 import pytest
 from support.broker_room import batch
 from support.live_server import Client, LiveServer
+from support.waiting import wait_until
 
 from logctl.wire import errors
 from logctl.wire.api import API
@@ -52,6 +55,12 @@ def spoil(frame: bytes, dice: random.Random) -> bytes:
     return struct.pack(">i", len(head) + len(data)) + head + bytes(data)
 
 
+def has_reacted(live: LiveServer, client: Client) -> bool:
+    """The server's clock stands still, so this also ends the wait of a request that is still valid."""
+    live.run(lambda: (live.server.broker.waiting.expire_all(live.room.now_ms), live.server.tick_soon()))
+    return bool(select([client.sock], [], [], 0.01)[0])
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("key", DATA_APIS)
 def test_spoilt_requests_break_nothing(tmp_path: Path, key: int) -> None:
@@ -66,6 +75,7 @@ def test_spoilt_requests_break_nothing(tmp_path: Path, key: int) -> None:
             try:
                 stranger.sock.sendall(spoil(sound_frame(live, key, version), dice))
                 stranger.sock.sendall(stranger.frame(ApiVersionsRequest("t", "1"), 3))
+                wait_until(partial(has_reacted, live, stranger), "a response, or the end of the connection")
                 stranger.sock.recv(4)
             except ConnectionError:
                 pass

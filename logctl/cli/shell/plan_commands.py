@@ -28,6 +28,8 @@ ACTIONS: Final = {
     "compact restore": "config.change",
     "tier enable": "tier.configure",
     "tier disable": "tier.configure config.change",
+    "tier repair": "repair.upload",
+    "tier verify": "repair.upload",
     "tier restore": "restore.copy topic.create",
     "node install": "machine.install vote.add",
     "partition move": "replicas.move",
