@@ -79,7 +79,8 @@ class SoundBatches:
         scanner, epochs = self._scanner, LeaderEpochs(self._segment.epochs)
         held: tuple[int, Header] | None = None
         for position, header in scanner.resting(self._rest):
-            if header[0] + header[6] >= self._segment.end_offset or header[2] not in (-1, epochs.at(header[0])):
+            epoch = epochs.at(header[0])  # unknown for records that were trimmed before the upload
+            if header[0] + header[6] >= self._segment.end_offset or (epoch >= 0 and header[2] not in (-1, epoch)):
                 self.damage = f"a record batch has a wrong offset or leader epoch at position {position}"
                 return
             if held is not None:
