@@ -393,10 +393,11 @@ def test_the_state_has_the_size_and_age_of_the_active_segment(node):
     assert state.local_only_since_ms == since_ms
 
 
-def test_a_segment_that_was_trimmed_before_its_upload_leaves_the_disk(node):
+def test_a_segment_that_was_trimmed_before_its_upload_is_repaired_and_leaves_the_disk(node):
     values = node.write(2)
     node.log().delete_before(1)
     values += node.write(8)
+    harm(node, node.store.named(LOG)[0], "lost")
     node.configure(local_retention_bytes="1")
     assert (node.log().local_start_offset, failing(node)) == (segments(node)[-1].end_offset, [])
     assert node.read(1) == values[1:]

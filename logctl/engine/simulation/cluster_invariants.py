@@ -375,6 +375,8 @@ class ClusterInvariants:
             start = max(replica.log.local_start_offset for replica in replicas)
             end = min(replica.high_watermark for replica in replicas)
             compacts = replicas[0].log.config.compacts
+            if compacts:  # a replica may have cleaned up to a high watermark that the others have not learned yet
+                end = min(max(one.high_watermark for one in replicas), *(one.log.written_end for one in replicas))
             contents = [(_newest if compacts else _bytes)(one.log, start, end) for one in replicas]
             ensure(
                 all(one == contents[0] for one in contents),
