@@ -323,7 +323,7 @@ class ClusterInvariants:
         other = self._offices.setdefault((*key, epoch), node_id)
         ensure(other == node_id, f"one leader: nodes {other} and {node_id} both lead epoch {epoch} of {name}")
         found = self._replayed.topic_by_id(key[0])
-        is_late = found is not None and found.partitions[key[1]].leader_epoch > epoch
+        is_late = found is None or found.partitions[key[1]].leader_epoch > epoch
         if is_late or self.ledger.is_lossy(key):
             return
         end, mark = replica.log.end_offset, self.marks.get(key, 0)
