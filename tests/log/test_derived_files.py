@@ -268,3 +268,23 @@ def test_the_scrub_writes_no_offset_index_after_a_failed_abort_index(
     found = next(step for step in Scrub(log.scrub_plan()).steps() if isinstance(step, SegmentFindings))
     log.repair(log.segments[0], found)
     assert not list(folder.glob("*index"))
+
+
+@pytest.mark.parametrize("segment_number", [0, -1])
+def test_a_search_by_time_is_right_before_the_scrub_whatever_happened_to_the_time_index(tmp_path, segment_number):
+    written = real_log(tmp_path, config=CONFIG)
+    for number in range(30):
+        append(written, batch(timestamp=NOW + 10 * number))
+    written.close(clean=True)
+    folder = Path(written.path)
+
+    def answers():
+        log = reopened(folder)
+        return [log.offset_for_timestamp(NOW + 10 * number, log.end_offset) for number in range(30)]
+
+    right, path = answers(), sorted(folder.glob("*.timeindex"))[segment_number]
+    sound = path.read_bytes()
+    changed = [(int.from_bytes(sound) ^ 1 << bit).to_bytes(len(sound)) for bit in range(0, len(sound) * 8, 3)]
+    for content in (*changed, *(sound[:length] for length in range(len(sound)))):
+        path.write_bytes(content)
+        assert answers() == right

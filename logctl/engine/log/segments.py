@@ -10,6 +10,7 @@ Only headers are read into Python: `read` returns a file, a position and a lengt
 
 from __future__ import annotations
 
+import math
 from bisect import bisect_right
 from collections.abc import Sequence
 from typing import Final, NamedTuple
@@ -268,12 +269,32 @@ class LogSegments:
         for segment in self.segments[self.index_of(start_offset) :]:
             if segment.base >= up_to_offset:
                 return None
-            if segment.size and segment.largest_timestamp() >= timestamp:
-                begin = max(segment.offset_before_time(timestamp), start_offset)
-                found = self._find_in_segment(segment, begin, timestamp, start_offset)
+            if segment.size and (begin := self._search_from(segment, timestamp)) is not None:
+                found = self._find_in_segment(segment, max(begin, start_offset), timestamp, start_offset)
                 if found is not None:
                     return found if found.offset < up_to_offset else None
         return None
+
+    def _search_from(self, segment: Segment, timestamp: int) -> int | None:
+        """An offset up to which the segment's timestamps are earlier; None if all are. Until the scrub has checked the
+        time index, the batches must confirm the entry that is used."""
+        largest, is_checked = segment.largest_timestamp(), segment.base >= self.checked_from
+        if largest >= timestamp:
+            begin = segment.offset_before_time(timestamp)
+            is_confirmed = is_checked or begin == segment.base or self._timestamp_at(begin) < timestamp
+            return begin if is_confirmed else segment.base
+        if is_checked:
+            return None
+        last_indexed = segment.boundary_before(segment.size - 1)
+        tail = Scanner(segment.file(), last_indexed, segment.size, next_offset=segment.base, check=False)
+        is_confirmed = largest < 0 or self._timestamp_at(segment.max_timestamp_offset) == largest
+        return None if is_confirmed and all(header[8] < timestamp for _, header in tail) else segment.base
+
+    def _timestamp_at(self, offset: int) -> float:
+        """The max timestamp of the batch with this offset; infinity if there is none."""
+        segment, position = self.locate(max(offset, self.bases[0]))
+        batches = Scanner(segment.file(), position, segment.size, next_offset=segment.base, check=False)
+        return next((header[8] for _, header in batches), math.inf)
 
     def _find_in_segment(self, segment: Segment, begin: int, timestamp: int, start_offset: int) -> Stamp | None:
         position = self._begin(segment, begin)
