@@ -141,7 +141,8 @@ def test_the_preview_has_the_commands_that_close_open_definitions_and_results(op
     assert commands() == []
     grant(operator, AUTHOR, "all", "--topic", "orders")
     closing = commands()
-    assert [command[-1] for command in closing] == [DEFINITIONS_TOPIC, "LARGE"]
+    grants = [(command[command.index("--operation") + 1], command[-1]) for command in closing]
+    assert grants == [("read", DEFINITIONS_TOPIC), ("write", "LARGE"), ("read", "LARGE")]
     assert DEFINITIONS_TOPIC in grant(operator, SERVICE_PRINCIPAL, "read", "--topic", "payroll")
     for command in closing:
         operator.run(*command, "-y")
