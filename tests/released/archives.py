@@ -14,12 +14,19 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Final
 
+import pytest
 from released.shell import STORED_FOLDER
 from support.command_runner import CommandResult, run_command
 
 OF_THE_START: Final = {"leader", "leader_epoch", "isr", "offline", "elr", "last_known_elr", "coordinator"}
 VARY: Final = {*OF_THE_START, "journal", "documentation"}
 """Fields that are another when nodes have started, in another folder, or as wording improves."""
+WITH_PATHS: Final = (
+    "*/options.json",
+    "*/tls/admin.properties",
+    "home/*/config/logctl/contexts.yaml",
+    "home/*/state/logctl/services/*/*.json",
+)
 
 
 class Opened:
@@ -32,7 +39,7 @@ class Opened:
         self._data = str(folder / name)
         home = folder / "home" / name
         kept = {name: value for name, value in os.environ.items() if not name.startswith("LOGCTL_")}
-        self._env = {**kept, "XDG_CONFIG_HOME": str(home / "config"), "XDG_STATE_HOME": str(home / "state")}
+        self.env = {**kept, "XDG_CONFIG_HOME": str(home / "config"), "XDG_STATE_HOME": str(home / "state")}
         self._answers = folder / "answers" / name
         self.before: dict[str, Any] = {}
 
@@ -42,7 +49,7 @@ class Opened:
         return str(done.out)
 
     def run(self, *arguments: str, stdin: bytes = b"", bootstrap: bool = True) -> CommandResult:
-        env = {**self._env, "LOGCTL_BOOTSTRAP_SERVER": self.address} if bootstrap and self.address else self._env
+        env = {**self.env, "LOGCTL_BOOTSTRAP_SERVER": self.address} if bootstrap and self.address else self.env
         return run_command(*arguments, stdin=stdin, env=env)
 
     def json(self, *arguments: str) -> Any:
@@ -64,7 +71,7 @@ class Opened:
 
     def start(self, *more: str) -> None:
         keep = "offsets.retention.minutes=2147483647"
-        self._local("up", "--detach", "-c", keep, *more)
+        self.local("up", "--detach", "-c", keep, *more)
         for name, asked in self.released().items():
             if "records" in asked:
                 lines = self(*asked["arguments"], "-o", "json").splitlines()
@@ -73,21 +80,25 @@ class Opened:
                 self.before[name] = self.json(*asked["arguments"])
 
     def stop(self) -> None:
-        self._local("down")
+        self.local("down")
 
-    def _local(self, *arguments: str) -> None:
-        """In a process of its own, as nodes outlive the command that starts them."""
-        command = [sys.executable, "-m", "logctl", *arguments, "--data", self._data]
-        done = subprocess.run(command, env=self._env, capture_output=True, text=True, check=False)
+    def local(self, *arguments: str) -> None:
+        """Runs a command on the data folder."""
+        self.spawn(*arguments, "--data", self._data)
+
+    def spawn(self, *arguments: str, **variables: str) -> None:
+        """Runs a command in a process of its own, as nodes and services outlive the command that starts them."""
+        command = [sys.executable, "-P", "-m", "logctl", *arguments]
+        done = subprocess.run(command, env=self.env | variables, capture_output=True, text=True, check=False)
         assert done.returncode == 0, done.stderr
 
 
 def unpack(release: str, folder: Path) -> None:
-    """Settings, contexts and client properties hold absolute paths, which are pointed at the folder."""
+    """Settings, contexts, services and client properties hold absolute paths, which are pointed at the folder."""
     with tarfile.open(Path(__file__).with_name(release) / "data.tar.xz") as archive:
         archive.extraction_filter = getattr(tarfile, "data_filter", None)  # new in Python 3.11.4
         archive.extractall(folder)
-    for pattern in ("*/options.json", "*/tls/admin.properties", "home/*/config/logctl/contexts.yaml"):
+    for pattern in WITH_PATHS:
         for path in folder.glob(pattern):
             path.write_bytes(path.read_bytes().replace(STORED_FOLDER, bytes(folder)))
 
@@ -104,6 +115,15 @@ def opened(release: str, folder: Path, name: str, address: str | None, *more: st
             yield cluster
         finally:
             cluster.stop()
+
+
+def released_program(release: str, folder: Path) -> dict[str, str]:
+    """Extracts a release from the history, and returns the variables with which `python -m logctl` is that release."""
+    script = f'git archive {release} logctl | tar x -C "$0"'
+    subprocess.run(["sh", "-c", script, folder], cwd=Path(__file__).parents[2], capture_output=True, check=False)
+    if not (folder / "logctl").exists():
+        pytest.skip(f"this checkout lacks commit {release}")
+    return {"PYTHONPATH": str(folder)}
 
 
 def differences(released: Any, today: Any, path: str) -> Iterator[str]:

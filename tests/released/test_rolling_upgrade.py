@@ -1,10 +1,9 @@
 """A running cluster of the last release is upgraded one node at a time, while clients work."""
 
 import stat
-import subprocess
-from pathlib import Path
 
 import pytest
+from released.archives import released_program
 from support.data_folder import data_folder
 from support.steady_load import steady_load
 
@@ -17,12 +16,7 @@ pytestmark = [pytest.mark.integration, pytest.mark.timeout(300), pytest.mark.xdi
 @pytest.fixture(scope="module")
 def released(tmp_path_factory):
     """The environment in which `python -m logctl` is the released version."""
-    checkout = tmp_path_factory.mktemp("released")
-    script = f'git archive {RELEASE} logctl | tar x -C "$0"'
-    subprocess.run(["sh", "-c", script, checkout], cwd=Path(__file__).parents[2], capture_output=True)
-    if not (checkout / "logctl").exists():
-        pytest.skip(f"this checkout lacks commit {RELEASE}")
-    return {"PYTHONPATH": str(checkout)}
+    return released_program(RELEASE, tmp_path_factory.mktemp("released"))
 
 
 def upgrade(folder, node_ids, login=None):
