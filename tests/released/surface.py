@@ -11,8 +11,10 @@ from __future__ import annotations
 import ast
 import inspect
 import json
+import re
 import sys
 from collections.abc import Iterator
+from functools import cache
 from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
@@ -38,6 +40,7 @@ def surface() -> dict[str, Any]:
         "python": _python_names(),
         "pytest": _pytest_plugin(),
         **(_playbook_language() if find_spec("logctl.admin.playbooks") else {}),
+        **(_service_interfaces() if "logctl registry run" in commands else {}),
     }
 
 
@@ -148,16 +151,21 @@ def _exit_codes() -> dict[str, int]:
 def _environment() -> list[str]:
     """Names of variables that the source mentions as a text of its own: LOGCTL_..., XDG_... and a few general ones."""
     general = {"NO_COLOR", "JAVA_HOME", "SUDO_USER", "KAFKA_OPTS", "KAFKA_HEAP_OPTS", "KAFKA_JVM_PERFORMANCE_OPTS"}
+    return sorted(
+        text for text in _source_texts() if text in general or (text.startswith(("LOGCTL_", "XDG_")) and text.isupper())
+    )
+
+
+@cache
+def _source_texts() -> set[str]:
+    """Returns every string literal of the package."""
     source = Path(str(_module("__main__").__file__)).parent
-    texts = {
+    return {
         node.value
         for path in source.rglob("*.py")
         for node in ast.walk(ast.parse(path.read_text(encoding="utf-8")))
         if isinstance(node, ast.Constant) and isinstance(node.value, str)
     }
-    return sorted(
-        text for text in texts if text in general or (text.startswith(("LOGCTL_", "XDG_")) and text.isupper())
-    )
 
 
 def _settings() -> dict[str, dict[str, str | None]]:
@@ -176,6 +184,26 @@ def _plan_actions() -> list[str]:
     """Names of the steps that plans and the journal may hold: 'topic.create'."""
     modules = _module("admin.changes.executor", "admin.executor").MODULES
     return sorted(f"{noun}.{name}" for noun, module in modules.items() for name in import_module(module).ACTIONS)
+
+
+# -- services ----------------------------------------------------------------------------------------------------------
+
+
+def _service_interfaces() -> dict[str, Any]:
+    """Returns the registry's routes with their query parameters, metric names, and the resource kinds of plans."""
+    routes = _module("services.registry.api").ROUTES
+    return {
+        "registry_routes": {
+            f"{route.method} {route.path.replace(':[^/]+', '')}": sorted(route.parameters.split()) for route in routes
+        },
+        "metric_names": _metric_names(),
+        "plan_resources": sorted(_module("admin.changes.snapshot").OBSERVERS),
+    }
+
+
+def _metric_names() -> list[str]:
+    """Returns the metric names that the source spells out. The data tests scrape those that it joins from parts."""
+    return sorted(text for text in _source_texts() if re.fullmatch(r"(logctl|kafka)(_[a-z0-9]+){2,}", text))
 
 
 # -- playbooks ---------------------------------------------------------------------------------------------------------
