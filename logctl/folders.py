@@ -37,6 +37,4 @@ def _folder(variable: str, below_home: str) -> Path:
     try:
         return Path.home() / below_home / "logctl"
     except RuntimeError:
-        raise NoHome(
-            "cannot determine the home folder", f"set HOME, or set {variable} to a writable folder"
-        ) from None
+        raise NoHome("cannot determine the home folder", f"set HOME, or set {variable} to a writable folder") from None

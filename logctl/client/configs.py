@@ -197,9 +197,7 @@ def _refusal(entity: Entity, result: Any) -> LogctlError | None:
     return refusal(f"cannot read the settings of {entity}", result.error_code, result.error_message)
 
 
-def ask_owners(
-    cluster: Cluster, entities: Iterable[Entity], request: Any, deadline: Deadline
-) -> Gathered:
+def ask_owners(cluster: Cluster, entities: Iterable[Entity], request: Any, deadline: Deadline) -> Gathered:
     """By entity: the response that describes it (shared by those of one request), or why there is none.
 
     `request` makes the message for a list of entities. Entities that any broker can describe share one request; its

@@ -59,9 +59,7 @@ class Client:
     """Connections to the brokers of one cluster. `bootstrap`: the first addresses; others come from metadata. `access`:
     what its listeners require; without it they are plaintext and without a login."""
 
-    def __init__(
-        self, bootstrap: Sequence[Address], client_id: str = "logctl", access: Access | None = None
-    ) -> None:
+    def __init__(self, bootstrap: Sequence[Address], client_id: str = "logctl", access: Access | None = None) -> None:
         self.bootstrap = list(bootstrap)
         self._client_id = client_id
         self._access = access or Access()

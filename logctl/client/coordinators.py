@@ -205,6 +205,4 @@ def commit_request(
         )
         for topic, numbers in by_topic(offsets).items()
     ]
-    return OffsetCommitRequest(
-        group_id=group, generation_id_or_member_epoch=epoch, member_id=member_id, topics=topics
-    )
+    return OffsetCommitRequest(group_id=group, generation_id_or_member_epoch=epoch, member_id=member_id, topics=topics)

@@ -1,6 +1,6 @@
 """The jars of Aiven's plugin for tiered storage, with its backend for a folder. Maven has no other backend.
 
-    $XDG_DATA_HOME/logctl/tier-plugin/VERSION/lib/
+$XDG_DATA_HOME/logctl/tier-plugin/VERSION/lib/
 """
 
 from __future__ import annotations

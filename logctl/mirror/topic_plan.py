@@ -282,9 +282,7 @@ class _TopicPlanner:
     def _mark_other_records(self) -> None:
         """A partition has other records if it is not empty and the mirror has no position in it."""
         owned = {name: stored.target_id for name, stored in self._plan.stored.items()}
-        unknown = [
-            topic for name, topic in self._plan.topics.items() if topic.target_id not in (None, owned.get(name))
-        ]
+        unknown = [topic for name, topic in self._plan.topics.items() if topic.target_id not in (None, owned.get(name))]
         if not unknown:
             return
         found = edges(self._target, {topic.target: range(topic.target_partitions) for topic in unknown}, self._deadline)

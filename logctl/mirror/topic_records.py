@@ -40,9 +40,7 @@ def stored_topics(control: MirrorControl) -> dict[str, StoredTopic]:
 
 
 def _stored_topic(fields: Mapping[str, Any]) -> StoredTopic:
-    target_id, source_id, new_id = (
-        None if fields.get(name) is None else bytes.fromhex(fields[name]) for name in _IDS
-    )
+    target_id, source_id, new_id = (None if fields.get(name) is None else bytes.fromhex(fields[name]) for name in _IDS)
     recreated = None if new_id is None else RecreatedSource(new_id, dict(fields["deleting"]))
     return StoredTopic(target_id, dict(fields["held_back"]), source_id, recreated)
 

@@ -58,11 +58,7 @@ def precedence(names: Names) -> tuple[QuotaEntity, ...]:
 def matches(quotas: Mapping[QuotaEntity, Mapping[str, float]], key: str, names: Names) -> list[QuotaMatch]:
     """The entities whose limit `key` can apply to these names: the winner, and the others in their order. The
     entities of `quotas` must be `normalized`."""
-    return [
-        QuotaMatch(entity, quotas[entity][key])
-        for entity in precedence(names)
-        if key in quotas.get(entity, ())
-    ]
+    return [QuotaMatch(entity, quotas[entity][key]) for entity in precedence(names) if key in quotas.get(entity, ())]
 
 
 def counted_together(entity: QuotaEntity, names: Names) -> QuotaEntity:

@@ -50,9 +50,7 @@ def _retry(code: int, name: str, meaning: str) -> int:
     return code
 
 
-UNKNOWN_SERVER_ERROR = _final(
-    -1, "UNKNOWN_SERVER_ERROR", "The server had an unexpected error; its log has the details"
-)
+UNKNOWN_SERVER_ERROR = _final(-1, "UNKNOWN_SERVER_ERROR", "The server had an unexpected error; its log has the details")
 NONE = _final(0, "NONE", "No error")
 OFFSET_OUT_OF_RANGE = _final(1, "OFFSET_OUT_OF_RANGE", "The offset is outside the partition's range of offsets")
 CORRUPT_MESSAGE = _retry(2, "CORRUPT_MESSAGE", "The record batch does not match its checksum, or is malformed")
@@ -251,9 +249,7 @@ INVALID_RECORD = _final(
     "INVALID_RECORD",
     "The record is not valid for the topic (for example, it has no key and the topic is compacted)",
 )
-UNSTABLE_OFFSET_COMMIT = _retry(
-    88, "UNSTABLE_OFFSET_COMMIT", "An open transaction has pending offset commits"
-)
+UNSTABLE_OFFSET_COMMIT = _retry(88, "UNSTABLE_OFFSET_COMMIT", "An open transaction has pending offset commits")
 THROTTLING_QUOTA_EXCEEDED = _retry(
     89, "THROTTLING_QUOTA_EXCEEDED", "The client has exceeded a quota; try again after the throttle time"
 )

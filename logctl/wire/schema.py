@@ -103,7 +103,13 @@ class Field:
     __slots__ = ("default", "name", "nullable", "tag", "tagged", "type", "versions")
 
     def __init__(
-        self, type: Type, versions: Versions, nullable: Versions, tagged: Versions, tag: int, default: Any  # noqa: A002
+        self,
+        type: Type,
+        versions: Versions,
+        nullable: Versions,
+        tagged: Versions,
+        tag: int,
+        default: Any,  # noqa: A002
     ) -> None:
         self.type = type
         self.versions = versions

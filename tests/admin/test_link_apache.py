@@ -37,7 +37,7 @@ pytestmark = [pytest.mark.java, pytest.mark.xdist_group("link-apache")]
 
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
 SCRAM = "org.apache.kafka.common.security.scram.ScramLoginModule required"
-ODD_PASSWORD = "ﬁsh, \xa0=\"\N{GRINNING FACE}"
+ODD_PASSWORD = 'ﬁsh, \xa0="\N{GRINNING FACE}'
 """SASLprep would make another password of it; Kafka takes passwords as they are."""
 SESSION_MS = 2000
 

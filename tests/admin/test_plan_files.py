@@ -89,10 +89,16 @@ def broken(path: str, value: Any) -> str:
         ("notes", "x" * 100, "notes: 'xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx... is not a list"),
         ("wants.topics", [None], "wants.topics[0]: a string was expected"),
         ("wants.configs", "yes", "wants.configs: 'yes' is neither true nor false"),
-        ("wants.looks", [{"kind": "moon", "name": "a"}],
-         "wants.looks[0].kind: 'moon' is not a kind of resource whose state a plan can check"),
-        ("wants.settings", [{"kind": "moon", "name": "a"}],
-         "wants.settings[0].kind: 'moon' is not a kind of resource with settings"),
+        (
+            "wants.looks",
+            [{"kind": "moon", "name": "a"}],
+            "wants.looks[0].kind: 'moon' is not a kind of resource whose state a plan can check",
+        ),
+        (
+            "wants.settings",
+            [{"kind": "moon", "name": "a"}],
+            "wants.settings[0].kind: 'moon' is not a kind of resource with settings",
+        ),
         ("wants", [], "wants: [] is not a JSON object"),
     ],
 )

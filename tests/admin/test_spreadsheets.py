@@ -12,7 +12,7 @@ from logctl.files.spreadsheets import marked, unmarked
 @pytest.mark.parametrize(
     ("text", "cell"),
     [
-        ('=HYPERLINK("x")', "'=HYPERLINK(\"x\")"),
+        ('=HYPERLINK("x")', '\'=HYPERLINK("x")'),
         ("+49 30", "'+49 30"),
         ("-", "'-"),
         ("@sum", "'@sum"),

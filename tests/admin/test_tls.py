@@ -138,9 +138,10 @@ def test_a_certificate_for_another_name_is_refused_unless_names_do_not_count(aut
         error = refused(port, ssl_ca_location=authority.trust)
         assert isinstance(error, Unreachable)
         assert "the broker's certificate is not valid for localhost" in error.message
-        assert "the broker's certificate is not valid for 127.0.0.1" in refused(
-            port, host="127.0.0.1", ssl_ca_location=authority.trust
-        ).message
+        assert (
+            "the broker's certificate is not valid for 127.0.0.1"
+            in refused(port, host="127.0.0.1", ssl_ca_location=authority.trust).message
+        )
         assert meet(port, ssl_ca_location=authority.trust, ssl_endpoint_identification_algorithm="")
         assert meet(port, enable_ssl_certificate_verification="false")
 

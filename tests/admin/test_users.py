@@ -32,9 +32,7 @@ HIDDEN = Credential(Secret(CANARY))
 
 
 def seen(**mechanisms: list[str]) -> Snapshot:
-    states: dict[str, Any] = {
-        name: {"mechanisms": dict.fromkeys(theirs, 4096)} for name, theirs in mechanisms.items()
-    }
+    states: dict[str, Any] = {name: {"mechanisms": dict.fromkeys(theirs, 4096)} for name, theirs in mechanisms.items()}
     one_by_one = {Resource("user", name): state for name, state in states.items()}
     return Snapshot("cluster", states={EVERY: {"users": states}, **one_by_one})
 

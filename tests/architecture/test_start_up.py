@@ -53,7 +53,8 @@ KINDS = (
     Kind("nobody there", ("topic", "list", "-b", NOWHERE, "--timeout", "1"), TALKS, code=7),
     Kind("a read", ("topic", "list", "-b", "CLUSTER"), TALKS | {"tabulate"}),
     Kind(
-        "a script of Apache's", ("apache", "kafka-topics.sh", "--bootstrap-server", "CLUSTER", "--list"),
+        "a script of Apache's",
+        ("apache", "kafka-topics.sh", "--bootstrap-server", "CLUSTER", "--list"),
         TALKS - {"typer"},
     ),
     Kind("a read as JSON", ("topic", "list", "-b", "CLUSTER", "-o", "json"), TALKS),

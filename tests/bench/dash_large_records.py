@@ -1,6 +1,6 @@
 """The longest CPU time for which the dashboard handles no key while it opens records of 1 MB and 10 MB.
 
-    .venv/bin/python tests/bench/dash_large_records.py
+.venv/bin/python tests/bench/dash_large_records.py
 """
 
 import sys

@@ -221,8 +221,6 @@ def test_a_client_that_names_another_client_id_is_counted_under_it(live: LiveSer
     assert client.receive()[1].throttle_time_ms == 0
 
 
-
-
 @pytest.mark.parametrize("is_quick", [False, True], ids=["general", "quick"])
 def test_the_time_of_requests_is_counted(live: LiveServer, is_quick: bool) -> None:
     client = live.connect()

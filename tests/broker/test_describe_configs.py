@@ -18,9 +18,7 @@ OWN, FILE, DEFAULT = 1, 4, 5
 
 @pytest.fixture
 def node(tmp_path: Path) -> Assembled:
-    node = Assembled(
-        tmp_path, {"log.retention.hours": "2", "num.partitions": "3", "ssl.keystore.password": "hunter2"}
-    )
+    node = Assembled(tmp_path, {"log.retention.hours": "2", "num.partitions": "3", "ssl.keystore.password": "hunter2"})
     topic = CreatableTopic("orders", 1, 1, [], [CreatableTopicConfig("max.message.bytes", "2000000")])
     node.ask(CreateTopicsRequest(topics=[topic]), 7)
     return node

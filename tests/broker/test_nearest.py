@@ -49,12 +49,8 @@ def ask(
     room: Room, node_id: int, offset: int, rack: str = "", *, epoch: int = -1, version: int = 17
 ) -> tuple[int, int, bool]:
     """(error, preferred replica, whether there were records)."""
-    asked = FetchPartition(
-        partition=0, fetch_offset=offset, partition_max_bytes=1 << 20, current_leader_epoch=epoch
-    )
-    body = FetchRequest(
-        max_wait_ms=0, min_bytes=0, topics=[FetchTopic("orders", TOPIC_ID, [asked])], rack_id=rack
-    )
+    asked = FetchPartition(partition=0, fetch_offset=offset, partition_max_bytes=1 << 20, current_leader_epoch=epoch)
+    body = FetchRequest(max_wait_ms=0, min_bytes=0, topics=[FetchTopic("orders", TOPIC_ID, [asked])], rack_id=rack)
     node = room.nodes[node_id]
     request = room._request(node, body, version)
     told = room._through_bytes(request, node.broker.handle(request, room.now_ms)).responses[0].partitions[0]

@@ -150,8 +150,7 @@ def test_a_step_without_an_undo_is_reported(shell: Shell, name: str) -> None:
     refused = shell("audit", "undo", "last", "-y", code=1)
     assert (
         f"cannot be undone: delete topic {name}, its 1 partition and every record in it: "
-        "this step of the plan is irreversible"
-        in (refused.err)
+        "this step of the plan is irreversible" in (refused.err)
     )
 
 

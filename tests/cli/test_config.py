@@ -126,9 +126,7 @@ def test_a_name_that_was_meant_is_suggested(logctl: Logctl, topic: str) -> None:
         (["set", "--broker", "1", "ssl.key.password=env:NOT_THERE"], "NOT_THERE is not set"),
     ],
 )
-def test_wrong_arguments_are_found_before_a_request_is_sent(
-    logctl: Logctl, arguments: list[str], says: str
-) -> None:
+def test_wrong_arguments_are_found_before_a_request_is_sent(logctl: Logctl, arguments: list[str], says: str) -> None:
     refused = logctl("config", *arguments)
     assert (refused.code, refused.out) == (2, "")
     assert says in refused.err

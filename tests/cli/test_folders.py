@@ -54,8 +54,7 @@ def test_what_has_to_be_kept_names_the_variable(bootstrap: str, arguments: tuple
     done = logctl(bootstrap, *arguments)
     assert done.code == 2
     assert (
-        done.err
-        == f"error: cannot determine the home folder\nhint: set HOME, or set {variable} to a writable folder\n"
+        done.err == f"error: cannot determine the home folder\nhint: set HOME, or set {variable} to a writable folder\n"
     )
     assert "homeless" not in logctl(bootstrap, "topic", "list").out
 

@@ -1,5 +1,4 @@
-"""Unusual names in clusters, arguments and files: every command handles them, and every failure gets a message.
-"""
+"""Unusual names in clusters, arguments and files: every command handles them, and every failure gets a message."""
 
 from __future__ import annotations
 
@@ -50,7 +49,7 @@ NAMES = [
     "clear\x1b[2J\x1b]0;owned\x07",
     "c1\x9b31m\x7f",
     "turned\u202ecod.exe",
-    'quo"te, comma;\'\nline\r\ttab',
+    "quo\"te, comma;'\nline\r\ttab",
     "grün-日本-🙂",
     "yaml: {a: (*x, &y)} #",
     "x" * 249,
@@ -127,9 +126,7 @@ READS: dict[tuple[str, ...], tuple[str, str]] = {
 
 
 @pytest.mark.parametrize("words", READS, ids=" ".join)
-def test_names_are_escaped_on_a_terminal_and_complete_in_data(
-    hostile: ScriptedCluster, words: tuple[str, ...]
-) -> None:
+def test_names_are_escaped_on_a_terminal_and_complete_in_data(hostile: ScriptedCluster, words: tuple[str, ...]) -> None:
     done = {form: logctl(hostile.bootstrap, *words, "-o", form) for form in FORMS}
     noun, field = READS[words]
     items = done["json"].json[noun]

@@ -207,9 +207,7 @@ def test_a_watch_shows_the_worst_groups_where_there_is_no_room_for_all(
     assert f"{topic}-8" not in screen
 
 
-def test_records_are_escaped_on_a_terminal_and_unchanged_in_a_pipe(
-    logctl: Logctl, topic: str, bootstrap: str
-) -> None:
+def test_records_are_escaped_on_a_terminal_and_unchanged_in_a_pipe(logctl: Logctl, topic: str, bootstrap: str) -> None:
     logctl("record", "produce", topic, "--raw", stdin="\x1b]0;owned\x07tail")
     assert logctl("record", "consume", topic).out == "\x1b]0;owned\x07tail\n"
     with at_a_terminal(bootstrap, "record", "consume", topic) as (process, until):
@@ -221,9 +219,7 @@ def test_records_are_escaped_on_a_terminal_and_unchanged_in_a_pipe(
 
 
 @pytest.mark.on_both
-def test_kills_of_a_node_cause_neither_lost_nor_duplicate_records(
-    engine: str, tmp_path: Path
-) -> None:
+def test_kills_of_a_node_cause_neither_lost_nor_duplicate_records(engine: str, tmp_path: Path) -> None:
     total = 300_000
     (tmp_path / "input").write_text(lines(range(total)))
     with started(engine, tmp_path / "node") as node:

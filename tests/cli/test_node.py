@@ -85,9 +85,7 @@ def test_an_apache_config_starts_a_node_as_it_is(tmp_path: Path) -> None:
     format_config(config)
     log = tmp_path / "diary"
     with open(log, "wb") as out:
-        process = subprocess.Popen(
-            command("node", "start", "--config", str(config)), stderr=out, env=environment(None)
-        )
+        process = subprocess.Popen(command("node", "start", "--config", str(config)), stderr=out, env=environment(None))
     try:
         wait_until(lambda: " ready " in log.read_text(), "the node to be ready")
         with socket.create_connection(("127.0.0.1", inner), 10):

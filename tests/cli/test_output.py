@@ -98,9 +98,7 @@ def test_json_has_the_errors_and_keeps_to_its_schema() -> None:
     error = OperationFailed("fruit fig is rotten", "buy another")
     document = json.loads(laid_out(FRUITS.view(ITEMS, {"fig": error}, town="Ulm"), Layout(Format.JSON)))
     assert document["complete"] is False
-    assert document["errors"] == [
-        {"name": "fig", "error": "", "message": "fruit fig is rotten", "hint": "buy another"}
-    ]
+    assert document["errors"] == [{"name": "fig", "error": "", "message": "fruit fig is rotten", "hint": "buy another"}]
     schema = schema_of(FRUITS)
     jsonschema.validate(document, schema)
     assert schema["properties"]["fruits"]["items"]["properties"]["weight_g"] == {

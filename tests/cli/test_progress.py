@@ -31,9 +31,7 @@ def session(monkeypatch: pytest.MonkeyPatch) -> Iterator[Session]:
         yield Session(Cluster(client), Deadline(20), 20)
 
 
-def test_long_steps_report_their_progress(
-    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_long_steps_report_their_progress(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
     monkeypatch.setattr(account, "_EVERY_S", 0.001)
     monkeypatch.setattr(account, "_LINES_EVERY", 1)
     plan = fake_resources.painting("a", "b")

@@ -76,6 +76,7 @@ def test_producers_go_on_while_two_nodes_join_and_topics_get_more_replicas(folde
     def produce() -> None:
         number = 0
         while not grown.is_set():
+
             def delivered(error: object, message: object, number: int = number) -> None:
                 refused.append(str(error)) if error else written.append(number)
 

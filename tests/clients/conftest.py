@@ -16,9 +16,7 @@ from support.clients.kcat import Kcat
 from support.clients.librdkafka import Librdkafka
 from support.engines import ENGINES, Node, started
 
-CLIENTS: Mapping[str, type[Client]] = {
-    kind.name: kind for kind in (Librdkafka, KafkaPython, Aiokafka, Kcat, Java)
-}
+CLIENTS: Mapping[str, type[Client]] = {kind.name: kind for kind in (Librdkafka, KafkaPython, Aiokafka, Kcat, Java)}
 
 MakeTopic = Callable[..., str]
 

@@ -26,7 +26,6 @@ pytestmark = [pytest.mark.timeout(120 + 30 * ROUNDS), pytest.mark.xdist_group("c
 IMPATIENT = Librdkafka(socket_timeout_ms=2000, topic_metadata_refresh_interval_ms=1000)
 
 
-
 class Cut(NamedTuple):
     """`apply(cables, leader, controller)`. `leads_both`: the leader is the controller as well. `alone`: nothing that it
     is sent from then on can be copied by anybody."""
@@ -69,9 +68,7 @@ def cables(all_cables: Cables) -> Iterator[Cables]:
 
 
 @pytest.mark.parametrize("name", CUTS)
-def test_the_majority_goes_on_and_the_minority_acknowledges_nothing(
-    room: Accidents, cables: Cables, name: str
-) -> None:
+def test_the_majority_goes_on_and_the_minority_acknowledges_nothing(room: Accidents, cables: Cables, name: str) -> None:
     cut = CUTS[name]
     leader = room.controller() if cut.leads_both else room.controller() % 3 + 1
     room.create_topic(replicas=[leader, *(set(room.nodes) - {leader})], min_insync_replicas="2")
@@ -133,9 +130,7 @@ def test_a_follower_that_is_cut_off_leaves_and_comes_back_without_unseating_anyb
     room.judge(load)
 
 
-def test_a_follower_without_its_leader_leaves_though_the_controller_hears_both(
-    room: Accidents, cables: Cables
-) -> None:
+def test_a_follower_without_its_leader_leaves_though_the_controller_hears_both(room: Accidents, cables: Cables) -> None:
     """Else writes with acks=all would wait for replica.lag.time.max.ms."""
     controller = room.controller()
     leader, follower = sorted(set(room.nodes) - {controller})

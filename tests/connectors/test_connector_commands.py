@@ -176,9 +176,10 @@ def test_the_watch_restarts_a_task_until_it_runs(logctl, worker, tmp_path):
     logctl("connector", "apply", vault(tmp_path, "watched"), code=1)
     words = "connector restart watched --failed --watch --interval 200ms --max-backoff 1s --timeout 60s --connect"
     log = tmp_path / "watch.log"
-    with log.open("w") as output, subprocess.Popen(
-        [sys.executable, "-m", "logctl", *words.split(), worker.url], stderr=output
-    ) as watch:
+    with (
+        log.open("w") as output,
+        subprocess.Popen([sys.executable, "-m", "logctl", *words.split(), worker.url], stderr=output) as watch,
+    ):
         try:
             wait_until(lambda: "not restarted for at least 400 ms" in log.read_text(), "two restarts", PATIENCE_S)
             (tmp_path / "broken").unlink()

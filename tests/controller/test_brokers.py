@@ -81,9 +81,7 @@ def test_a_broker_that_stops_in_order_says_so_and_leads_on_afterwards() -> None:
     before = len(cluster.log)
     cluster.decide(stop_broker, 1)
     assert len(cluster.log) == before, "once is enough"
-    cluster.decide(
-        start_broker, registration(1, incarnation_id=numbered_id(5), previous_broker_epoch=stopped.epoch)
-    )
+    cluster.decide(start_broker, registration(1, incarnation_id=numbered_id(5), previous_broker_epoch=stopped.epoch))
     partition = cluster.image.topics["orders"].partitions[0]
     assert cluster.image.brokers[1].active
     assert (partition.leader, partition.leader_epoch) == (1, 0)

@@ -119,9 +119,7 @@ def test_an_unsupported_api_fails_that_request_only(room: Room) -> None:
     assert any("does not offer Metadata" in sentence for sentence in room.said)
 
 
-def test_an_older_version_of_api_versions_is_negotiated(
-    room: Room, broker: ScriptedBroker
-) -> None:
+def test_an_older_version_of_api_versions_is_negotiated(room: Room, broker: ScriptedBroker) -> None:
     def answer(request: Any, version: int) -> Any:
         rows = [ApiVersion(api_key=18, max_version=3), ApiVersion(api_key=52, max_version=2)]
         if version <= 3:

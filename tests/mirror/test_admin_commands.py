@@ -321,9 +321,10 @@ def test_groups_with_members_or_own_offsets_on_the_target_are_not_moved(case: Ca
         case.commit(case.source, 8, group)
     dead_member(case.target.address, active, case.name)
     case.copy()
-    assert f"group {own} is not moved to the target cluster: the committed offsets" in run_command(
-        "mirror", "status", case.name, "--to", case.target.address
-    ).err
+    assert (
+        f"group {own} is not moved to the target cluster: the committed offsets"
+        in run_command("mirror", "status", case.name, "--to", case.target.address).err
+    )
     refused = case.logctl("failover", *QUIET, "-y", code=1)
     assert f"group {own} is not moved to the target cluster: the committed offsets" in refused.err
     assert "--exclude-group" in refused.err

@@ -63,6 +63,7 @@ from logctl.wire.records import NewRecord, build_batch
 
 pytestmark = [pytest.mark.java, pytest.mark.timeout(300)]
 
+
 def test_a_directory_goes_from_our_node_to_apache_kafka_and_back_and_back_again(tmp_path: Path) -> None:
     shared = Shared(tmp_path)
     with shared.ours() as ours:

@@ -1,6 +1,6 @@
 """The administration suite against Apache Kafka 3.9 with ZooKeeper; librdkafka and kcat check the results.
 
-    ZOOKEEPER_KAFKA=2.8.2 pytest tests/peers/test_zookeeper.py      the same against another release
+ZOOKEEPER_KAFKA=2.8.2 pytest tests/peers/test_zookeeper.py      the same against another release
 """
 
 from __future__ import annotations

@@ -536,9 +536,7 @@ def test_a_voter_named_in_the_log_leads_and_stays_in_the_voter_set(tmp_path: Pat
     node = OneNode(tmp_path, options=SMALL)
     node.format()
     node.log_directory.mkdir()
-    first = encode_snapshot(
-        [], version_of, epoch=0, last_append_ms=0, now_ms=node.now_ms, controls=named_in_the_log(1)
-    )
+    first = encode_snapshot([], version_of, epoch=0, last_append_ms=0, now_ms=node.now_ms, controls=named_in_the_log(1))
     (node.log_directory / OffsetAndEpoch(0, 0).file_name).write_bytes(first)
     node.open()
     node.register()

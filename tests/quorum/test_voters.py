@@ -220,9 +220,7 @@ def test_fixed_voters_move_to_the_log_once_all_have_registered() -> None:
     assert refusal.startswith("UNSUPPORTED_VERSION: The voters of this cluster are fixed by controller.quorum.voters")
 
     def up(*, validate_only: bool = False) -> str | None:
-        return room.ask_change(
-            lambda changes, done: changes.raise_version(1, validate_only=validate_only, done=done)
-        )
+        return room.ask_change(lambda changes, done: changes.raise_version(1, validate_only=validate_only, done=done))
 
     refusal = up()
     assert refusal is not None

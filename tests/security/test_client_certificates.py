@@ -31,7 +31,7 @@ def test_the_subject_is_written_with_its_last_part_first() -> None:
 
 
 def test_special_characters_and_outer_spaces_are_escaped() -> None:
-    assert subject(certificate([(NameOID.COMMON_NAME, ' a, "b"+c ')])) == r'CN=\ a\, \"b\"\+c\ '
+    assert subject(certificate([(NameOID.COMMON_NAME, ' a, "b"+c ')])) == r"CN=\ a\, \"b\"\+c\ "
 
 
 @pytest.mark.parametrize(("encoded", "name"), [(b"\x14\x05Ren\xe9e", "Renée"), (b"\x13\x05app_1", "app_1")])

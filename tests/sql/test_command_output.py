@@ -76,7 +76,7 @@ def test_every_digit_and_no_control_character_is_written(written, form):
 @pytest.mark.parametrize("seed", range(10))
 def test_documents_and_csv_hold_the_rows_however_they_are_batched(written, seed):
     chance = random.Random(seed)
-    rows = [("".join(chance.choices('ab,"\' :#日', k=4)), chance.randrange(-9, 9)) for _ in range(seed)]
+    rows = [("".join(chance.choices("ab,\"' :#日", k=4)), chance.randrange(-9, 9)) for _ in range(seed)]
     batches = [rows[start : start + 3] for start in range(0, len(rows), 3)]
     document = json.loads(written(Format.JSON, *batches).out)
     assert document == {

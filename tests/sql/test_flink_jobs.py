@@ -33,7 +33,7 @@ from logctl.errors import OperationFailed
 pytestmark = [pytest.mark.java, pytest.mark.timeout(900)]  # the first test also waits for a cold JVM
 
 PATIENCE_S = 240
-PASSWORD = "it's \"a\" s3cret\\"
+PASSWORD = 'it\'s "a" s3cret\\'
 FROM_THE_BEGINNING = "SET 'auto.offset.reset' = 'earliest';"
 THINGS = [
     {"Name": "Ann's", "n": 7, "big": 9007199254740993, "price": 12.5, "x": 2.5, "tags": ["a", "b"], "at": 1700000000123,

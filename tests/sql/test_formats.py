@@ -124,10 +124,10 @@ def test_fields_match_in_any_case_whatever_the_size_of_a_step(database, step):
     rows = [(chance.choice([None, index]), chance.choice([None, "n"])) for index in range(60)]
 
     def document(*row) -> bytes:
-        names = ("".join(chance.choice([c, c, c.upper()]) for c in name) for name in ("id", "it's \"é\""))
+        names = ("".join(chance.choice([c, c, c.upper()]) for c in name) for name in ("id", 'it\'s "é"'))
         return json.dumps({name: value for name, value in zip(names, row, strict=True) if value is not None}).encode()
 
-    decoder, found = RowDecoder(relation_of({"ID": "INTEGER", "IT'S \"É\"": "VARCHAR"}), None), []
+    decoder, found = RowDecoder(relation_of({"ID": "INTEGER", 'IT\'S "É"': "VARCHAR"}), None), []
     for start in range(0, len(rows), step):
         decoder.decode(database, [chunk_of([document(*row) for row in rows[start : start + step]])], "rows")
         found += [row[-2:] for row in database.execute("FROM rows").fetchall()]

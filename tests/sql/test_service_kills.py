@@ -38,8 +38,9 @@ def produce_and_wait(topics: SqlTopics, events: list[OracleEvent], rng: random.R
     topics.produce(rng.sample(events, len(events) // 3), aborts=True)
     topics.produce(events)
     wait_until(
-        lambda: len({topic for (topic, number), end in sink_ends(topics).items() if end > before[topic, number]})
-        >= wanted,
+        lambda: (
+            len({topic for (topic, number), end in sink_ends(topics).items() if end > before[topic, number]}) >= wanted
+        ),
         f"results of {wanted} queries",
         PATIENCE_S,
     )

@@ -98,7 +98,11 @@ def test_stream_sees_the_table_as_of_each_record(start):
     query = start(REGIONS)
     assert query.rows(customer(10, "n"), customer(20, "s"), customer(30, None)) == []
     assert query.rows(order(9, 1), order(10, 2), order(29, 3), order(30, 4), order(19, 5)) == [
-        (1, None), (2, "n"), (3, "s"), (4, None), (5, "n"),
+        (1, None),
+        (2, "n"),
+        (3, "s"),
+        (4, None),
+        (5, "n"),
     ]
 
 
@@ -188,8 +192,8 @@ def test_unreadable_record_is_counted_with_its_place(start):
 
 
 def test_columns_may_have_the_names_that_steps_use(start):
-    stream = declare("STREAM", "`l` INT, `_time_ms` INT, `g0` VARCHAR, `a\"b` INT")
-    query = start("SELECT `g0`, SUM(`l` + `_time_ms` + `a\"b`) AS `_rows` FROM t GROUP BY `g0` EMIT CHANGES", stream)
+    stream = declare("STREAM", '`l` INT, `_time_ms` INT, `g0` VARCHAR, `a"b` INT')
+    query = start('SELECT `g0`, SUM(`l` + `_time_ms` + `a"b`) AS `_rows` FROM t GROUP BY `g0` EMIT CHANGES', stream)
     assert query.rows(row("k", l=1, _time_ms=2, g0="x", **{'a"b': 4})) == [("x", 7)]
 
 

@@ -143,9 +143,7 @@ class Accidents:
         """That of the story."""
         self.create(self.topic, **more)
 
-    def create(
-        self, name: str, partitions: int = 1, *, replicas: Sequence[int] | None = None, **configs: str
-    ) -> None:
+    def create(self, name: str, partitions: int = 1, *, replicas: Sequence[int] | None = None, **configs: str) -> None:
         """With the most replicas there can be, or on these, the first of which leads; returns when all know it."""
         given = [CreatableTopicConfig(key.replace("_", "."), value) for key, value in configs.items()]
         topic = CreatableTopic(name, partitions, 3, [], given)

@@ -128,7 +128,7 @@ class KafkaPython:
 
 
 def _named(outcome: str) -> str:
-    """"[Error 40] InvalidConfigurationError: ..." by Kafka's name."""
+    """ "[Error 40] InvalidConfigurationError: ..." by Kafka's name."""
     found = re.search(r"\[Error (\d+)\]", outcome)
     return error_name(int(found[1])) if found else outcome
 

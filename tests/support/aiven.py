@@ -1,6 +1,6 @@
 """Apache Kafka with Aiven's plugin for tiered storage, on a folder.
 
-    PYTHONPATH=tests python tests/support/aiven.py      fetches the jars ahead of the tests
+PYTHONPATH=tests python tests/support/aiven.py      fetches the jars ahead of the tests
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """An authority of the tests' own, and certificates by it, in the forms that Java and librdkafka take.
 
-    authority = Authority(folder)
-    authority.trust                          its certificate, a file in PEM
-    authority.issue("localhost", ...)        Identity: .pem (key and chain), .certificate, .key, .p12(password)
+authority = Authority(folder)
+authority.trust                          its certificate, a file in PEM
+authority.issue("localhost", ...)        Identity: .pem (key and chain), .certificate, .key, .p12(password)
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """The jars of `logctl connect run`, and a folder with the plugins that have short names, fetched on first use.
 
-    PYTHONPATH=tests python tests/support/connect_plugins.py      fetches them ahead of the tests
+PYTHONPATH=tests python tests/support/connect_plugins.py      fetches them ahead of the tests
 """
 
 from __future__ import annotations

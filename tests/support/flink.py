@@ -1,12 +1,12 @@
 """A real Flink, as `logctl flink run` starts it. The jars are fetched on first use.
 
-    PYTHONPATH=tests python tests/support/flink.py      fetches them ahead of the tests
+PYTHONPATH=tests python tests/support/flink.py      fetches them ahead of the tests
 
-    with running_flink(bootstrap, folder) as flink:
-        run_command("sql", "--engine", "flink", "--flink", flink.url, "-b", bootstrap, "SELECT ...")
-        with flink.session({"execution.runtime-mode": "batch"}) as session:    # or Flink's own SQL
-            rows = session.execute("SELECT 1", Deadline(60))
-        flink.cpu_s()
+with running_flink(bootstrap, folder) as flink:
+    run_command("sql", "--engine", "flink", "--flink", flink.url, "-b", bootstrap, "SELECT ...")
+    with flink.session({"execution.runtime-mode": "batch"}) as session:    # or Flink's own SQL
+        rows = session.execute("SELECT 1", Deadline(60))
+    flink.cpu_s()
 """
 
 from __future__ import annotations

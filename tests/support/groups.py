@@ -298,9 +298,7 @@ class Stage:
 
     def fetched(self, partition: int, group: str = "g", *, stable: bool = False, topic: str = "t") -> Any:
         """One partition's answer to OffsetFetch."""
-        asked = OffsetFetchRequestGroup(
-            group, topics=[OffsetFetchRequestTopics(topic, topic_id(topic), [partition])]
-        )
+        asked = OffsetFetchRequestGroup(group, topics=[OffsetFetchRequestTopics(topic, topic_id(topic), [partition])])
         return self.shard.fetch_offsets(asked, stable).topics[0].partitions[0]
 
 

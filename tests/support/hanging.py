@@ -44,9 +44,7 @@ def _verification(cluster: Cluster, value: str | None, deadline: Deadline) -> No
     assert [answer.error_code for answer in response.responses] == [0], response
 
 
-def _append(
-    cluster: Cluster, topic: str, partition: int, producer_id: int, now_ms: int, deadline: Deadline
-) -> int:
+def _append(cluster: Cluster, topic: str, partition: int, producer_id: int, now_ms: int, deadline: Deadline) -> int:
     records = [NewRecord(None, value, (), now_ms) for value in (b"hangs", b"too")]
     batch = build_batch(records, producer_id=producer_id, producer_epoch=0, base_sequence=0, transactional=True)
     data = TopicProduceData(name=topic, partition_data=[PartitionProduceData(index=partition, records=batch)])

@@ -1,8 +1,8 @@
 """Apache's MirrorMaker 2 in its dedicated mode, copying in one direction.
 
-    with running_mirror_maker(folder, ("a", one.address), ("b", two.address), {"topics": "orders"}) as maker:
-        wait_until(...)                  # the copy is `a.orders` on the second cluster
-        maker.process.pid
+with running_mirror_maker(folder, ("a", one.address), ("b", two.address), {"topics": "orders"}) as maker:
+    wait_until(...)                  # the copy is `a.orders` on the second cluster
+    maker.process.pid
 """
 
 from __future__ import annotations

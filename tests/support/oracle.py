@@ -1,6 +1,6 @@
 """Apache Kafka's own message classes as witnesses, and the vectors they left for machines without Java.
 
-    PYTHONPATH=tests python -m support.oracle       writes tests/wire/vectors.jsonl anew
+PYTHONPATH=tests python -m support.oracle       writes tests/wire/vectors.jsonl anew
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Several real nodes of one cluster: processes of their own on loopback, each with a voice in the quorum.
 
-    with running_nodes(tmp_path, 3) as nodes:
-        nodes[1].kill()
+with running_nodes(tmp_path, 3) as nodes:
+    nodes[1].kill()
 """
 
 from __future__ import annotations

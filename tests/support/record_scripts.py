@@ -1,6 +1,6 @@
 """Writes what Apache's classes answer to the lines of tests/peers/behaviour/scripts/cases.txt, on one of its nodes.
 
-    PYTHONPATH=tests python tests/support/record_scripts.py
+PYTHONPATH=tests python tests/support/record_scripts.py
 """
 
 from __future__ import annotations

@@ -318,9 +318,7 @@ class Room:
         if not self.wire:
             return
         asked = self.wire.popleft()
-        request = read_request(
-            memoryview(bytearray(asked.frame))[4:], Peer(asked.source, "node", 0), self.now_ms
-        )
+        request = read_request(memoryview(bytearray(asked.frame))[4:], Peer(asked.source, "node", 0), self.now_ms)
         if asked.target == CONTROLLER:
             lost_before, lost_after = self.random.random() < 0.1, self.random.random() < 0.2
             response = None if lost_before else self._alter(request.body)

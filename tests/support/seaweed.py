@@ -1,7 +1,7 @@
 """An S3 server on loopback: SeaweedFS from conda-forge. Run this file to install it with micromamba.
 
-    with running_seaweed(folder) as server:
-        store = open_store(server.url("prefix"), CREDENTIALS)
+with running_seaweed(folder) as server:
+    store = open_store(server.url("prefix"), CREDENTIALS)
 """
 
 from __future__ import annotations

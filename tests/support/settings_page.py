@@ -1,6 +1,6 @@
 """Writes docs/settings.md: which settings of Apache Kafka a node acts on, read from the catalogues that check them.
 
-    PYTHONPATH=tests python tests/support/settings_page.py
+PYTHONPATH=tests python tests/support/settings_page.py
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Kafka Streams, Connect with its file connector, MirrorMaker 2 and quixstreams, fetched on first use.
 
-    PYTHONPATH=tests python tests/support/stream_libraries.py      fetches them ahead of the tests
+PYTHONPATH=tests python tests/support/stream_libraries.py      fetches them ahead of the tests
 """
 
 from __future__ import annotations

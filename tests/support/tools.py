@@ -1,8 +1,8 @@
 """Apache's command line tools, all in one JVM: a start of Java costs more than what most of them do.
 
-    shell = Shell(shared_tools(), node)
-    shell.ask("TopicCommand", "--list")     the output; the tool must succeed
-    shell.run("TopicCommand", ...)          exit code and output
+shell = Shell(shared_tools(), node)
+shell.ask("TopicCommand", "--list")     the output; the tool must succeed
+shell.run("TopicCommand", ...)          exit code and output
 """
 
 from __future__ import annotations

@@ -50,7 +50,6 @@ _USUAL: Final = (
 )
 
 
-
 class Shared:
     """`settings` are given to both engines, `apache_settings` to Apache Kafka alone. `voters_in_log`: when it is Apache
     Kafka that makes the directory, the metadata log names the voter (kraft.version 1)."""

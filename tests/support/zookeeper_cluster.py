@@ -1,6 +1,6 @@
 """A release of Apache Kafka before 4.0, with ZooKeeper and two brokers.
 
-    PYTHONPATH=tests python tests/support/zookeeper_cluster.py      fetches the jars ahead of the tests
+PYTHONPATH=tests python tests/support/zookeeper_cluster.py      fetches the jars ahead of the tests
 """
 
 from __future__ import annotations

@@ -102,7 +102,7 @@ class Rule(NamedTuple):
         if self.resource_type not in OPERATIONS:
             raise UsageError(
                 f"{self.resource_type!r} is not a valid ACL resource type",
-                f"valid ACL resource types: {', '.join(OPERATIONS)}"
+                f"valid ACL resource types: {', '.join(OPERATIONS)}",
             )
         if not self.resource_name:
             raise UsageError(f"an ACL needs a {self.resource_type} name, or '*' for any name")

@@ -273,9 +273,7 @@ def restart(
     blocking: Blocking = False,
     data: RollingData = None,
     node_timeout: NodeTimeout = None,
-    ssh: Annotated[
-        bool, Argument("Restart nodes only over SSH: fail if the context lists no machines.")
-    ] = False,
+    ssh: Annotated[bool, Argument("Restart nodes only over SSH: fail if the context lists no machines.")] = False,
     before: Annotated[
         tuple[str, ...],
         Argument(

@@ -178,9 +178,7 @@ def _record_remedies(backlog: Backlog, entry: PartitionLag) -> list[Remedy]:
     topic, number, offset = entry.topic, entry.partition, _next_offset(entry)
     words = ["record", "consume", "--partition", str(number), "--from", str(offset), "-n", "1"]
     words = [*words, "--", topic] if topic.startswith("-") else [*words[:2], topic, *words[2:]]
-    show = read_remedy(
-        "show the next unread record", words, {"topic": topic, "partition": number, "offset": offset}
-    )
+    show = read_remedy("show the next unread record", words, {"topic": topic, "partition": number, "offset": offset})
     if entry.oldest_offset is None:
         return [show]
     return [show, _reset("skip the group's next record", backlog, [f"{topic}:{number}"], to_offset=offset + 1)]

@@ -203,8 +203,10 @@ def _explain_unknown(
     for name in unknown:
         failures[name] = unknown_group(name, existing)
     if not groups and set(failures) == set(unknown):
-        raise failures[unknown[0]] if len(unknown) == 1 else OperationFailed(
-            f"the following groups do not exist: {', '.join(unknown)}", failures[unknown[0]].hint
+        raise (
+            failures[unknown[0]]
+            if len(unknown) == 1
+            else OperationFailed(f"the following groups do not exist: {', '.join(unknown)}", failures[unknown[0]].hint)
         )
 
 

@@ -158,8 +158,10 @@ def _groups(
         failures.update((name, unknown_group(name, existing)) for name in described.unknown)
         if set(failures) == set(described.unknown) == set(wanted):
             first = failures[described.unknown[0]]
-            raise first if len(wanted) == 1 else OperationFailed(
-                f"the following groups do not exist: {', '.join(described.unknown)}", first.hint
+            raise (
+                first
+                if len(wanted) == 1
+                else OperationFailed(f"the following groups do not exist: {', '.join(described.unknown)}", first.hint)
             )
     return described.groups, failures
 

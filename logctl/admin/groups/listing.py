@@ -113,9 +113,7 @@ DESCRIBED = Listing(
 )
 
 
-MEMBERS = Listing(
-    "members", MemberOfGroup, (plain("GROUP", "group"), *_MEMBER_COLUMNS), also=OfCluster
-)
+MEMBERS = Listing("members", MemberOfGroup, (plain("GROUP", "group"), *_MEMBER_COLUMNS), also=OfCluster)
 
 
 def _count(assignment: Mapping[str, list[int]] | None) -> object:

@@ -1,11 +1,11 @@
 """The folder that `logctl metrics setup` writes, and the protection of files that the user has edited there.
 
-    DIR/
-      prometheus.yml            reads the rules and every file of targets
-      alerts.yml
-      grafana-dashboard.json
-      targets/CLUSTER.yml       a file for each cluster
-      .logctl-setup.json        the scrape interval, and the SHA-256 of each file as logctl last wrote it
+DIR/
+  prometheus.yml            reads the rules and every file of targets
+  alerts.yml
+  grafana-dashboard.json
+  targets/CLUSTER.yml       a file for each cluster
+  .logctl-setup.json        the scrape interval, and the SHA-256 of each file as logctl last wrote it
 """
 
 from __future__ import annotations

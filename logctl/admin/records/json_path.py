@@ -1,6 +1,6 @@
 """JSON paths: the part of RFC 9535 that names places, without its filters. Pure.
 
-    $.customer.id    $.items[0].price    $.items[*].id    $..card (at any depth)    $['name with blanks']
+$.customer.id    $.items[0].price    $.items[*].id    $..card (at any depth)    $['name with blanks']
 """
 
 from __future__ import annotations

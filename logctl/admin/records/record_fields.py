@@ -1,6 +1,6 @@
 """The name of a part of a record, as search expressions and masking rules write it. Pure.
 
-    key    value    header:NAME    $.path (of the value)    value:$.path    key:$.path
+key    value    header:NAME    $.path (of the value)    value:$.path    key:$.path
 """
 
 from __future__ import annotations

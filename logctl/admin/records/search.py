@@ -1,15 +1,15 @@
 r"""What a search looks for in records, as one line of text. Pure.
 
-    refund                the text in the key, the value or a header; upper and lower case are the same
-    "out of stock"        a text with blanks
-    re:refund|return      a regular expression in the same places
-    key=order-*           the whole key; * and ? stand for any characters, as in `record consume --key`
-    value~^\{.*42         a regular expression in the value
-    header:trace          there is such a header; header:trace=1* compares it
-    $.customer.id=42      a value of the JSON of the value; also != < <= > >= ~, and alone: there is one
-    key:$.id=42           the same of the key
-    value=                the value is null or empty
-    !test                 '!' negates a part; all parts hold
+refund                the text in the key, the value or a header; upper and lower case are the same
+"out of stock"        a text with blanks
+re:refund|return      a regular expression in the same places
+key=order-*           the whole key; * and ? stand for any characters, as in `record consume --key`
+value~^\{.*42         a regular expression in the value
+header:trace          there is such a header; header:trace=1* compares it
+$.customer.id=42      a value of the JSON of the value; also != < <= > >= ~, and alone: there is one
+key:$.id=42           the same of the key
+value=                the value is null or empty
+!test                 '!' negates a part; all parts hold
 """
 
 from __future__ import annotations

@@ -110,7 +110,7 @@ class PauseQueries(NamedTuple):
         if self.is_paused and (of_flink := [query.id for query in queries if query.engine == "flink"]):
             raise UsageError(
                 f"cannot pause {listed(of_flink)}: Flink cannot pause the queries that it runs",
-                "repeat the command, and name only queries that do not run on Flink"
+                "repeat the command, and name only queries that do not run on Flink",
             )
         due = [query for query in queries if query.is_paused != self.is_paused]
         state = "already paused" if self.is_paused else "not paused"

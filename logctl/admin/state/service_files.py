@@ -1,15 +1,15 @@
 """The sections of state files about a schema registry and a Connect cluster.
 
-    registry: {compatibility: BACKWARD}
-    schemas:
-      - subject: orders-value
-        file: orders.avsc                   # relative to the state file; or `schema`, the text, with `format`
-        references: {shop.Customer: customer}
-        compatibility: FULL
-    connectors:
-      - name: orders-sink
-        state: running
-        config: {connector.class: FileStreamSink, topics: orders, password: '${env:SINK_PASSWORD}'}
+registry: {compatibility: BACKWARD}
+schemas:
+  - subject: orders-value
+    file: orders.avsc                   # relative to the state file; or `schema`, the text, with `format`
+    references: {shop.Customer: customer}
+    compatibility: FULL
+connectors:
+  - name: orders-sink
+    state: running
+    config: {connector.class: FileStreamSink, topics: orders, password: '${env:SINK_PASSWORD}'}
 """
 
 from __future__ import annotations

@@ -23,9 +23,7 @@ class ListedTierError(TypedDict):
     ]
     message: Annotated[str, "the last error of the failing tiered storage task"]
     hint: Annotated[str, "how to fix the tiered storage task's error; may be empty"]
-    since_ms: Annotated[
-        int | None, "when the tiered storage task began to fail, in ms since 1970; null: not reported"
-    ]
+    since_ms: Annotated[int | None, "when the tiered storage task began to fail, in ms since 1970; null: not reported"]
 
 
 class ListedTier(TypedDict):

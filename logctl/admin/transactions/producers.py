@@ -107,6 +107,8 @@ def _take(answer: Any, found: Producers, trouble: dict[TopicPartition, LogctlErr
                 )
                 for one in entry.active_producers
             )
+
+
 # -- hanging ---------------------------------------------------------------------------------------------------------
 
 
@@ -154,9 +156,7 @@ def find_hanging(
     return FoundHanging(_still_open(cluster, hanging_among(old, known), deadline, broker), failures)
 
 
-def _still_open(
-    cluster: Cluster, hanging: list[Hanging], deadline: Deadline, broker: int | None
-) -> list[Hanging]:
+def _still_open(cluster: Cluster, hanging: list[Hanging], deadline: Deadline, broker: int | None) -> list[Hanging]:
     """Those that are open even now: one that ended while the coordinators were asked does not hang."""
     again = producers_of(cluster, {one.state.place for one in hanging}, deadline, broker) if hanging else None
     now = {(one.place, one.producer_id, one.start_offset) for one in again.states} if again is not None else set()

@@ -93,9 +93,7 @@ def _is_unknown(session: Session, entity: ConfiguredEntity) -> bool:
 
 def _line(config: Config) -> str:
     """'  retention.ms=60000 sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:retention.ms=60000}'."""
-    layers = ", ".join(
-        f"{_SOURCES.get(one.source, one.source)}:{one.name}={_text(one.value)}" for one in config.layers
-    )
+    layers = ", ".join(f"{_SOURCES.get(one.source, one.source)}:{one.name}={_text(one.value)}" for one in config.layers)
     return f"  {config.name}={_text(config.value)} sensitive={str(config.sensitive).lower()} synonyms={{{layers}}}"
 
 

@@ -126,9 +126,7 @@ def _create(session: Session, given: GivenOptions) -> None:
     }
     there = topic_exists(session, name)
     if there and "if-not-exists" not in given:
-        raise ScriptFailure(
-            f"Topic '{name}' already exists.", "org.apache.kafka.common.errors.TopicExistsException"
-        )
+        raise ScriptFailure(f"Topic '{name}' already exists.", "org.apache.kafka.common.errors.TopicExistsException")
     if not there:
         change(session, "topic create", arguments)
         print(f"Created topic {name}.")

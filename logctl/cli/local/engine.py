@@ -127,9 +127,7 @@ def _bundled(version: str) -> ListedEngine:
 
 
 def install_command(
-    engine: Annotated[
-        str, typer.Argument(metavar="ENGINE", help="The engine to install: apache (Kafka) or flink.")
-    ],
+    engine: Annotated[str, typer.Argument(metavar="ENGINE", help="The engine to install: apache (Kafka) or flink.")],
     version: Annotated[
         str | None, typer.Option("--version", metavar="X.Y.Z", help="Apache Kafka version to install. Default: 4.4.0.")
     ] = None,

@@ -45,9 +45,7 @@ _Interval = Annotated[
 ]
 _Nodes = Annotated[
     _Endpoints,
-    typer.Option(
-        "--node", metavar="HOST:PORT,...", help="Metrics endpoints of the nodes to scrape. May be repeated."
-    ),
+    typer.Option("--node", metavar="HOST:PORT,...", help="Metrics endpoints of the nodes to scrape. May be repeated."),
 ]
 _Exporters = Annotated[
     _Endpoints,

@@ -37,9 +37,7 @@ class Form(str, Enum):  # noqa: UP042
     JSON = "json"
 
 
-AtMost = Annotated[
-    int | None, typer.Option("-n", "--max-messages", help="Stop after this number of matching records.")
-]
+AtMost = Annotated[int | None, typer.Option("-n", "--max-messages", help="Stop after this number of matching records.")]
 RecordOutput = Annotated[
     RecordForm,
     typer.Option(

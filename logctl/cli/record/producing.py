@@ -69,9 +69,7 @@ class Source(NamedTuple):
         except UsageError as error:
             raise UsageError(f"{source_name(name)}: {error.message.removeprefix('line 1: ')}") from None
 
-    def _parsed(
-        self, lines: list[bytes], number: int, name: str, first: int
-    ) -> Iterator[list[tuple[Parsed, int]]]:
+    def _parsed(self, lines: list[bytes], number: int, name: str, first: int) -> Iterator[list[tuple[Parsed, int]]]:
         """The records of the lines; those before a malformed line are handed over before its error is raised. `first`:
         how many lines the files before this one had."""
         parse, encode = self.parse or self.plain.parse, self.encode

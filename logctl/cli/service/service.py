@@ -137,9 +137,7 @@ def stop_command(
         list[str] | None, typer.Argument(metavar="[SERVICE]...", help="Names of the services to stop.")
     ] = None,
     every: Annotated[bool, typer.Option("--all", help="Stop all of this user's services on this machine.")] = False,
-    force: Annotated[
-        bool, typer.Option("--force", help="Kill the services at once, with SIGKILL.")
-    ] = False,
+    force: Annotated[bool, typer.Option("--force", help="Kill the services at once, with SIGKILL.")] = False,
     timeout: Annotated[
         str, typer.Option(metavar="DURATION", help="How long to wait for each service to stop.")
     ] = "60s",

@@ -81,7 +81,6 @@ class CachedPartition(Watcher):
         self.log_start_offset = data.log_start_offset
         return news
 
-
     def watch(self, session: FetchSession, replica: Replica) -> None:
         """Learn of whatever moves this replica, for as long as the session lasts."""
         if self.replica is not replica:

@@ -76,7 +76,16 @@ class ProducePathEntry:
     """One prefix: its replica, and how to answer."""
 
     __slots__ = (
-        "acks", "flexible", "head", "is_transactional", "pack", "refuse", "replica", "size", "tail", "timeout_ms",
+        "acks",
+        "flexible",
+        "head",
+        "is_transactional",
+        "pack",
+        "refuse",
+        "replica",
+        "size",
+        "tail",
+        "timeout_ms",
     )
 
     def __init__(self, replica: Replica, acks: int, flexible: bool, head: bytes, tail: bytes) -> None:

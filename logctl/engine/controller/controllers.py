@@ -49,9 +49,7 @@ def unregister_controller(
     if controller.image.metadata_version < _FORGOTTEN_SINCE_LEVEL:
         raise WireError(errors.UNSUPPORTED_VERSION, "Unregistering controllers needs metadata.version 4.4-IV2 or later")
     if request.controller_id not in controller.image.controllers:
-        raise WireError(
-            errors.CONTROLLER_ID_NOT_REGISTERED, f"Controller {request.controller_id} is not registered"
-        )
+        raise WireError(errors.CONTROLLER_ID_NOT_REGISTERED, f"Controller {request.controller_id} is not registered")
     return Decision(
         [UnregisterControllerRecord(controller_id=request.controller_id)],
         UnregisterControllerResponse(error_message=None),

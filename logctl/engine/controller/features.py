@@ -47,9 +47,7 @@ def update_features(controller: Controller, request: UpdateFeaturesRequest) -> D
             if update.feature == ELIGIBLE_FEATURE and update.max_version_level:
                 records += _one_minimum(controller)
             records.append(FeatureLevelRecord(name=update.feature, feature_level=update.max_version_level))
-    results = [
-        UpdatableFeatureResult(feature=update.feature, error_message=None) for update in request.feature_updates
-    ]
+    results = [UpdatableFeatureResult(feature=update.feature, error_message=None) for update in request.feature_updates]
     return Decision(
         [] if request.validate_only else records, UpdateFeaturesResponse(error_message=None, results=results)
     )

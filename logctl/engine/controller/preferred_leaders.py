@@ -27,11 +27,7 @@ def _places(image: Image) -> Any:
 
 def _could_go_back(terms: ElectionRules, partition: PartitionRegistration) -> bool:
     wanted = partition.replicas[0]
-    return (
-        partition.leader not in (wanted, NO_LEADER)
-        and wanted in partition.isr
-        and terms.may_lead(partition, wanted)
-    )
+    return partition.leader not in (wanted, NO_LEADER) and wanted in partition.isr and terms.may_lead(partition, wanted)
 
 
 def give_back(controller: Controller) -> Decision[int]:

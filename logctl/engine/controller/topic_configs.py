@@ -215,6 +215,7 @@ _TABLE: Final = (
 
 CATALOGUE: Final[dict[str, ConfigDefinition]] = {line.name: line for line in _TABLE}
 
+
 def parse(name: str, text: str) -> Any:
     """The typed value of a topic config given as text. Raises WireError INVALID_CONFIG."""
     return parse_in(CATALOGUE, "topic", name, text)
@@ -235,8 +236,7 @@ def check_topic_configs(values: Mapping[str, str], layers: Layers) -> None:
 
 
 class Layers(NamedTuple):
-    """What lies below a topic's own configs: dynamic configs of the broker and of all brokers, then the settings file.
-    """
+    """What lies below a topic's own configs: dynamic configs of the broker and of all brokers, then the settings file."""
 
     broker: Mapping[str, str]
     all_brokers: Mapping[str, str]

@@ -149,8 +149,7 @@ def _replicas(controller: Controller, topic: CreatableTopic) -> list[tuple[int, 
 
 
 def _next_start(controller: Controller, name: str) -> int:
-    """Where to begin in the row of brokers, so that one-partition topics do not all land on the first: by their name.
-    """
+    """Where to begin in the row of brokers, so that one-partition topics do not all land on the first: by their name."""
     return sum(name.encode()) + len(controller.image.topics)
 
 

@@ -184,6 +184,4 @@ def way_to_require_a_login(settings: Settings, address: ListenerAddress) -> str:
         return certificates
     if own.name in settings.listener_names("controller.listener.names"):
         return f"listener.security.protocol.map={own.name}:SSL, ssl.keystore.location=FILE, {certificates}"
-    return (
-        f"listeners=SASL_SSL://{address.address}, ssl.keystore.location=FILE, sasl.enabled.mechanisms=SCRAM-SHA-512"
-    )
+    return f"listeners=SASL_SSL://{address.address}, ssl.keystore.location=FILE, sasl.enabled.mechanisms=SCRAM-SHA-512"

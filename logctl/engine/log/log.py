@@ -72,8 +72,18 @@ class Log(CheckedLog):
     """Open it with `Log.open`. Everything but `Flush.run` belongs to one thread."""
 
     __slots__ = (
-        "_checkpoint_end", "_flushing", "_has_saved_epochs", "_has_set_aside", "_is_bare", "_new_directory",
-        "_recovery_point", "_securing_base", "_taken_back_end", "_taken_back_from", "cut_count", "first_copy",
+        "_checkpoint_end",
+        "_flushing",
+        "_has_saved_epochs",
+        "_has_set_aside",
+        "_is_bare",
+        "_new_directory",
+        "_recovery_point",
+        "_securing_base",
+        "_taken_back_end",
+        "_taken_back_from",
+        "cut_count",
+        "first_copy",
     )
 
     def __init__(

@@ -21,7 +21,12 @@ class RetainedLog(Appender):
     """The part of `Log` that applies retention. Use `Log.open`."""
 
     __slots__ = (
-        "_secured_base", "_trash", "flushed_end", "has_remote_mark", "is_being_cleaned", "is_reading_timestamps",
+        "_secured_base",
+        "_trash",
+        "flushed_end",
+        "has_remote_mark",
+        "is_being_cleaned",
+        "is_reading_timestamps",
     )
 
     def __init__(

@@ -117,9 +117,9 @@ class NodeMonitor:
         yield from server_metrics.of_requests(self._times)
         yield from self._quorum.of_raft()
         yield from self._quorum.of_controller()
-        yield Family(
-            "logctl_node_info", "gauge", "Always 1; the node_id label holds the node's id.", ("node_id",)
-        ).add(1, settings.node_id)
+        yield Family("logctl_node_info", "gauge", "Always 1; the node_id label holds the node's id.", ("node_id",)).add(
+            1, settings.node_id
+        )
         yield broker_metrics.gauge(
             "node_ready", "1 while the node's /ready endpoint returns HTTP 200, otherwise 0.", not self._obstacle()
         )

@@ -87,9 +87,9 @@ def of_disks(directories: Sequence[LogDir]) -> list[Family]:
         free,
         total,
         Family("kafka_log_logmanager_offlinelogdirectorycount", "gauge", "Faulty log directories.").add(offline),
-        Family(
-            "kafka_server_kafkaserver_linux_disk_read_bytes", "gauge", "Disk bytes read by this node."
-        ).add(read_bytes),
+        Family("kafka_server_kafkaserver_linux_disk_read_bytes", "gauge", "Disk bytes read by this node.").add(
+            read_bytes
+        ),
         Family("kafka_server_kafkaserver_linux_disk_write_bytes", "gauge", "Disk bytes written by this node.").add(
             written_bytes
         ),

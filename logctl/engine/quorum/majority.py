@@ -1,9 +1,9 @@
 """The arithmetic of majorities.
 
-    voters   flushed up to
-    1        ##########          10
-    2        ######               6   <- two of three have at least this much: committed is 6
-    3        ###                  3
+voters   flushed up to
+1        ##########          10
+2        ######               6   <- two of three have at least this much: committed is 6
+3        ###                  3
 """
 
 from __future__ import annotations

@@ -269,9 +269,7 @@ class RaftNode:
         if isinstance(self.role, LeaderState):
             self._commit(self.role)
 
-    def follower_fetched(
-        self, node_id: int, offset: int, now_ms: int, directory_id: bytes = ANY_DIRECTORY
-    ) -> None:
+    def follower_fetched(self, node_id: int, offset: int, now_ms: int, directory_id: bytes = ANY_DIRECTORY) -> None:
         """Leader: a node fetches from `offset` on, so it has everything below on disk."""
         role = self.role
         if not isinstance(role, LeaderState) or node_id < 0 or node_id == self.node_id:

@@ -1,7 +1,7 @@
 """The trace of a simulation: one line per event, in fixed columns.
 
-    time in s  starts  source       event            details
-       1.4820      3  acks1        written          orders-1 17..19
+time in s  starts  source       event            details
+   1.4820      3  acks1        written          orders-1 17..19
 """
 
 from __future__ import annotations

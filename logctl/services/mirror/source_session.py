@@ -39,9 +39,7 @@ class SourceSession:
         """The next request replaces the session, and its response has every partition."""
         self._epoch = 0
 
-    def request(
-        self, cursors: Mapping[TopicPartition, SourceCursor], max_bytes: int, max_wait_ms: int
-    ) -> FetchRequest:
+    def request(self, cursors: Mapping[TopicPartition, SourceCursor], max_bytes: int, max_wait_ms: int) -> FetchRequest:
         registered = self._registered
         changed = [
             cursor

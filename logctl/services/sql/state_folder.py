@@ -1,10 +1,10 @@
 """The files of an instance. All of them can be rebuilt while the input topics have the records.
 
-    STATE_DIR/CLUSTER/N/     one for each instance that runs at the same time; only the user may enter it
-      .lock                  held by the instance
-      instance               the instance's name in the election
-      QUERY/state.duckdb     the pipeline's tables, and the checkpoint that they belong to
-      QUERY/outbox           the results of that checkpoint's step, until Kafka has committed them
+STATE_DIR/CLUSTER/N/     one for each instance that runs at the same time; only the user may enter it
+  .lock                  held by the instance
+  instance               the instance's name in the election
+  QUERY/state.duckdb     the pipeline's tables, and the checkpoint that they belong to
+  QUERY/outbox           the results of that checkpoint's step, until Kafka has committed them
 """
 
 from __future__ import annotations

@@ -1,10 +1,10 @@
 """Parses KSQL's expressions into sqlglot's trees. sqlglot reads the operators, and this module their operands.
 
-    name, alias.name   Column                    a->b             Dot(this, Identifier)
-    f(x, y)            Anonymous, in upper case  a[i]             Bracket(this, [i]); arrays start at 1
-    ARRAY[x]           Array                     MAP(k := v)      Map(keys=Array, values=Array)
-    STRUCT(a := x)     Struct of PropertyEQ      CAST(x AS type)  Cast; `meta["type"]` is the target
-    SECONDS            Var, as the first argument of TIMESTAMPADD and its relatives
+name, alias.name   Column                    a->b             Dot(this, Identifier)
+f(x, y)            Anonymous, in upper case  a[i]             Bracket(this, [i]); arrays start at 1
+ARRAY[x]           Array                     MAP(k := v)      Map(keys=Array, values=Array)
+STRUCT(a := x)     Struct of PropertyEQ      CAST(x AS type)  Cast; `meta["type"]` is the target
+SECONDS            Var, as the first argument of TIMESTAMPADD and its relatives
 """
 
 from __future__ import annotations

@@ -1,9 +1,9 @@
 """The type of a JSON field, from the values seen so far. A type only ever widens, and holds each value exactly.
 
-    integers                    BIGINT, then DECIMAL(38,0)
-    numbers with fractions      DOUBLE if that gives back the digits of each, else DECIMAL(38,s)
-    objects, arrays             STRUCT, LIST
-    everything else             VARCHAR: strings as they are, other values as JSON text
+integers                    BIGINT, then DECIMAL(38,0)
+numbers with fractions      DOUBLE if that gives back the digits of each, else DECIMAL(38,s)
+objects, arrays             STRUCT, LIST
+everything else             VARCHAR: strings as they are, other values as JSON text
 """
 
 from __future__ import annotations

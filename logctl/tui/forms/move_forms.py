@@ -108,9 +108,7 @@ class RebalanceForm(HandMadeForm):
                 _GOALS,
                 is_hidden=drains,
             ),
-            FormField(
-                "drain", "Brokers", FieldKind.TOGGLES, drained, "", brokers, is_hidden=not drains
-            ),
+            FormField("drain", "Brokers", FieldKind.TOGGLES, drained, "", brokers, is_hidden=not drains),
             _THROTTLE,
         ]
 
@@ -139,9 +137,7 @@ class NodeForm(HandMadeForm):
     def fields(self, values: FieldValues) -> Sequence[FormField]:
         taken = self._taken(values)
         optional = [
-            FormField(
-                "drain", "Drain first", FieldKind.SWITCH, "Before removing the node, move its replicas off it."
-            ),
+            FormField("drain", "Drain first", FieldKind.SWITCH, "Before removing the node, move its replicas off it."),
             _THROTTLE,
             FormField(
                 "cordon", "Cordon", FieldKind.SWITCH, "Keep new replicas off the broker until `logctl node undrain`."

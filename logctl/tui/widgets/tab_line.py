@@ -29,6 +29,4 @@ def _tab(number: int, label: str, active: int, padding: str) -> Line:
 
 
 def page_tabs(labels: Sequence[str], active: int) -> list[Line]:
-    return [
-        [(f" {label} ", f"{KEY} {REVERSED}" if number == active else MUTED)] for number, label in enumerate(labels)
-    ]
+    return [[(f" {label} ", f"{KEY} {REVERSED}" if number == active else MUTED)] for number, label in enumerate(labels)]

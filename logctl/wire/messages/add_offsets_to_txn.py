@@ -15,11 +15,11 @@ from logctl.wire.schema import INT16, INT32, INT64, STRING, Message, field
 
 class AddOffsetsToTxnRequest(Message, api_key=25, versions="0-4", flexible="3+"):
     transactional_id: str = field(STRING, "0+")  # transactional.id
-    producer_id: int = field(INT64, "0+")        # producer
-    producer_epoch: int = field(INT16, "0+")     # its epoch: older ones are fenced
-    group_id: str = field(STRING, "0+")          # group
+    producer_id: int = field(INT64, "0+")  # producer
+    producer_epoch: int = field(INT16, "0+")  # its epoch: older ones are fenced
+    group_id: str = field(STRING, "0+")  # group
 
 
 class AddOffsetsToTxnResponse(Message, api_key=25, versions="0-4", flexible="3+"):
     throttle_time_ms: int = field(INT32, "0+")  # how long the quota delayed, or is to delay, this client
-    error_code: int = field(INT16, "0+")        # 0, or what went wrong
+    error_code: int = field(INT16, "0+")  # 0, or what went wrong

@@ -15,7 +15,7 @@ from logctl.wire.schema import BOOL, INT16, INT32, INT64, STRING, Message, Struc
 
 
 class AddPartitionsToTxnTopic(Struct):
-    name: str = field(STRING, "0+")                    # topic
+    name: str = field(STRING, "0+")  # topic
     partitions: list[int] = field(array(INT32), "0+")  # partition numbers
 
 
@@ -38,7 +38,7 @@ class AddPartitionsToTxnRequest(Message, api_key=24, versions="0-5", flexible="3
 
 
 class AddPartitionsToTxnPartitionResult(Struct):
-    partition_index: int = field(INT32, "0+")       # partition number
+    partition_index: int = field(INT32, "0+")  # partition number
     partition_error_code: int = field(INT16, "0+")  # 0, or why it was not added
 
 

@@ -12,7 +12,7 @@ class AllocateProducerIdsRequest(Message, api_key=67, versions="0", flexible="0+
 
 
 class AllocateProducerIdsResponse(Message, api_key=67, versions="0", flexible="0+"):
-    throttle_time_ms: int = field(INT32, "0+")   # how long the quota delayed, or is to delay, this client
-    error_code: int = field(INT16, "0+")         # 0, or what went wrong
+    throttle_time_ms: int = field(INT32, "0+")  # how long the quota delayed, or is to delay, this client
+    error_code: int = field(INT16, "0+")  # 0, or what went wrong
     producer_id_start: int = field(INT64, "0+")  # first id of the block
-    producer_id_len: int = field(INT32, "0+")    # how many ids are in it
+    producer_id_len: int = field(INT32, "0+")  # how many ids are in it

@@ -6,14 +6,14 @@ from logctl.wire.schema import BOOL, FLOAT64, INT16, INT32, STRING, Message, Str
 
 
 class AlterClientQuotasRequestEntityData(Struct):
-    entity_type: str = field(STRING, "0+")                        # "user", "client-id" or "ip"
+    entity_type: str = field(STRING, "0+")  # "user", "client-id" or "ip"
     entity_name: str | None = field(STRING, "0+", nullable="0+")  # its name; null for the default
 
 
 class OpData(Struct):
-    key: str = field(STRING, "0+")       # quota, e.g. "producer_byte_rate"
+    key: str = field(STRING, "0+")  # quota, e.g. "producer_byte_rate"
     value: float = field(FLOAT64, "0+")  # limit to set
-    remove: bool = field(BOOL, "0+")     # take the limit away instead
+    remove: bool = field(BOOL, "0+")  # take the limit away instead
 
 
 class AlterClientQuotasRequestEntryData(Struct):
@@ -29,7 +29,7 @@ class AlterClientQuotasRequest(Message, api_key=49, versions="0-1", flexible="1+
 
 
 class AlterClientQuotasResponseEntityData(Struct):
-    entity_type: str = field(STRING, "0+")                        # "user", "client-id" or "ip"
+    entity_type: str = field(STRING, "0+")  # "user", "client-id" or "ip"
     entity_name: str | None = field(STRING, "0+", nullable="0+")  # its name; null for the default
 
 

@@ -9,7 +9,7 @@ from logctl.wire.schema import BOOL, INT8, INT16, INT32, STRING, Message, Struct
 
 
 class AlterableConfig(Struct):
-    name: str = field(STRING, "0+")                         # setting
+    name: str = field(STRING, "0+")  # setting
     value: str | None = field(STRING, "0+", nullable="0+")  # its value; null for the default
 
 

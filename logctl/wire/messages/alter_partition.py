@@ -10,7 +10,7 @@ from logctl.wire.schema import INT8, INT16, INT32, INT64, UUID, Message, Struct,
 
 
 class BrokerState(Struct):
-    broker_id: int = field(INT32, "3+")                 # broker
+    broker_id: int = field(INT32, "3+")  # broker
     broker_epoch: int = field(INT64, "3+", default=-1)  # its epoch; -1 skips the check
 
 
@@ -37,13 +37,13 @@ class AlterPartitionRequest(Message, api_key=56, versions="2-3", flexible="0+"):
 
 
 class AlterPartitionResponsePartitionData(Struct):
-    partition_index: int = field(INT32, "0+")       # partition number
-    error_code: int = field(INT16, "0+")            # 0, or what went wrong
-    leader_id: int = field(INT32, "0+")             # broker that leads the partition; -1 unknown
-    leader_epoch: int = field(INT32, "0+")          # its epoch
-    isr: list[int] = field(array(INT32), "0+")      # in-sync set now
+    partition_index: int = field(INT32, "0+")  # partition number
+    error_code: int = field(INT16, "0+")  # 0, or what went wrong
+    leader_id: int = field(INT32, "0+")  # broker that leads the partition; -1 unknown
+    leader_epoch: int = field(INT32, "0+")  # its epoch
+    isr: list[int] = field(array(INT32), "0+")  # in-sync set now
     leader_recovery_state: int = field(INT8, "1+")  # 0 sound, 1 recovering from an unclean election
-    partition_epoch: int = field(INT32, "0+")       # counts every change to the partition
+    partition_epoch: int = field(INT32, "0+")  # counts every change to the partition
 
 
 class AlterPartitionResponseTopicData(Struct):

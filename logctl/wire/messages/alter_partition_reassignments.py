@@ -15,12 +15,12 @@ class ReassignablePartition(Struct):
 
 
 class ReassignableTopic(Struct):
-    name: str = field(STRING, "0+")                                                      # topic
+    name: str = field(STRING, "0+")  # topic
     partitions: list[ReassignablePartition] = field(array(ReassignablePartition), "0+")  # by partition
 
 
 class AlterPartitionReassignmentsRequest(Message, api_key=45, versions="0-1", flexible="0+"):
-    timeout_ms: int = field(INT32, "0+", default=60000)                      # how long the answer may take
+    timeout_ms: int = field(INT32, "0+", default=60000)  # how long the answer may take
     allow_replication_factor_change: bool = field(BOOL, "1+", default=True)  # the number of replicas may change
     topics: list[ReassignableTopic] = field(array(ReassignableTopic), "0+")  # by topic
 
@@ -33,7 +33,7 @@ class ReassignablePartitionResponse(Struct):
 
 
 class ReassignableTopicResponse(Struct):
-    name: str = field(STRING, "0+")                                                                      # topic
+    name: str = field(STRING, "0+")  # topic
     partitions: list[ReassignablePartitionResponse] = field(array(ReassignablePartitionResponse), "0+")  # by partition
 
 

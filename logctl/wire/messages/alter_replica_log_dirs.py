@@ -9,7 +9,7 @@ from logctl.wire.schema import INT16, INT32, STRING, Message, Struct, array, fie
 
 
 class AlterReplicaLogDirTopic(Struct):
-    name: str = field(STRING, "0+")                    # topic
+    name: str = field(STRING, "0+")  # topic
     partitions: list[int] = field(array(INT32), "0+")  # partition numbers
 
 
@@ -24,7 +24,7 @@ class AlterReplicaLogDirsRequest(Message, api_key=34, versions="1-2", flexible="
 
 class AlterReplicaLogDirPartitionResult(Struct):
     partition_index: int = field(INT32, "0+")  # partition number
-    error_code: int = field(INT16, "0+")       # 0, or what went wrong
+    error_code: int = field(INT16, "0+")  # 0, or what went wrong
 
 
 class AlterReplicaLogDirTopicResult(Struct):

@@ -7,7 +7,7 @@ from logctl.wire.schema import INT16, INT32, INT64, STRING, UUID, Message, Struc
 
 class AlterShareGroupOffsetsRequestPartition(Struct):
     partition_index: int = field(INT32, "0+")  # partition number
-    start_offset: int = field(INT64, "0+")     # first record to hand out
+    start_offset: int = field(INT64, "0+")  # first record to hand out
 
 
 class AlterShareGroupOffsetsRequestTopic(Struct):

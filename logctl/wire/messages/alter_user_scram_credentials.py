@@ -10,20 +10,20 @@ from logctl.wire.schema import BYTES, INT8, INT16, INT32, STRING, Message, Struc
 
 
 class ScramCredentialDeletion(Struct):
-    name: str = field(STRING, "0+")     # user
+    name: str = field(STRING, "0+")  # user
     mechanism: int = field(INT8, "0+")  # 1 SCRAM-SHA-256, 2 SCRAM-SHA-512
 
 
 class ScramCredentialUpsertion(Struct):
-    name: str = field(STRING, "0+")               # user
-    mechanism: int = field(INT8, "0+")            # 1 SCRAM-SHA-256, 2 SCRAM-SHA-512
-    iterations: int = field(INT32, "0+")          # rounds of the key derivation
-    salt: Buffer = field(BYTES, "0+")             # random bytes that the password was mixed with
+    name: str = field(STRING, "0+")  # user
+    mechanism: int = field(INT8, "0+")  # 1 SCRAM-SHA-256, 2 SCRAM-SHA-512
+    iterations: int = field(INT32, "0+")  # rounds of the key derivation
+    salt: Buffer = field(BYTES, "0+")  # random bytes that the password was mixed with
     salted_password: Buffer = field(BYTES, "0+")  # the password after the key derivation
 
 
 class AlterUserScramCredentialsRequest(Message, api_key=51, versions="0", flexible="0+"):
-    deletions: list[ScramCredentialDeletion] = field(array(ScramCredentialDeletion), "0+")     # logins to remove
+    deletions: list[ScramCredentialDeletion] = field(array(ScramCredentialDeletion), "0+")  # logins to remove
     upsertions: list[ScramCredentialUpsertion] = field(array(ScramCredentialUpsertion), "0+")  # logins to set
 
 

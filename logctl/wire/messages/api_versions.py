@@ -16,27 +16,27 @@ from logctl.wire.schema import BOOL, INT16, INT32, INT64, STRING, Message, Struc
 
 
 class ApiVersionsRequest(Message, api_key=18, versions="0-5", flexible="3+"):
-    client_software_name: str = field(STRING, "3+")     # library or program, letters, digits, "-" and "."
+    client_software_name: str = field(STRING, "3+")  # library or program, letters, digits, "-" and "."
     client_software_version: str = field(STRING, "3+")  # its version, same letters
     # cluster that the client means to reach; null unknown
     cluster_id: str | None = field(STRING, "5+", nullable="5+", default=None)
-    node_id: int = field(INT32, "5+", default=-1)       # node that it means to reach; -1 unknown
+    node_id: int = field(INT32, "5+", default=-1)  # node that it means to reach; -1 unknown
 
 
 class ApiVersion(Struct):
-    api_key: int = field(INT16, "0+")      # API
+    api_key: int = field(INT16, "0+")  # API
     min_version: int = field(INT16, "0+")  # lowest version served
     max_version: int = field(INT16, "0+")  # highest version served
 
 
 class SupportedFeatureKey(Struct):
-    name: str = field(STRING, "3+")        # feature, e.g. "metadata.version"
+    name: str = field(STRING, "3+")  # feature, e.g. "metadata.version"
     min_version: int = field(INT16, "3+")  # lowest level the broker can run at
     max_version: int = field(INT16, "3+")  # highest level the broker can run at
 
 
 class FinalizedFeatureKey(Struct):
-    name: str = field(STRING, "3+")              # feature
+    name: str = field(STRING, "3+")  # feature
     max_version_level: int = field(INT16, "3+")  # level the cluster runs at
     min_version_level: int = field(INT16, "3+")  # lowest level the cluster still allows
 

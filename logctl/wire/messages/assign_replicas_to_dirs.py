@@ -35,7 +35,7 @@ class AssignReplicasToDirsRequest(Message, api_key=73, versions="0", flexible="0
 
 class AssignReplicasToDirsResponsePartitionData(Struct):
     partition_index: int = field(INT32, "0+")  # partition number
-    error_code: int = field(INT16, "0+")       # 0, or what went wrong
+    error_code: int = field(INT16, "0+")  # 0, or what went wrong
 
 
 class AssignReplicasToDirsResponseTopicData(Struct):

@@ -9,10 +9,10 @@ from logctl.wire.schema import INT16, INT32, STRING, UINT16, UUID, Message, Stru
 
 
 class BeginQuorumEpochRequestPartitionData(Struct):
-    partition_index: int = field(INT32, "0+")      # partition number
+    partition_index: int = field(INT32, "0+")  # partition number
     voter_directory_id: bytes = field(UUID, "1+")  # its log directory
-    leader_id: int = field(INT32, "0+")            # the new leader
-    leader_epoch: int = field(INT32, "0+")         # its term
+    leader_id: int = field(INT32, "0+")  # the new leader
+    leader_epoch: int = field(INT32, "0+")  # its term
 
 
 class BeginQuorumEpochRequestTopicData(Struct):
@@ -36,9 +36,9 @@ class BeginQuorumEpochRequest(Message, api_key=53, versions="0-1", flexible="1+"
 
 class BeginQuorumEpochResponsePartitionData(Struct):
     partition_index: int = field(INT32, "0+")  # partition number
-    error_code: int = field(INT16, "0+")       # 0, or what went wrong
-    leader_id: int = field(INT32, "0+")        # leader that the receiver knows; -1 none
-    leader_epoch: int = field(INT32, "0+")     # its term
+    error_code: int = field(INT16, "0+")  # 0, or what went wrong
+    leader_id: int = field(INT32, "0+")  # leader that the receiver knows; -1 none
+    leader_epoch: int = field(INT32, "0+")  # its term
 
 
 class BeginQuorumEpochResponseTopicData(Struct):
@@ -49,8 +49,8 @@ class BeginQuorumEpochResponseTopicData(Struct):
 
 class NodeEndpoint(Struct):
     node_id: int = field(INT32, "1+")  # node
-    host: str = field(STRING, "1+")    # host name or address
-    port: int = field(UINT16, "1+")    # TCP port
+    host: str = field(STRING, "1+")  # host name or address
+    port: int = field(UINT16, "1+")  # TCP port
 
 
 class BeginQuorumEpochResponse(Message, api_key=53, versions="0-1", flexible="1+"):

@@ -22,8 +22,8 @@ class BrokerHeartbeatRequest(Message, api_key=63, versions="0-2", flexible="0+")
 
 
 class BrokerHeartbeatResponse(Message, api_key=63, versions="0-2", flexible="0+"):
-    throttle_time_ms: int = field(INT32, "0+")         # how long the quota delayed, or is to delay, this client
-    error_code: int = field(INT16, "0+")               # 0, or what went wrong
-    is_caught_up: bool = field(BOOL, "0+")             # it has read the metadata log nearly to its end
+    throttle_time_ms: int = field(INT32, "0+")  # how long the quota delayed, or is to delay, this client
+    error_code: int = field(INT16, "0+")  # 0, or what went wrong
+    is_caught_up: bool = field(BOOL, "0+")  # it has read the metadata log nearly to its end
     is_fenced: bool = field(BOOL, "0+", default=True)  # it may not serve
-    should_shut_down: bool = field(BOOL, "0+")         # nothing is left there: it may stop
+    should_shut_down: bool = field(BOOL, "0+")  # nothing is left there: it may stop

@@ -12,14 +12,14 @@ from logctl.wire.schema import BOOL, INT16, INT32, INT64, STRING, UINT16, UUID, 
 
 
 class Listener(Struct):
-    name: str = field(STRING, "0+")              # listener
-    host: str = field(STRING, "0+")              # host name or address
-    port: int = field(UINT16, "0+")              # TCP port
+    name: str = field(STRING, "0+")  # listener
+    host: str = field(STRING, "0+")  # host name or address
+    port: int = field(UINT16, "0+")  # TCP port
     security_protocol: int = field(INT16, "0+")  # 0 PLAINTEXT, 1 SSL, 2 SASL_PLAINTEXT, 3 SASL_SSL
 
 
 class Feature(Struct):
-    name: str = field(STRING, "0+")                  # feature
+    name: str = field(STRING, "0+")  # feature
     min_supported_version: int = field(INT16, "0+")  # lowest level supported
     max_supported_version: int = field(INT16, "0+")  # highest level supported
 
@@ -38,6 +38,6 @@ class BrokerRegistrationRequest(Message, api_key=62, versions="0-4", flexible="0
 
 
 class BrokerRegistrationResponse(Message, api_key=62, versions="0-4", flexible="0+"):
-    throttle_time_ms: int = field(INT32, "0+")          # how long the quota delayed, or is to delay, this client
-    error_code: int = field(INT16, "0+")                # 0, or what went wrong
+    throttle_time_ms: int = field(INT32, "0+")  # how long the quota delayed, or is to delay, this client
+    error_code: int = field(INT16, "0+")  # 0, or what went wrong
     broker_epoch: int = field(INT64, "0+", default=-1)  # epoch given to the broker; -1 on failure

@@ -9,13 +9,13 @@ from logctl.wire.schema import BOOL, INT16, INT32, INT64, UUID, Message, field
 
 
 class CheckReplicaRequest(Message, api_key=20007, versions="0", flexible="0+"):
-    topic_id: bytes = field(UUID, "0+")             # topic
-    partition_index: int = field(INT32, "0+")       # partition number
+    topic_id: bytes = field(UUID, "0+")  # topic
+    partition_index: int = field(INT32, "0+")  # partition number
     since_ms: int = field(INT64, "0+", default=-1)  # from the previous response; -1 begins a new check
 
 
 class CheckReplicaResponse(Message, api_key=20007, versions="0", flexible="0+"):
-    throttle_time_ms: int = field(INT32, "0+")      # how long the quota delayed this client
-    error_code: int = field(INT16, "0+")            # 0, or what went wrong
+    throttle_time_ms: int = field(INT32, "0+")  # how long the quota delayed this client
+    error_code: int = field(INT16, "0+")  # 0, or what went wrong
     since_ms: int = field(INT64, "0+", default=-1)  # when the check began, on this broker's monotonic clock
-    is_sound: bool = field(BOOL, "0+")              # a scrub that began since then has ended, and no damage is known
+    is_sound: bool = field(BOOL, "0+")  # a scrub that began since then has ended, and no damage is known

@@ -9,7 +9,7 @@ from logctl.wire.schema import INT16, INT32, INT64, STRING, Message, Struct, arr
 
 
 class CompactPartitionsTopic(Struct):
-    name: str = field(STRING, "0+")                    # topic
+    name: str = field(STRING, "0+")  # topic
     partitions: list[int] = field(array(INT32), "0+")  # partition numbers
 
 
@@ -18,10 +18,10 @@ class CompactPartitionsRequest(Message, api_key=20001, versions="0", flexible="0
 
 
 class CompactPartitionsPartitionResult(Struct):
-    partition_index: int = field(INT32, "0+")                                     # partition number
-    error_code: int = field(INT16, "0+")                                          # 0, or what went wrong
+    partition_index: int = field(INT32, "0+")  # partition number
+    error_code: int = field(INT16, "0+")  # 0, or what went wrong
     error_message: str | None = field(STRING, "0+", nullable="0+", default=None)  # the same in a sentence
-    end_offset: int = field(INT64, "0+", default=-1)                              # the log is cleaned up to here
+    end_offset: int = field(INT64, "0+", default=-1)  # the log is cleaned up to here
 
 
 class CompactPartitionsTopicResult(Struct):

@@ -11,13 +11,13 @@ from logctl.wire.schema import BOOL, INT8, INT16, INT32, STRING, UUID, Message, 
 
 
 class ConsumerGroupDescribeRequest(Message, api_key=69, versions="0-1", flexible="0+"):
-    group_ids: list[str] = field(array(STRING), "0+")        # groups wanted
+    group_ids: list[str] = field(array(STRING), "0+")  # groups wanted
     include_authorized_operations: bool = field(BOOL, "0+")  # also say which operations the caller may do
 
 
 class TopicPartitions(Struct):
-    topic_id: bytes = field(UUID, "0+")                # topic, by identifier
-    topic_name: str = field(STRING, "0+")              # topic
+    topic_id: bytes = field(UUID, "0+")  # topic, by identifier
+    topic_name: str = field(STRING, "0+")  # topic
     partitions: list[int] = field(array(INT32), "0+")  # partition numbers
 
 

@@ -12,7 +12,7 @@ from logctl.wire.schema import INT16, INT32, STRING, UUID, Message, Struct, arra
 
 
 class ConsumerGroupHeartbeatRequestTopicPartitions(Struct):
-    topic_id: bytes = field(UUID, "0+")                # topic, by identifier
+    topic_id: bytes = field(UUID, "0+")  # topic, by identifier
     partitions: list[int] = field(array(INT32), "0+")  # partition numbers
 
 
@@ -39,7 +39,7 @@ class ConsumerGroupHeartbeatRequest(Message, api_key=68, versions="0-1", flexibl
 
 
 class ConsumerGroupHeartbeatResponseTopicPartitions(Struct):
-    topic_id: bytes = field(UUID, "0+")                # topic, by identifier
+    topic_id: bytes = field(UUID, "0+")  # topic, by identifier
     partitions: list[int] = field(array(INT32), "0+")  # partition numbers
 
 

@@ -6,24 +6,24 @@ from logctl.wire.schema import BOOL, INT16, INT32, STRING, UINT16, UUID, Message
 
 
 class Listener(Struct):
-    name: str = field(STRING, "0+")              # listener
-    host: str = field(STRING, "0+")              # host name or address
-    port: int = field(UINT16, "0+")              # TCP port
+    name: str = field(STRING, "0+")  # listener
+    host: str = field(STRING, "0+")  # host name or address
+    port: int = field(UINT16, "0+")  # TCP port
     security_protocol: int = field(INT16, "0+")  # 0 PLAINTEXT, 1 SSL, 2 SASL_PLAINTEXT, 3 SASL_SSL
 
 
 class Feature(Struct):
-    name: str = field(STRING, "0+")                  # feature
+    name: str = field(STRING, "0+")  # feature
     min_supported_version: int = field(INT16, "0+")  # lowest level supported
     max_supported_version: int = field(INT16, "0+")  # highest level supported
 
 
 class ControllerRegistrationRequest(Message, api_key=70, versions="0", flexible="0+"):
-    controller_id: int = field(INT32, "0+")                   # controller
-    incarnation_id: bytes = field(UUID, "0+")                 # fresh identifier of each start of the process
-    zk_migration_ready: bool = field(BOOL, "0+")              # left over from the migration off ZooKeeper; false
+    controller_id: int = field(INT32, "0+")  # controller
+    incarnation_id: bytes = field(UUID, "0+")  # fresh identifier of each start of the process
+    zk_migration_ready: bool = field(BOOL, "0+")  # left over from the migration off ZooKeeper; false
     listeners: list[Listener] = field(array(Listener), "0+")  # where it can be reached
-    features: list[Feature] = field(array(Feature), "0+")     # what this controller can run at
+    features: list[Feature] = field(array(Feature), "0+")  # what this controller can run at
 
 
 class ControllerRegistrationResponse(Message, api_key=70, versions="0", flexible="0+"):

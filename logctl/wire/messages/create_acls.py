@@ -11,13 +11,13 @@ from logctl.wire.schema import INT8, INT16, INT32, STRING, Message, Struct, arra
 
 
 class AclCreation(Struct):
-    resource_type: int = field(INT8, "0+")                     # code of the resource type
-    resource_name: str = field(STRING, "0+")                   # name or prefix
+    resource_type: int = field(INT8, "0+")  # code of the resource type
+    resource_name: str = field(STRING, "0+")  # name or prefix
     resource_pattern_type: int = field(INT8, "1+", default=3)  # 3 literal, 4 prefixed
-    principal: str = field(STRING, "0+")                       # e.g. "User:alice"
-    host: str = field(STRING, "0+")                            # from where; "*" anywhere
-    operation: int = field(INT8, "0+")                         # code of the operation
-    permission_type: int = field(INT8, "0+")                   # 2 deny, 3 allow
+    principal: str = field(STRING, "0+")  # e.g. "User:alice"
+    host: str = field(STRING, "0+")  # from where; "*" anywhere
+    operation: int = field(INT8, "0+")  # code of the operation
+    permission_type: int = field(INT8, "0+")  # 2 deny, 3 allow
 
 
 class CreateAclsRequest(Message, api_key=30, versions="1-3", flexible="2+"):

@@ -23,14 +23,14 @@ class CreateDelegationTokenRequest(Message, api_key=38, versions="1-3", flexible
 
 
 class CreateDelegationTokenResponse(Message, api_key=38, versions="1-3", flexible="2+"):
-    error_code: int = field(INT16, "0+")                       # 0, or what went wrong
-    principal_type: str = field(STRING, "0+")                  # kind of the owner
-    principal_name: str = field(STRING, "0+")                  # owner
+    error_code: int = field(INT16, "0+")  # 0, or what went wrong
+    principal_type: str = field(STRING, "0+")  # kind of the owner
+    principal_name: str = field(STRING, "0+")  # owner
     token_requester_principal_type: str = field(STRING, "3+")  # type of the principal that requested it
     token_requester_principal_name: str = field(STRING, "3+")  # principal that requested it
-    issue_timestamp_ms: int = field(INT64, "0+")               # when it was made
-    expiry_timestamp_ms: int = field(INT64, "0+")              # when it ends unless renewed
-    max_timestamp_ms: int = field(INT64, "0+")                 # when it ends whatever happens
-    token_id: str = field(STRING, "0+")                        # public name of the token
-    hmac: Buffer = field(BYTES, "0+")                          # the token's secret, which also names it
-    throttle_time_ms: int = field(INT32, "0+")                 # how long the quota delayed, or is to delay, this client
+    issue_timestamp_ms: int = field(INT64, "0+")  # when it was made
+    expiry_timestamp_ms: int = field(INT64, "0+")  # when it ends unless renewed
+    max_timestamp_ms: int = field(INT64, "0+")  # when it ends whatever happens
+    token_id: str = field(STRING, "0+")  # public name of the token
+    hmac: Buffer = field(BYTES, "0+")  # the token's secret, which also names it
+    throttle_time_ms: int = field(INT32, "0+")  # how long the quota delayed, or is to delay, this client

@@ -15,12 +15,12 @@ from logctl.wire.schema import BOOL, INT8, INT16, INT32, STRING, UUID, Message, 
 
 
 class CreatableReplicaAssignment(Struct):
-    partition_index: int = field(INT32, "0+")          # partition number
+    partition_index: int = field(INT32, "0+")  # partition number
     broker_ids: list[int] = field(array(INT32), "0+")  # brokers that get a replica, the preferred leader first
 
 
 class CreatableTopicConfig(Struct):
-    name: str = field(STRING, "0+")                         # setting, e.g. "cleanup.policy"
+    name: str = field(STRING, "0+")  # setting, e.g. "cleanup.policy"
     value: str | None = field(STRING, "0+", nullable="0+")  # its value
 
 
@@ -36,16 +36,16 @@ class CreatableTopic(Struct):
 
 class CreateTopicsRequest(Message, api_key=19, versions="2-7", flexible="5+"):
     topics: list[CreatableTopic] = field(array(CreatableTopic), "0+")  # topics to create
-    timeout_ms: int = field(INT32, "0+", default=60000)                # how long the answer may take
-    validate_only: bool = field(BOOL, "1+")                            # check and answer, but change nothing
+    timeout_ms: int = field(INT32, "0+", default=60000)  # how long the answer may take
+    validate_only: bool = field(BOOL, "1+")  # check and answer, but change nothing
 
 
 class CreatableTopicConfigs(Struct):
-    name: str = field(STRING, "5+")                         # setting
+    name: str = field(STRING, "5+")  # setting
     value: str | None = field(STRING, "5+", nullable="5+")  # its value; null when it is sensitive
-    read_only: bool = field(BOOL, "5+")                     # cannot be changed
-    config_source: int = field(INT8, "5+", default=-1)      # where the value comes from; codes at DescribeConfigs
-    is_sensitive: bool = field(BOOL, "5+")                  # its value is never shown
+    read_only: bool = field(BOOL, "5+")  # cannot be changed
+    config_source: int = field(INT8, "5+", default=-1)  # where the value comes from; codes at DescribeConfigs
+    is_sensitive: bool = field(BOOL, "5+")  # its value is never shown
 
 
 class CreatableTopicResult(Struct):

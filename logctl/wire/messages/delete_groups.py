@@ -16,7 +16,7 @@ class DeleteGroupsRequest(Message, api_key=42, versions="0-3", flexible="2+"):
 
 
 class DeletableGroupResult(Struct):
-    group_id: str = field(STRING, "0+")   # group
+    group_id: str = field(STRING, "0+")  # group
     error_code: int = field(INT16, "0+")  # 0, or what went wrong
     # in words; null when nothing went wrong or nothing is to be added
     error_message: str | None = field(STRING, "3+", nullable="3+", default=None)

@@ -14,27 +14,27 @@ from logctl.wire.schema import INT16, INT32, INT64, STRING, Message, Struct, arr
 
 class DeleteRecordsPartition(Struct):
     partition_index: int = field(INT32, "0+")  # partition number
-    offset: int = field(INT64, "0+")           # first offset to keep; -1 keeps nothing below the high watermark
+    offset: int = field(INT64, "0+")  # first offset to keep; -1 keeps nothing below the high watermark
 
 
 class DeleteRecordsTopic(Struct):
-    name: str = field(STRING, "0+")                                                        # topic
+    name: str = field(STRING, "0+")  # topic
     partitions: list[DeleteRecordsPartition] = field(array(DeleteRecordsPartition), "0+")  # where to cut, by partition
 
 
 class DeleteRecordsRequest(Message, api_key=21, versions="0-2", flexible="2+"):
     topics: list[DeleteRecordsTopic] = field(array(DeleteRecordsTopic), "0+")  # by topic
-    timeout_ms: int = field(INT32, "0+")                                       # how long the answer may take
+    timeout_ms: int = field(INT32, "0+")  # how long the answer may take
 
 
 class DeleteRecordsPartitionResult(Struct):
     partition_index: int = field(INT32, "0+")  # partition number
-    low_watermark: int = field(INT64, "0+")    # first offset that any live replica still has; -1 on failure
-    error_code: int = field(INT16, "0+")       # 0, or what went wrong
+    low_watermark: int = field(INT64, "0+")  # first offset that any live replica still has; -1 on failure
+    error_code: int = field(INT16, "0+")  # 0, or what went wrong
 
 
 class DeleteRecordsTopicResult(Struct):
-    name: str = field(STRING, "0+")                                                                    # topic
+    name: str = field(STRING, "0+")  # topic
     partitions: list[DeleteRecordsPartitionResult] = field(array(DeleteRecordsPartitionResult), "0+")  # by partition
 
 

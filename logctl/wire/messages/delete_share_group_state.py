@@ -13,12 +13,12 @@ class PartitionData(Struct):
 
 
 class DeleteStateData(Struct):
-    topic_id: bytes = field(UUID, "0+")                                  # topic, by identifier
+    topic_id: bytes = field(UUID, "0+")  # topic, by identifier
     partitions: list[PartitionData] = field(array(PartitionData), "0+")  # by partition
 
 
 class DeleteShareGroupStateRequest(Message, api_key=86, versions="0", flexible="0+"):
-    group_id: str = field(STRING, "0+")                                  # group
+    group_id: str = field(STRING, "0+")  # group
     topics: list[DeleteStateData] = field(array(DeleteStateData), "0+")  # by topic
 
 
@@ -30,7 +30,7 @@ class PartitionResult(Struct):
 
 
 class DeleteStateResult(Struct):
-    topic_id: bytes = field(UUID, "0+")                                      # topic, by identifier
+    topic_id: bytes = field(UUID, "0+")  # topic, by identifier
     partitions: list[PartitionResult] = field(array(PartitionResult), "0+")  # by partition
 
 

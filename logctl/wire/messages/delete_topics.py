@@ -20,8 +20,8 @@ class DeleteTopicState(Struct):
 
 class DeleteTopicsRequest(Message, api_key=20, versions="1-6", flexible="4+"):
     topics: list[DeleteTopicState] = field(array(DeleteTopicState), "6+")  # topics to delete, from 6 on
-    topic_names: list[str] = field(array(STRING), "0-5")                   # topics to delete, up to 5
-    timeout_ms: int = field(INT32, "0+")                                   # how long the answer may take
+    topic_names: list[str] = field(array(STRING), "0-5")  # topics to delete, up to 5
+    timeout_ms: int = field(INT32, "0+")  # how long the answer may take
 
 
 class DeletableTopicResult(Struct):

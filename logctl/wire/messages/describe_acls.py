@@ -27,16 +27,16 @@ class DescribeAclsRequest(Message, api_key=29, versions="1-3", flexible="2+"):
 
 
 class AclDescription(Struct):
-    principal: str = field(STRING, "0+")      # e.g. "User:alice"
-    host: str = field(STRING, "0+")           # from where; "*" anywhere
-    operation: int = field(INT8, "0+")        # code of the operation
+    principal: str = field(STRING, "0+")  # e.g. "User:alice"
+    host: str = field(STRING, "0+")  # from where; "*" anywhere
+    operation: int = field(INT8, "0+")  # code of the operation
     permission_type: int = field(INT8, "0+")  # 2 deny, 3 allow
 
 
 class DescribeAclsResource(Struct):
-    resource_type: int = field(INT8, "0+")                           # code of the resource type
-    resource_name: str = field(STRING, "0+")                         # name or prefix
-    pattern_type: int = field(INT8, "1+", default=3)                 # 3 literal, 4 prefixed
+    resource_type: int = field(INT8, "0+")  # code of the resource type
+    resource_name: str = field(STRING, "0+")  # name or prefix
+    pattern_type: int = field(INT8, "1+", default=3)  # 3 literal, 4 prefixed
     acls: list[AclDescription] = field(array(AclDescription), "0+")  # its entries
 
 

@@ -6,8 +6,8 @@ from logctl.wire.schema import BOOL, FLOAT64, INT8, INT16, INT32, STRING, Messag
 
 
 class ComponentData(Struct):
-    entity_type: str = field(STRING, "0+")                  # "user", "client-id" or "ip"
-    match_type: int = field(INT8, "0+")                     # 0 the name in `match`, 1 the default, 2 anything specified
+    entity_type: str = field(STRING, "0+")  # "user", "client-id" or "ip"
+    match_type: int = field(INT8, "0+")  # 0 the name in `match`, 1 the default, 2 anything specified
     match: str | None = field(STRING, "0+", nullable="0+")  # name; null unless the match is by name
 
 
@@ -17,12 +17,12 @@ class DescribeClientQuotasRequest(Message, api_key=48, versions="0-1", flexible=
 
 
 class EntityData(Struct):
-    entity_type: str = field(STRING, "0+")                        # "user", "client-id" or "ip"
+    entity_type: str = field(STRING, "0+")  # "user", "client-id" or "ip"
     entity_name: str | None = field(STRING, "0+", nullable="0+")  # its name; null for the default
 
 
 class ValueData(Struct):
-    key: str = field(STRING, "0+")       # quota, e.g. "producer_byte_rate"
+    key: str = field(STRING, "0+")  # quota, e.g. "producer_byte_rate"
     value: float = field(FLOAT64, "0+")  # its limit
 
 

@@ -27,9 +27,9 @@ class DescribeConfigsRequest(Message, api_key=32, versions="1-4", flexible="4+")
 
 
 class DescribeConfigsSynonym(Struct):
-    name: str = field(STRING, "1+")                         # setting it comes from, which may have another name
+    name: str = field(STRING, "1+")  # setting it comes from, which may have another name
     value: str | None = field(STRING, "1+", nullable="0+")  # value there; null when sensitive or unset
-    source: int = field(INT8, "1+")                         # where it comes from, by code
+    source: int = field(INT8, "1+")  # where it comes from, by code
 
 
 class DescribeConfigsResourceResult(Struct):

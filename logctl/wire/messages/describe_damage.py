@@ -14,26 +14,26 @@ class DescribeDamageRequest(Message, api_key=20005, versions="0", flexible="0+")
 
 
 class DamagedPartition(Struct):
-    topic: str = field(STRING, "0+")           # topic name
+    topic: str = field(STRING, "0+")  # topic name
     partition_index: int = field(INT32, "0+")  # partition number
-    offset: int = field(INT64, "0+")           # the first offset that cannot be read
-    end_offset: int = field(INT64, "0+")       # the offset at which reading can continue
-    description: str = field(STRING, "0+")     # what is wrong there, and in which file
-    places: int = field(INT32, "0+")           # how many damaged places the log has
-    is_replaced: bool = field(BOOL, "0+")      # the log was set aside, to be copied from another replica
-    is_lost: bool = field(BOOL, "0+")          # the only copy of the log is gone, and its offsets begin again
+    offset: int = field(INT64, "0+")  # the first offset that cannot be read
+    end_offset: int = field(INT64, "0+")  # the offset at which reading can continue
+    description: str = field(STRING, "0+")  # what is wrong there, and in which file
+    places: int = field(INT32, "0+")  # how many damaged places the log has
+    is_replaced: bool = field(BOOL, "0+")  # the log was set aside, to be copied from another replica
+    is_lost: bool = field(BOOL, "0+")  # the only copy of the log is gone, and its offsets begin again
     is_compact_only: bool = field(BOOL, "0+")  # the cleanup.policy lacks delete, so DeleteRecords is refused
 
 
 class FaultyLogDir(Struct):
-    log_dir: str = field(STRING, "0+")      # absolute path of the directory
-    is_closed: bool = field(BOOL, "0+")     # its replicas are offline; otherwise it only refuses writes
+    log_dir: str = field(STRING, "0+")  # absolute path of the directory
+    is_closed: bool = field(BOOL, "0+")  # its replicas are offline; otherwise it only refuses writes
     description: str = field(STRING, "0+")  # the operation that fails, and why
-    hint: str = field(STRING, "0+")         # what the operator can do
+    hint: str = field(STRING, "0+")  # what the operator can do
 
 
 class DescribeDamageResponse(Message, api_key=20005, versions="0", flexible="0+"):
-    throttle_time_ms: int = field(INT32, "0+")                                 # how long the quota delayed this client
-    error_code: int = field(INT16, "0+")                                       # 0, or what went wrong
+    throttle_time_ms: int = field(INT32, "0+")  # how long the quota delayed this client
+    error_code: int = field(INT16, "0+")  # 0, or what went wrong
     partitions: list[DamagedPartition] = field(array(DamagedPartition), "0+")  # replicas on this broker
-    log_dirs: list[FaultyLogDir] = field(array(FaultyLogDir), "0+")            # directories that do not work
+    log_dirs: list[FaultyLogDir] = field(array(FaultyLogDir), "0+")  # directories that do not work

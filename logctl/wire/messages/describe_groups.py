@@ -15,7 +15,7 @@ from logctl.wire.schema import BOOL, BYTES, INT16, INT32, STRING, Message, Struc
 
 
 class DescribeGroupsRequest(Message, api_key=15, versions="0-6", flexible="5+"):
-    groups: list[str] = field(array(STRING), "0+")           # groups wanted
+    groups: list[str] = field(array(STRING), "0+")  # groups wanted
     include_authorized_operations: bool = field(BOOL, "3+")  # also say which operations the caller may do
 
 

@@ -12,7 +12,7 @@ from logctl.wire.schema import BOOL, INT16, INT32, INT64, STRING, Message, Struc
 
 
 class DescribableLogDirTopic(Struct):
-    topic: str = field(STRING, "0+")                   # topic
+    topic: str = field(STRING, "0+")  # topic
     partitions: list[int] = field(array(INT32), "0+")  # partition numbers
 
 
@@ -30,7 +30,7 @@ class DescribeLogDirsPartition(Struct):
 
 
 class DescribeLogDirsTopic(Struct):
-    name: str = field(STRING, "0+")                                                            # topic
+    name: str = field(STRING, "0+")  # topic
     partitions: list[DescribeLogDirsPartition] = field(array(DescribeLogDirsPartition), "0+")  # by partition
 
 

@@ -9,7 +9,7 @@ from logctl.wire.schema import INT16, INT32, INT64, STRING, Message, Struct, arr
 
 
 class TopicRequest(Struct):
-    name: str = field(STRING, "0+")                           # topic
+    name: str = field(STRING, "0+")  # topic
     partition_indexes: list[int] = field(array(INT32), "0+")  # partitions to look at
 
 
@@ -18,11 +18,11 @@ class DescribeProducersRequest(Message, api_key=61, versions="0", flexible="0+")
 
 
 class ProducerState(Struct):
-    producer_id: int = field(INT64, "0+")                           # producer
-    producer_epoch: int = field(INT32, "0+")                        # its epoch: older ones are fenced
-    last_sequence: int = field(INT32, "0+", default=-1)             # sequence number of its last record; -1 none
-    last_timestamp: int = field(INT64, "0+", default=-1)            # of its last batch, in ms; -1 unknown
-    coordinator_epoch: int = field(INT32, "0+")                     # of the last transaction marker; -1 none
+    producer_id: int = field(INT64, "0+")  # producer
+    producer_epoch: int = field(INT32, "0+")  # its epoch: older ones are fenced
+    last_sequence: int = field(INT32, "0+", default=-1)  # sequence number of its last record; -1 none
+    last_timestamp: int = field(INT64, "0+", default=-1)  # of its last batch, in ms; -1 unknown
+    coordinator_epoch: int = field(INT32, "0+")  # of the last transaction marker; -1 none
     current_txn_start_offset: int = field(INT64, "0+", default=-1)  # where its open transaction begins; -1 none
 
 
@@ -35,7 +35,7 @@ class PartitionResponse(Struct):
 
 
 class TopicResponse(Struct):
-    name: str = field(STRING, "0+")                                              # topic
+    name: str = field(STRING, "0+")  # topic
     partitions: list[PartitionResponse] = field(array(PartitionResponse), "0+")  # by partition
 
 

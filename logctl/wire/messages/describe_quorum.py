@@ -61,7 +61,7 @@ class Listener(Struct):
 
 
 class Node(Struct):
-    node_id: int = field(INT32, "2+")                         # node
+    node_id: int = field(INT32, "2+")  # node
     listeners: list[Listener] = field(array(Listener), "2+")  # where it can be reached
 
 

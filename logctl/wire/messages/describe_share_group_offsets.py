@@ -9,7 +9,7 @@ from logctl.wire.schema import INT16, INT32, INT64, STRING, UUID, Message, Struc
 
 
 class DescribeShareGroupOffsetsRequestTopic(Struct):
-    topic_name: str = field(STRING, "0+")              # topic
+    topic_name: str = field(STRING, "0+")  # topic
     partitions: list[int] = field(array(INT32), "0+")  # partition numbers
 
 

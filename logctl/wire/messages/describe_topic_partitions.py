@@ -13,7 +13,7 @@ class TopicRequest(Struct):
 
 
 class DescribeTopicPartitionsRequestCursor(Struct):
-    topic_name: str = field(STRING, "0+")      # first topic of the page
+    topic_name: str = field(STRING, "0+")  # first topic of the page
     partition_index: int = field(INT32, "0+")  # first partition of the page
 
 
@@ -54,7 +54,7 @@ class DescribeTopicPartitionsResponseTopic(Struct):
 
 
 class DescribeTopicPartitionsResponseCursor(Struct):
-    topic_name: str = field(STRING, "0+")      # first topic of the next page
+    topic_name: str = field(STRING, "0+")  # first topic of the next page
     partition_index: int = field(INT32, "0+")  # first partition of the next page
 
 

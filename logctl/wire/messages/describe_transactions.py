@@ -13,7 +13,7 @@ class DescribeTransactionsRequest(Message, api_key=65, versions="0", flexible="0
 
 
 class TopicData(Struct):
-    topic: str = field(STRING, "0+")                   # topic
+    topic: str = field(STRING, "0+")  # topic
     partitions: list[int] = field(array(INT32), "0+")  # partition numbers
 
 

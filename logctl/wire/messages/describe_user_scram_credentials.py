@@ -14,7 +14,7 @@ class DescribeUserScramCredentialsRequest(Message, api_key=50, versions="0", fle
 
 
 class CredentialInfo(Struct):
-    mechanism: int = field(INT8, "0+")    # 1 SCRAM-SHA-256, 2 SCRAM-SHA-512
+    mechanism: int = field(INT8, "0+")  # 1 SCRAM-SHA-256, 2 SCRAM-SHA-512
     iterations: int = field(INT32, "0+")  # rounds of the key derivation
 
 

@@ -12,7 +12,7 @@ from logctl.wire.schema import INT8, INT16, INT32, STRING, Message, Struct, arra
 
 
 class TopicPartitions(Struct):
-    topic: str = field(STRING, "0+")                   # topic
+    topic: str = field(STRING, "0+")  # topic
     partitions: list[int] = field(array(INT32), "0+")  # partition numbers
 
 
@@ -32,7 +32,7 @@ class PartitionResult(Struct):
 
 
 class ReplicaElectionResult(Struct):
-    topic: str = field(STRING, "0+")                                               # topic
+    topic: str = field(STRING, "0+")  # topic
     partition_result: list[PartitionResult] = field(array(PartitionResult), "0+")  # by partition
 
 

@@ -9,7 +9,7 @@ from logctl.wire.schema import INT16, INT32, STRING, UINT16, UUID, Message, Stru
 
 
 class ReplicaInfo(Struct):
-    candidate_id: int = field(INT32, "1+")             # voter
+    candidate_id: int = field(INT32, "1+")  # voter
     candidate_directory_id: bytes = field(UUID, "1+")  # its log directory
 
 
@@ -41,9 +41,9 @@ class EndQuorumEpochRequest(Message, api_key=54, versions="0-1", flexible="1+"):
 
 class EndQuorumEpochResponsePartitionData(Struct):
     partition_index: int = field(INT32, "0+")  # partition number
-    error_code: int = field(INT16, "0+")       # 0, or what went wrong
-    leader_id: int = field(INT32, "0+")        # leader that the receiver knows; -1 none
-    leader_epoch: int = field(INT32, "0+")     # its term
+    error_code: int = field(INT16, "0+")  # 0, or what went wrong
+    leader_id: int = field(INT32, "0+")  # leader that the receiver knows; -1 none
+    leader_epoch: int = field(INT32, "0+")  # its term
 
 
 class EndQuorumEpochResponseTopicData(Struct):
@@ -54,8 +54,8 @@ class EndQuorumEpochResponseTopicData(Struct):
 
 class NodeEndpoint(Struct):
     node_id: int = field(INT32, "1+")  # node
-    host: str = field(STRING, "1+")    # host name or address
-    port: int = field(UINT16, "1+")    # TCP port
+    host: str = field(STRING, "1+")  # host name or address
+    port: int = field(UINT16, "1+")  # TCP port
 
 
 class EndQuorumEpochResponse(Message, api_key=54, versions="0-1", flexible="1+"):

@@ -25,7 +25,7 @@ from logctl.wire.schema import INT8, INT16, INT32, INT64, RECORDS, STRING, UUID,
 
 
 class ReplicaState(Struct):
-    replica_id: int = field(INT32, "15+", default=-1)     # broker that replicates; -1 for a consumer
+    replica_id: int = field(INT32, "15+", default=-1)  # broker that replicates; -1 for a consumer
     replica_epoch: int = field(INT64, "15+", default=-1)  # its broker epoch; -1 unknown
 
 
@@ -45,14 +45,14 @@ class FetchPartition(Struct):
 
 
 class FetchTopic(Struct):
-    topic: str = field(STRING, "0-12")                                     # topic, up to 12
-    topic_id: bytes = field(UUID, "13+")                                   # topic, from 13 on
+    topic: str = field(STRING, "0-12")  # topic, up to 12
+    topic_id: bytes = field(UUID, "13+")  # topic, from 13 on
     partitions: list[FetchPartition] = field(array(FetchPartition), "0+")  # what is wanted, by partition
 
 
 class ForgottenTopic(Struct):
-    topic: str = field(STRING, "7-12")                 # topic, up to 12
-    topic_id: bytes = field(UUID, "13+")               # topic, from 13 on
+    topic: str = field(STRING, "7-12")  # topic, up to 12
+    topic_id: bytes = field(UUID, "13+")  # topic, from 13 on
     partitions: list[int] = field(array(INT32), "7+")  # partition numbers
 
 
@@ -84,17 +84,17 @@ class EpochEndOffset(Struct):
 
 
 class LeaderIdAndEpoch(Struct):
-    leader_id: int = field(INT32, "12+", default=-1)     # broker that leads the partition; -1 unknown
+    leader_id: int = field(INT32, "12+", default=-1)  # broker that leads the partition; -1 unknown
     leader_epoch: int = field(INT32, "12+", default=-1)  # epoch of that leader; -1 unknown
 
 
 class SnapshotId(Struct):
     end_offset: int = field(INT64, "0+", default=-1)  # offset the snapshot reaches, exclusive; -1 for none
-    epoch: int = field(INT32, "0+", default=-1)       # epoch of the last record in it
+    epoch: int = field(INT32, "0+", default=-1)  # epoch of the last record in it
 
 
 class AbortedTransaction(Struct):
-    producer_id: int = field(INT64, "4+")   # producer whose records are to be skipped
+    producer_id: int = field(INT64, "4+")  # producer whose records are to be skipped
     first_offset: int = field(INT64, "4+")  # from here on, until its abort marker
 
 
@@ -118,8 +118,8 @@ class PartitionData(Struct):
 
 
 class FetchableTopicResponse(Struct):
-    topic: str = field(STRING, "0-12")                                   # topic, up to 12
-    topic_id: bytes = field(UUID, "13+")                                 # topic, from 13 on
+    topic: str = field(STRING, "0-12")  # topic, up to 12
+    topic_id: bytes = field(UUID, "13+")  # topic, from 13 on
     partitions: list[PartitionData] = field(array(PartitionData), "0+")  # by partition
 
 

@@ -25,7 +25,7 @@ from logctl.wire.schema import (
 
 class FetchSnapshotRequestSnapshotId(Struct):
     end_offset: int = field(INT64, "0+")  # offset the snapshot reaches, exclusive
-    epoch: int = field(INT32, "0+")       # epoch of the last record in it
+    epoch: int = field(INT32, "0+")  # epoch of the last record in it
 
 
 class FetchSnapshotRequestPartitionSnapshot(Struct):
@@ -54,11 +54,11 @@ class FetchSnapshotRequest(Message, api_key=59, versions="0-1", flexible="0+"):
 
 class FetchSnapshotResponseSnapshotId(Struct):
     end_offset: int = field(INT64, "0+")  # offset the snapshot reaches, exclusive
-    epoch: int = field(INT32, "0+")       # epoch of the last record in it
+    epoch: int = field(INT32, "0+")  # epoch of the last record in it
 
 
 class LeaderIdAndEpoch(Struct):
-    leader_id: int = field(INT32, "0+")     # broker that leads the partition; -1 unknown
+    leader_id: int = field(INT32, "0+")  # broker that leads the partition; -1 unknown
     leader_epoch: int = field(INT32, "0+")  # epoch of that leader; -1 unknown
 
 
@@ -83,8 +83,8 @@ class FetchSnapshotResponseTopicSnapshot(Struct):
 
 class NodeEndpoint(Struct):
     node_id: int = field(INT32, "1+")  # node
-    host: str = field(STRING, "1+")    # host name or address
-    port: int = field(UINT16, "1+")    # TCP port
+    host: str = field(STRING, "1+")  # host name or address
+    port: int = field(UINT16, "1+")  # TCP port
 
 
 class FetchSnapshotResponse(Message, api_key=59, versions="0-1", flexible="0+"):

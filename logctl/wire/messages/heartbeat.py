@@ -22,4 +22,4 @@ class HeartbeatRequest(Message, api_key=12, versions="0-4", flexible="4+"):
 
 class HeartbeatResponse(Message, api_key=12, versions="0-4", flexible="4+"):
     throttle_time_ms: int = field(INT32, "1+")  # how long the quota delayed, or is to delay, this client
-    error_code: int = field(INT16, "0+")        # 0, or what went wrong
+    error_code: int = field(INT16, "0+")  # 0, or what went wrong

@@ -9,18 +9,18 @@ from logctl.wire.schema import INT16, INT32, INT64, STRING, UUID, Message, Struc
 
 
 class PartitionData(Struct):
-    partition: int = field(INT32, "0+")     # partition number
-    state_epoch: int = field(INT32, "0+")   # epoch of the share partition's state, raised by initialisation
+    partition: int = field(INT32, "0+")  # partition number
+    state_epoch: int = field(INT32, "0+")  # epoch of the share partition's state, raised by initialisation
     start_offset: int = field(INT64, "0+")  # where to begin; -1 not decided yet
 
 
 class InitializeStateData(Struct):
-    topic_id: bytes = field(UUID, "0+")                                  # topic, by identifier
+    topic_id: bytes = field(UUID, "0+")  # topic, by identifier
     partitions: list[PartitionData] = field(array(PartitionData), "0+")  # by partition
 
 
 class InitializeShareGroupStateRequest(Message, api_key=83, versions="0", flexible="0+"):
-    group_id: str = field(STRING, "0+")                                          # group
+    group_id: str = field(STRING, "0+")  # group
     topics: list[InitializeStateData] = field(array(InitializeStateData), "0+")  # by topic
 
 
@@ -32,7 +32,7 @@ class PartitionResult(Struct):
 
 
 class InitializeStateResult(Struct):
-    topic_id: bytes = field(UUID, "0+")                                      # topic, by identifier
+    topic_id: bytes = field(UUID, "0+")  # topic, by identifier
     partitions: list[PartitionResult] = field(array(PartitionResult), "0+")  # by partition
 
 

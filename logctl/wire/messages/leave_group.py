@@ -20,8 +20,8 @@ class MemberIdentity(Struct):
 
 
 class LeaveGroupRequest(Message, api_key=13, versions="0-5", flexible="4+"):
-    group_id: str = field(STRING, "0+")                                 # group
-    member_id: str = field(STRING, "0-2")                               # member that leaves, up to 2
+    group_id: str = field(STRING, "0+")  # group
+    member_id: str = field(STRING, "0-2")  # member that leaves, up to 2
     members: list[MemberIdentity] = field(array(MemberIdentity), "3+")  # members that leave, from 3 on
 
 

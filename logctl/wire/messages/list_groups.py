@@ -14,14 +14,14 @@ from logctl.wire.schema import INT16, INT32, STRING, Message, Struct, array, fie
 
 class ListGroupsRequest(Message, api_key=16, versions="0-5", flexible="3+"):
     states_filter: list[str] = field(array(STRING), "4+")  # only groups in these states; empty for any
-    types_filter: list[str] = field(array(STRING), "5+")   # only groups of these types; empty for any
+    types_filter: list[str] = field(array(STRING), "5+")  # only groups of these types; empty for any
 
 
 class ListedGroup(Struct):
-    group_id: str = field(STRING, "0+")       # group
+    group_id: str = field(STRING, "0+")  # group
     protocol_type: str = field(STRING, "0+")  # kind of group, "consumer" for consumers, "connect" for Connect workers
-    group_state: str = field(STRING, "4+")    # its state
-    group_type: str = field(STRING, "5+")     # "classic", "consumer", "share" or "streams"
+    group_state: str = field(STRING, "4+")  # its state
+    group_type: str = field(STRING, "5+")  # "classic", "consumer", "share" or "streams"
 
 
 class ListGroupsResponse(Message, api_key=16, versions="0-5", flexible="3+"):

@@ -30,7 +30,7 @@ class ListOffsetsPartition(Struct):
 
 
 class ListOffsetsTopic(Struct):
-    name: str = field(STRING, "0+")                                                    # topic
+    name: str = field(STRING, "0+")  # topic
     partitions: list[ListOffsetsPartition] = field(array(ListOffsetsPartition), "0+")  # by partition
 
 
@@ -43,15 +43,15 @@ class ListOffsetsRequest(Message, api_key=2, versions="1-11", flexible="6+"):
 
 
 class ListOffsetsPartitionResponse(Struct):
-    partition_index: int = field(INT32, "0+")           # partition number
-    error_code: int = field(INT16, "0+")                # 0, or what went wrong
-    timestamp: int = field(INT64, "1+", default=-1)     # of the record found, in ms; -1 none
-    offset: int = field(INT64, "1+", default=-1)        # the offset found; -1 none
+    partition_index: int = field(INT32, "0+")  # partition number
+    error_code: int = field(INT16, "0+")  # 0, or what went wrong
+    timestamp: int = field(INT64, "1+", default=-1)  # of the record found, in ms; -1 none
+    offset: int = field(INT64, "1+", default=-1)  # the offset found; -1 none
     leader_epoch: int = field(INT32, "4+", default=-1)  # epoch in which that record was appended; -1 unknown
 
 
 class ListOffsetsTopicResponse(Struct):
-    name: str = field(STRING, "0+")                                                                    # topic
+    name: str = field(STRING, "0+")  # topic
     partitions: list[ListOffsetsPartitionResponse] = field(array(ListOffsetsPartitionResponse), "0+")  # by partition
 
 

@@ -6,7 +6,7 @@ from logctl.wire.schema import INT16, INT32, STRING, Message, Struct, array, fie
 
 
 class ListPartitionReassignmentsTopics(Struct):
-    name: str = field(STRING, "0+")                           # topic
+    name: str = field(STRING, "0+")  # topic
     partition_indexes: list[int] = field(array(INT32), "0+")  # partition numbers
 
 
@@ -26,7 +26,7 @@ class OngoingPartitionReassignment(Struct):
 
 
 class OngoingTopicReassignment(Struct):
-    name: str = field(STRING, "0+")                                                                    # topic
+    name: str = field(STRING, "0+")  # topic
     partitions: list[OngoingPartitionReassignment] = field(array(OngoingPartitionReassignment), "0+")  # by partition
 
 

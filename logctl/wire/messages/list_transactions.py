@@ -20,8 +20,8 @@ class ListTransactionsRequest(Message, api_key=66, versions="0-2", flexible="0+"
 
 
 class TransactionState(Struct):
-    transactional_id: str = field(STRING, "0+")   # transactional.id
-    producer_id: int = field(INT64, "0+")         # producer
+    transactional_id: str = field(STRING, "0+")  # transactional.id
+    producer_id: int = field(INT64, "0+")  # producer
     transaction_state: str = field(STRING, "0+")  # its state
 
 

@@ -44,12 +44,12 @@ class MetadataResponseBroker(Struct):
 
 
 class MetadataResponsePartition(Struct):
-    error_code: int = field(INT16, "0+")                     # 0, or what went wrong
-    partition_index: int = field(INT32, "0+")                # partition number
-    leader_id: int = field(INT32, "0+")                      # broker that leads; -1 none
-    leader_epoch: int = field(INT32, "7+", default=-1)       # epoch of that leader; -1 unknown
-    replica_nodes: list[int] = field(array(INT32), "0+")     # brokers that hold it, the preferred leader first
-    isr_nodes: list[int] = field(array(INT32), "0+")         # those of them in sync with the leader
+    error_code: int = field(INT16, "0+")  # 0, or what went wrong
+    partition_index: int = field(INT32, "0+")  # partition number
+    leader_id: int = field(INT32, "0+")  # broker that leads; -1 none
+    leader_epoch: int = field(INT32, "7+", default=-1)  # epoch of that leader; -1 unknown
+    replica_nodes: list[int] = field(array(INT32), "0+")  # brokers that hold it, the preferred leader first
+    isr_nodes: list[int] = field(array(INT32), "0+")  # those of them in sync with the leader
     offline_replicas: list[int] = field(array(INT32), "5+")  # those of them that are down, or whose directory is
 
 

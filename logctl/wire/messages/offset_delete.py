@@ -13,22 +13,22 @@ class OffsetDeleteRequestPartition(Struct):
 
 
 class OffsetDeleteRequestTopic(Struct):
-    name: str = field(STRING, "0+")                                                                    # topic
+    name: str = field(STRING, "0+")  # topic
     partitions: list[OffsetDeleteRequestPartition] = field(array(OffsetDeleteRequestPartition), "0+")  # by partition
 
 
 class OffsetDeleteRequest(Message, api_key=47, versions="0"):
-    group_id: str = field(STRING, "0+")                                                    # group
+    group_id: str = field(STRING, "0+")  # group
     topics: list[OffsetDeleteRequestTopic] = field(array(OffsetDeleteRequestTopic), "0+")  # by topic
 
 
 class OffsetDeleteResponsePartition(Struct):
     partition_index: int = field(INT32, "0+")  # partition number
-    error_code: int = field(INT16, "0+")       # 0, or what went wrong
+    error_code: int = field(INT16, "0+")  # 0, or what went wrong
 
 
 class OffsetDeleteResponseTopic(Struct):
-    name: str = field(STRING, "0+")                                                                      # topic
+    name: str = field(STRING, "0+")  # topic
     partitions: list[OffsetDeleteResponsePartition] = field(array(OffsetDeleteResponsePartition), "0+")  # by partition
 
 

@@ -18,13 +18,13 @@ from logctl.wire.schema import BOOL, INT16, INT32, INT64, STRING, UUID, Message,
 
 
 class OffsetFetchRequestTopic(Struct):
-    name: str = field(STRING, "0-7")                           # topic
+    name: str = field(STRING, "0-7")  # topic
     partition_indexes: list[int] = field(array(INT32), "0-7")  # partitions wanted
 
 
 class OffsetFetchRequestTopics(Struct):
-    name: str = field(STRING, "8-9")                          # topic, up to 9
-    topic_id: bytes = field(UUID, "10+")                      # topic, from 10 on
+    name: str = field(STRING, "8-9")  # topic, up to 9
+    topic_id: bytes = field(UUID, "10+")  # topic, from 10 on
     partition_indexes: list[int] = field(array(INT32), "8+")  # partitions wanted
 
 
@@ -47,24 +47,24 @@ class OffsetFetchRequest(Message, api_key=9, versions="1-10", flexible="6+"):
 
 
 class OffsetFetchResponsePartition(Struct):
-    partition_index: int = field(INT32, "0-7")                     # partition number
-    committed_offset: int = field(INT64, "0-7")                    # next offset to read; -1 none
+    partition_index: int = field(INT32, "0-7")  # partition number
+    committed_offset: int = field(INT64, "0-7")  # next offset to read; -1 none
     committed_leader_epoch: int = field(INT32, "5-7", default=-1)  # epoch of the last record read; -1 unknown
-    metadata: str | None = field(STRING, "0-7", nullable="0-7")    # the note that came with the commit
-    error_code: int = field(INT16, "0-7")                          # 0, or what went wrong
+    metadata: str | None = field(STRING, "0-7", nullable="0-7")  # the note that came with the commit
+    error_code: int = field(INT16, "0-7")  # 0, or what went wrong
 
 
 class OffsetFetchResponseTopic(Struct):
-    name: str = field(STRING, "0-7")                                                                    # topic
+    name: str = field(STRING, "0-7")  # topic
     partitions: list[OffsetFetchResponsePartition] = field(array(OffsetFetchResponsePartition), "0-7")  # by partition
 
 
 class OffsetFetchResponsePartitions(Struct):
-    partition_index: int = field(INT32, "8+")                     # partition number
-    committed_offset: int = field(INT64, "8+")                    # next offset to read; -1 none
+    partition_index: int = field(INT32, "8+")  # partition number
+    committed_offset: int = field(INT64, "8+")  # next offset to read; -1 none
     committed_leader_epoch: int = field(INT32, "8+", default=-1)  # epoch of the last record read; -1 unknown
-    metadata: str | None = field(STRING, "8+", nullable="8+")     # the note that came with the commit
-    error_code: int = field(INT16, "8+")                          # 0, or what went wrong
+    metadata: str | None = field(STRING, "8+", nullable="8+")  # the note that came with the commit
+    error_code: int = field(INT16, "8+")  # 0, or what went wrong
 
 
 class OffsetFetchResponseTopics(Struct):
@@ -74,9 +74,9 @@ class OffsetFetchResponseTopics(Struct):
 
 
 class OffsetFetchResponseGroup(Struct):
-    group_id: str = field(STRING, "8+")                                                      # group
+    group_id: str = field(STRING, "8+")  # group
     topics: list[OffsetFetchResponseTopics] = field(array(OffsetFetchResponseTopics), "8+")  # by topic
-    error_code: int = field(INT16, "8+")                                                     # 0, or what went wrong
+    error_code: int = field(INT16, "8+")  # 0, or what went wrong
 
 
 class OffsetFetchResponse(Message, api_key=9, versions="1-10", flexible="6+"):

@@ -21,7 +21,7 @@ class OffsetForLeaderPartition(Struct):
 
 
 class OffsetForLeaderTopic(Struct):
-    topic: str = field(STRING, "0+")                                                           # topic
+    topic: str = field(STRING, "0+")  # topic
     partitions: list[OffsetForLeaderPartition] = field(array(OffsetForLeaderPartition), "0+")  # by partition
 
 
@@ -31,14 +31,14 @@ class OffsetForLeaderEpochRequest(Message, api_key=23, versions="2-4", flexible=
 
 
 class EpochEndOffset(Struct):
-    error_code: int = field(INT16, "0+")                # 0, or what went wrong
-    partition: int = field(INT32, "0+")                 # partition number
+    error_code: int = field(INT16, "0+")  # 0, or what went wrong
+    partition: int = field(INT32, "0+")  # partition number
     leader_epoch: int = field(INT32, "1+", default=-1)  # the greatest epoch not above the one asked for; -1 none
-    end_offset: int = field(INT64, "0+", default=-1)    # where it ends, exclusive; -1 none
+    end_offset: int = field(INT64, "0+", default=-1)  # where it ends, exclusive; -1 none
 
 
 class OffsetForLeaderTopicResult(Struct):
-    topic: str = field(STRING, "0+")                                       # topic
+    topic: str = field(STRING, "0+")  # topic
     partitions: list[EpochEndOffset] = field(array(EpochEndOffset), "0+")  # by partition
 
 

@@ -20,7 +20,7 @@ from logctl.wire.schema import INT16, INT32, INT64, RECORDS, STRING, UUID, Messa
 
 
 class PartitionProduceData(Struct):
-    index: int = field(INT32, "0+")                         # partition number
+    index: int = field(INT32, "0+")  # partition number
     records: Records = field(RECORDS, "0+", nullable="0+")  # one batch; never decoded on the way through
 
 
@@ -46,7 +46,7 @@ class BatchIndexAndErrorMessage(Struct):
 
 
 class LeaderIdAndEpoch(Struct):
-    leader_id: int = field(INT32, "10+", default=-1)     # broker that leads now; -1 unknown
+    leader_id: int = field(INT32, "10+", default=-1)  # broker that leads now; -1 unknown
     leader_epoch: int = field(INT32, "10+", default=-1)  # epoch of that leader; -1 unknown
 
 

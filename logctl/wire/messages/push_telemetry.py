@@ -8,12 +8,12 @@ from logctl.wire.schema import BOOL, BYTES, INT8, INT16, INT32, UUID, Message, f
 
 class PushTelemetryRequest(Message, api_key=72, versions="0", flexible="0+"):
     client_instance_id: bytes = field(UUID, "0+")  # name given to the client
-    subscription_id: int = field(INT32, "0+")      # subscriptions these metrics answer
-    terminating: bool = field(BOOL, "0+")          # the client is about to leave, so this is the last push
-    compression_type: int = field(INT8, "0+")      # codec by id
-    metrics: Buffer = field(BYTES, "0+")           # OpenTelemetry MetricsData (protobuf), perhaps compressed
+    subscription_id: int = field(INT32, "0+")  # subscriptions these metrics answer
+    terminating: bool = field(BOOL, "0+")  # the client is about to leave, so this is the last push
+    compression_type: int = field(INT8, "0+")  # codec by id
+    metrics: Buffer = field(BYTES, "0+")  # OpenTelemetry MetricsData (protobuf), perhaps compressed
 
 
 class PushTelemetryResponse(Message, api_key=72, versions="0", flexible="0+"):
     throttle_time_ms: int = field(INT32, "0+")  # how long the quota delayed, or is to delay, this client
-    error_code: int = field(INT16, "0+")        # 0, or what went wrong
+    error_code: int = field(INT16, "0+")  # 0, or what went wrong

@@ -9,24 +9,24 @@ from logctl.wire.schema import INT8, INT16, INT32, INT64, STRING, UUID, Message,
 
 
 class PartitionData(Struct):
-    partition: int = field(INT32, "0+")     # partition number
+    partition: int = field(INT32, "0+")  # partition number
     leader_epoch: int = field(INT32, "0+")  # epoch of the leader that asks
 
 
 class ReadStateData(Struct):
-    topic_id: bytes = field(UUID, "0+")                                  # topic, by identifier
+    topic_id: bytes = field(UUID, "0+")  # topic, by identifier
     partitions: list[PartitionData] = field(array(PartitionData), "0+")  # by partition
 
 
 class ReadShareGroupStateRequest(Message, api_key=84, versions="0", flexible="0+"):
-    group_id: str = field(STRING, "0+")                              # group
+    group_id: str = field(STRING, "0+")  # group
     topics: list[ReadStateData] = field(array(ReadStateData), "0+")  # by topic
 
 
 class StateBatch(Struct):
-    first_offset: int = field(INT64, "0+")    # first record of the range
-    last_offset: int = field(INT64, "0+")     # last record of the range, inclusive
-    delivery_state: int = field(INT8, "0+")   # 0 available, 2 acknowledged, 4 archived
+    first_offset: int = field(INT64, "0+")  # first record of the range
+    last_offset: int = field(INT64, "0+")  # last record of the range, inclusive
+    delivery_state: int = field(INT8, "0+")  # 0 available, 2 acknowledged, 4 archived
     delivery_count: int = field(INT16, "0+")  # how often these records were handed out
 
 
@@ -42,7 +42,7 @@ class PartitionResult(Struct):
 
 
 class ReadStateResult(Struct):
-    topic_id: bytes = field(UUID, "0+")                                      # topic, by identifier
+    topic_id: bytes = field(UUID, "0+")  # topic, by identifier
     partitions: list[PartitionResult] = field(array(PartitionResult), "0+")  # by partition
 
 

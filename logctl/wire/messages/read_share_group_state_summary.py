@@ -11,17 +11,17 @@ from logctl.wire.schema import INT16, INT32, INT64, STRING, UUID, Message, Struc
 
 
 class PartitionData(Struct):
-    partition: int = field(INT32, "0+")     # partition number
+    partition: int = field(INT32, "0+")  # partition number
     leader_epoch: int = field(INT32, "0+")  # leader epoch the sender knows
 
 
 class ReadStateSummaryData(Struct):
-    topic_id: bytes = field(UUID, "0+")                                  # topic, by identifier
+    topic_id: bytes = field(UUID, "0+")  # topic, by identifier
     partitions: list[PartitionData] = field(array(PartitionData), "0+")  # by partition
 
 
 class ReadShareGroupStateSummaryRequest(Message, api_key=87, versions="0-1", flexible="0+"):
-    group_id: str = field(STRING, "0+")                                            # group
+    group_id: str = field(STRING, "0+")  # group
     topics: list[ReadStateSummaryData] = field(array(ReadStateSummaryData), "0+")  # by topic
 
 
@@ -38,7 +38,7 @@ class PartitionResult(Struct):
 
 
 class ReadStateSummaryResult(Struct):
-    topic_id: bytes = field(UUID, "0+")                                      # topic, by identifier
+    topic_id: bytes = field(UUID, "0+")  # topic, by identifier
     partitions: list[PartitionResult] = field(array(PartitionResult), "0+")  # by partition
 
 

@@ -7,11 +7,11 @@ from logctl.wire.schema import BYTES, INT16, INT32, INT64, Message, field
 
 
 class RenewDelegationTokenRequest(Message, api_key=39, versions="1-2", flexible="2+"):
-    hmac: Buffer = field(BYTES, "0+")          # the token's secret, which also names it
+    hmac: Buffer = field(BYTES, "0+")  # the token's secret, which also names it
     renew_period_ms: int = field(INT64, "0+")  # by how long; -1 the broker's setting
 
 
 class RenewDelegationTokenResponse(Message, api_key=39, versions="1-2", flexible="2+"):
-    error_code: int = field(INT16, "0+")           # 0, or what went wrong
+    error_code: int = field(INT16, "0+")  # 0, or what went wrong
     expiry_timestamp_ms: int = field(INT64, "0+")  # when it ends now
-    throttle_time_ms: int = field(INT32, "0+")     # how long the quota delayed, or is to delay, this client
+    throttle_time_ms: int = field(INT32, "0+")  # how long the quota delayed, or is to delay, this client

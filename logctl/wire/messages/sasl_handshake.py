@@ -14,5 +14,5 @@ class SaslHandshakeRequest(Message, api_key=17, versions="0-1"):
 
 
 class SaslHandshakeResponse(Message, api_key=17, versions="0-1"):
-    error_code: int = field(INT16, "0+")                # 0, or what went wrong
+    error_code: int = field(INT16, "0+")  # 0, or what went wrong
     mechanisms: list[str] = field(array(STRING), "0+")  # those the listener offers

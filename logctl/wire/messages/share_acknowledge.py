@@ -17,25 +17,25 @@ class AcknowledgementBatch(Struct):
 
 
 class AcknowledgePartition(Struct):
-    partition_index: int = field(INT32, "0+")                                                       # partition number
+    partition_index: int = field(INT32, "0+")  # partition number
     acknowledgement_batches: list[AcknowledgementBatch] = field(array(AcknowledgementBatch), "0+")  # records to settle
 
 
 class AcknowledgeTopic(Struct):
-    topic_id: bytes = field(UUID, "0+")                                                # topic, by identifier
+    topic_id: bytes = field(UUID, "0+")  # topic, by identifier
     partitions: list[AcknowledgePartition] = field(array(AcknowledgePartition), "0+")  # by partition
 
 
 class ShareAcknowledgeRequest(Message, api_key=79, versions="1-2", flexible="0+"):
     group_id: str | None = field(STRING, "0+", nullable="0+", default=None)  # share group
-    member_id: str | None = field(STRING, "0+", nullable="0+")               # member of it
-    share_session_epoch: int = field(INT32, "0+")                            # session this belongs to; -1 closes it
-    is_renew_ack: bool = field(BOOL, "2+")                                   # some locks are to be renewed
-    topics: list[AcknowledgeTopic] = field(array(AcknowledgeTopic), "0+")    # by topic
+    member_id: str | None = field(STRING, "0+", nullable="0+")  # member of it
+    share_session_epoch: int = field(INT32, "0+")  # session this belongs to; -1 closes it
+    is_renew_ack: bool = field(BOOL, "2+")  # some locks are to be renewed
+    topics: list[AcknowledgeTopic] = field(array(AcknowledgeTopic), "0+")  # by topic
 
 
 class LeaderIdAndEpoch(Struct):
-    leader_id: int = field(INT32, "0+")     # broker that leads the partition; -1 unknown
+    leader_id: int = field(INT32, "0+")  # broker that leads the partition; -1 unknown
     leader_epoch: int = field(INT32, "0+")  # epoch of that leader; -1 unknown
 
 
@@ -48,7 +48,7 @@ class PartitionData(Struct):
 
 
 class ShareAcknowledgeTopicResponse(Struct):
-    topic_id: bytes = field(UUID, "0+")                                  # topic, by identifier
+    topic_id: bytes = field(UUID, "0+")  # topic, by identifier
     partitions: list[PartitionData] = field(array(PartitionData), "0+")  # by partition
 
 

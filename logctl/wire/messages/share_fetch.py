@@ -40,12 +40,12 @@ class FetchPartition(Struct):
 
 
 class FetchTopic(Struct):
-    topic_id: bytes = field(UUID, "0+")                                    # topic, by identifier
+    topic_id: bytes = field(UUID, "0+")  # topic, by identifier
     partitions: list[FetchPartition] = field(array(FetchPartition), "0+")  # what is wanted, by partition
 
 
 class ForgottenTopic(Struct):
-    topic_id: bytes = field(UUID, "0+")                # topic, by identifier
+    topic_id: bytes = field(UUID, "0+")  # topic, by identifier
     partitions: list[int] = field(array(INT32), "0+")  # partition numbers
 
 
@@ -66,13 +66,13 @@ class ShareFetchRequest(Message, api_key=78, versions="1-2", flexible="0+"):
 
 
 class LeaderIdAndEpoch(Struct):
-    leader_id: int = field(INT32, "0+")     # broker that leads the partition; -1 unknown
+    leader_id: int = field(INT32, "0+")  # broker that leads the partition; -1 unknown
     leader_epoch: int = field(INT32, "0+")  # epoch of that leader; -1 unknown
 
 
 class AcquiredRecords(Struct):
-    first_offset: int = field(INT64, "0+")    # first record of the range
-    last_offset: int = field(INT64, "0+")     # last record of the range, inclusive
+    first_offset: int = field(INT64, "0+")  # first record of the range
+    last_offset: int = field(INT64, "0+")  # last record of the range, inclusive
     delivery_count: int = field(INT16, "0+")  # how often these records were handed out
 
 
@@ -89,7 +89,7 @@ class PartitionData(Struct):
 
 
 class ShareFetchableTopicResponse(Struct):
-    topic_id: bytes = field(UUID, "0+")                                  # topic, by identifier
+    topic_id: bytes = field(UUID, "0+")  # topic, by identifier
     partitions: list[PartitionData] = field(array(PartitionData), "0+")  # by partition
 
 

@@ -18,7 +18,7 @@ class ShareGroupHeartbeatRequest(Message, api_key=76, versions="1", flexible="0+
 
 
 class TopicPartitions(Struct):
-    topic_id: bytes = field(UUID, "0+")                # topic, by identifier
+    topic_id: bytes = field(UUID, "0+")  # topic, by identifier
     partitions: list[int] = field(array(INT32), "0+")  # partition numbers
 
 

@@ -12,20 +12,20 @@ from logctl.wire.schema import BOOL, INT8, INT16, INT32, INT64, STRING, UINT16, 
 
 
 class KeyValue(Struct):
-    key: str = field(STRING, "0+")    # label or configuration key
+    key: str = field(STRING, "0+")  # label or configuration key
     value: str = field(STRING, "0+")  # its value
 
 
 class TopicInfo(Struct):
-    name: str = field(STRING, "0+")                               # internal topic
-    partitions: int = field(INT32, "0+")                          # how many; 0 leaves it to the coordinator
-    replication_factor: int = field(INT16, "0+")                  # how many replicas; 0 for the broker's default
+    name: str = field(STRING, "0+")  # internal topic
+    partitions: int = field(INT32, "0+")  # how many; 0 leaves it to the coordinator
+    replication_factor: int = field(INT16, "0+")  # how many replicas; 0 for the broker's default
     topic_configs: list[KeyValue] = field(array(KeyValue), "0+")  # settings to create it with
 
 
 class CopartitionGroup(Struct):
-    source_topics: list[int] = field(array(INT16), "0+")              # places in the subtopology's source_topics
-    source_topic_regex: list[int] = field(array(INT16), "0+")         # places in its source_topic_regex
+    source_topics: list[int] = field(array(INT16), "0+")  # places in the subtopology's source_topics
+    source_topic_regex: list[int] = field(array(INT16), "0+")  # places in its source_topic_regex
     repartition_source_topics: list[int] = field(array(INT16), "0+")  # places in its repartition_source_topics
 
 
@@ -42,7 +42,7 @@ class Subtopology(Struct):
 
 
 class Topology(Struct):
-    epoch: int = field(INT32, "0+")                                     # raised when the application's topology changes
+    epoch: int = field(INT32, "0+")  # raised when the application's topology changes
     subtopologies: list[Subtopology] = field(array(Subtopology), "0+")  # its connected parts
 
 
@@ -58,8 +58,8 @@ class StreamsGroupHeartbeatRequestEndpoint(Struct):
 
 class TaskOffset(Struct):
     subtopology_id: str = field(STRING, "0+")  # subtopology, connected part of the application's processing graph
-    partition: int = field(INT32, "0+")        # partition number
-    offset: int = field(INT64, "0+")           # place reached in the task's changelogs, summed up
+    partition: int = field(INT32, "0+")  # partition number
+    offset: int = field(INT64, "0+")  # place reached in the task's changelogs, summed up
 
 
 class StreamsGroupHeartbeatRequest(Message, api_key=88, versions="0-1", flexible="0+"):
@@ -102,7 +102,7 @@ class StreamsGroupHeartbeatRequest(Message, api_key=88, versions="0-1", flexible
 
 
 class Status(Struct):
-    status_code: int = field(INT8, "0+")      # what the group lacks, e.g. missing source topics, or that it is to stop
+    status_code: int = field(INT8, "0+")  # what the group lacks, e.g. missing source topics, or that it is to stop
     status_detail: str = field(STRING, "0+")  # in words
 
 
@@ -117,7 +117,7 @@ class StreamsGroupHeartbeatResponseEndpoint(Struct):
 
 
 class TopicPartition(Struct):
-    topic: str = field(STRING, "0+")                   # topic
+    topic: str = field(STRING, "0+")  # topic
     partitions: list[int] = field(array(INT32), "0+")  # partition numbers
 
 

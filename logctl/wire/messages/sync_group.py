@@ -12,7 +12,7 @@ from logctl.wire.schema import BYTES, INT16, INT32, STRING, Message, Struct, arr
 
 
 class SyncGroupRequestAssignment(Struct):
-    member_id: str = field(STRING, "0+")     # member's id within the group
+    member_id: str = field(STRING, "0+")  # member's id within the group
     assignment: Buffer = field(BYTES, "0+")  # what it gets; for consumers a ConsumerProtocolAssignment
 
 

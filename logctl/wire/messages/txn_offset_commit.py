@@ -15,9 +15,9 @@ from logctl.wire.schema import INT16, INT32, INT64, STRING, UUID, Message, Struc
 
 
 class TxnOffsetCommitRequestPartition(Struct):
-    partition_index: int = field(INT32, "0+")                            # partition number
-    committed_offset: int = field(INT64, "0+")                           # next offset to read
-    committed_leader_epoch: int = field(INT32, "2+", default=-1)         # epoch of the last record read; -1 unknown
+    partition_index: int = field(INT32, "0+")  # partition number
+    committed_offset: int = field(INT64, "0+")  # next offset to read
+    committed_leader_epoch: int = field(INT32, "2+", default=-1)  # epoch of the last record read; -1 unknown
     committed_metadata: str | None = field(STRING, "0+", nullable="0+")  # a note of the client's own, returned as it is
 
 
@@ -42,7 +42,7 @@ class TxnOffsetCommitRequest(Message, api_key=28, versions="0-6", flexible="3+")
 
 class TxnOffsetCommitResponsePartition(Struct):
     partition_index: int = field(INT32, "0+")  # partition number
-    error_code: int = field(INT16, "0+")       # 0, or what went wrong
+    error_code: int = field(INT16, "0+")  # 0, or what went wrong
 
 
 class TxnOffsetCommitResponseTopic(Struct):

@@ -10,9 +10,9 @@ from logctl.wire.schema import BOOL, INT8, INT16, INT32, STRING, Message, Struct
 
 
 class FeatureUpdateKey(Struct):
-    feature: str = field(STRING, "0+")                # feature, e.g. "metadata.version"
-    max_version_level: int = field(INT16, "0+")       # level to run at; 0 switches the feature off
-    allow_downgrade: bool = field(BOOL, "0")          # it may be lowered, in version 0
+    feature: str = field(STRING, "0+")  # feature, e.g. "metadata.version"
+    max_version_level: int = field(INT16, "0+")  # level to run at; 0 switches the feature off
+    allow_downgrade: bool = field(BOOL, "0")  # it may be lowered, in version 0
     upgrade_type: int = field(INT8, "1+", default=1)  # 1 raise only, 2 lower if nothing is lost, 3 lower even so
 
 

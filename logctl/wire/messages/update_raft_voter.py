@@ -27,10 +27,10 @@ class UpdateRaftVoterRequest(Message, api_key=82, versions="0", flexible="0+"):
 
 
 class CurrentLeader(Struct):
-    leader_id: int = field(INT32, "0+", default=-1)     # leader; -1 unknown
+    leader_id: int = field(INT32, "0+", default=-1)  # leader; -1 unknown
     leader_epoch: int = field(INT32, "0+", default=-1)  # its term
-    host: str = field(STRING, "0+")                     # host name or address
-    port: int = field(INT32, "0+")                      # TCP port
+    host: str = field(STRING, "0+")  # host name or address
+    port: int = field(INT32, "0+")  # TCP port
 
 
 class UpdateRaftVoterResponse(Message, api_key=82, versions="0", flexible="0+"):

@@ -11,9 +11,9 @@ from logctl.wire.schema import INT8, INT16, INT32, INT64, STRING, UUID, Message,
 
 
 class StateBatch(Struct):
-    first_offset: int = field(INT64, "0+")    # first record of the range
-    last_offset: int = field(INT64, "0+")     # last record of the range, inclusive
-    delivery_state: int = field(INT8, "0+")   # 0 available, 2 acknowledged, 4 archived
+    first_offset: int = field(INT64, "0+")  # first record of the range
+    last_offset: int = field(INT64, "0+")  # last record of the range, inclusive
+    delivery_state: int = field(INT8, "0+")  # 0 available, 2 acknowledged, 4 archived
     delivery_count: int = field(INT16, "0+")  # how often these records were handed out
 
 
@@ -28,12 +28,12 @@ class PartitionData(Struct):
 
 
 class WriteStateData(Struct):
-    topic_id: bytes = field(UUID, "0+")                                  # topic, by identifier
+    topic_id: bytes = field(UUID, "0+")  # topic, by identifier
     partitions: list[PartitionData] = field(array(PartitionData), "0+")  # by partition
 
 
 class WriteShareGroupStateRequest(Message, api_key=85, versions="0-1", flexible="0+"):
-    group_id: str = field(STRING, "0+")                                # group
+    group_id: str = field(STRING, "0+")  # group
     topics: list[WriteStateData] = field(array(WriteStateData), "0+")  # by topic
 
 
@@ -45,7 +45,7 @@ class PartitionResult(Struct):
 
 
 class WriteStateResult(Struct):
-    topic_id: bytes = field(UUID, "0+")                                      # topic, by identifier
+    topic_id: bytes = field(UUID, "0+")  # topic, by identifier
     partitions: list[PartitionResult] = field(array(PartitionResult), "0+")  # by partition
 
 

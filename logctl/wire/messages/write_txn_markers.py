@@ -12,7 +12,7 @@ from logctl.wire.schema import BOOL, INT8, INT16, INT32, INT64, STRING, Message,
 
 
 class WritableTxnMarkerTopic(Struct):
-    name: str = field(STRING, "0+")                           # topic
+    name: str = field(STRING, "0+")  # topic
     partition_indexes: list[int] = field(array(INT32), "0+")  # partitions to write to
 
 
@@ -31,7 +31,7 @@ class WriteTxnMarkersRequest(Message, api_key=27, versions="1-2", flexible="1+")
 
 class WritableTxnMarkerPartitionResult(Struct):
     partition_index: int = field(INT32, "0+")  # partition number
-    error_code: int = field(INT16, "0+")       # 0, or what went wrong
+    error_code: int = field(INT16, "0+")  # 0, or what went wrong
 
 
 class WritableTxnMarkerTopicResult(Struct):
@@ -41,7 +41,7 @@ class WritableTxnMarkerTopicResult(Struct):
 
 
 class WritableTxnMarkerResult(Struct):
-    producer_id: int = field(INT64, "0+")                                                          # producer
+    producer_id: int = field(INT64, "0+")  # producer
     topics: list[WritableTxnMarkerTopicResult] = field(array(WritableTxnMarkerTopicResult), "0+")  # by topic
 
 

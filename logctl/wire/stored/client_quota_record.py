@@ -6,7 +6,7 @@ from logctl.wire.schema import BOOL, FLOAT64, STRING, Message, Struct, array, fi
 
 
 class EntityData(Struct):
-    entity_type: str = field(STRING, "0+")                        # "user", "client-id" or "ip"
+    entity_type: str = field(STRING, "0+")  # "user", "client-id" or "ip"
     entity_name: str | None = field(STRING, "0+", nullable="0+")  # its name; null for the default
 
 

@@ -7,12 +7,12 @@ from logctl.wire.schema import BYTES, INT32, STRING, Message, Struct, array, fie
 
 
 class ConsumerGroupMemberMetadataKey(Message, api_key=5, versions="0"):
-    group_id: str = field(STRING, "0")   # group
+    group_id: str = field(STRING, "0")  # group
     member_id: str = field(STRING, "0")  # member's id within the group
 
 
 class ClassicProtocol(Struct):
-    name: str = field(STRING, "0+")        # assignor or protocol
+    name: str = field(STRING, "0+")  # assignor or protocol
     metadata: Buffer = field(BYTES, "0+")  # the member's metadata for it
 
 

@@ -13,7 +13,7 @@ class ConsumerGroupPartitionMetadataKey(Message, api_key=4, versions="0"):
 
 
 class PartitionMetadata(Struct):
-    partition: int = field(INT32, "0+")            # partition number
+    partition: int = field(INT32, "0+")  # partition number
     racks: list[str] = field(array(STRING), "0+")  # racks that hold a replica
 
 

@@ -1,5 +1,4 @@
-"""ConsumerGroupTargetAssignmentMetadata: which epoch the target assignment was made for, type 6 (__consumer_offsets).
-"""
+"""ConsumerGroupTargetAssignmentMetadata: which epoch the target assignment was made for, type 6 (__consumer_offsets)."""
 
 from __future__ import annotations
 
@@ -11,5 +10,5 @@ class ConsumerGroupTargetAssignmentMetadataKey(Message, api_key=6, versions="0")
 
 
 class ConsumerGroupTargetAssignmentMetadataValue(Message, api_key=6, versions="0", flexible="0+"):
-    assignment_epoch: int = field(INT32, "0+")                          # group epoch it was made for
+    assignment_epoch: int = field(INT32, "0+")  # group epoch it was made for
     assignment_timestamp: int = field(INT64, "0+", tagged="0+", tag=0)  # when it was made, in ms (KIP-1263)

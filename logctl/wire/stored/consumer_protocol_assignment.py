@@ -11,7 +11,7 @@ from logctl.wire.schema import BYTES, INT32, STRING, Message, Struct, array, fie
 
 
 class TopicPartition(Struct):
-    topic: str = field(STRING, "0+")                   # topic
+    topic: str = field(STRING, "0+")  # topic
     partitions: list[int] = field(array(INT32), "0+")  # partition numbers
 
 

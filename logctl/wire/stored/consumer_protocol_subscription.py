@@ -15,7 +15,7 @@ from logctl.wire.schema import BYTES, INT32, STRING, Message, Struct, array, fie
 
 
 class TopicPartition(Struct):
-    topic: str = field(STRING, "1+")                   # topic
+    topic: str = field(STRING, "1+")  # topic
     partitions: list[int] = field(array(INT32), "1+")  # partition numbers
 
 

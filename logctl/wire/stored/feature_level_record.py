@@ -9,5 +9,5 @@ from logctl.wire.schema import INT16, STRING, Message, field
 
 
 class FeatureLevelRecord(Message, api_key=12, versions="0", flexible="0+"):
-    name: str = field(STRING, "0+")          # feature
+    name: str = field(STRING, "0+")  # feature
     feature_level: int = field(INT16, "0+")  # level to run at; 0 off

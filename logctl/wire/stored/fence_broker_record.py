@@ -1,5 +1,4 @@
-"""FenceBrokerRecord: a broker may no longer serve (metadata log). BrokerRegistrationChangeRecord has taken its place.
-"""
+"""FenceBrokerRecord: a broker may no longer serve (metadata log). BrokerRegistrationChangeRecord has taken its place."""
 
 from __future__ import annotations
 
@@ -7,5 +6,5 @@ from logctl.wire.schema import INT32, INT64, Message, field
 
 
 class FenceBrokerRecord(Message, api_key=7, versions="0", flexible="0+"):
-    id: int = field(INT32, "0+")     # broker
+    id: int = field(INT32, "0+")  # broker
     epoch: int = field(INT64, "0+")  # its epoch

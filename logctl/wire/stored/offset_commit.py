@@ -12,8 +12,8 @@ from logctl.wire.schema import INT32, INT64, STRING, UUID, Message, field
 
 
 class OffsetCommitKey(Message, api_key=1, versions="0"):
-    group: str = field(STRING, "0")     # group
-    topic: str = field(STRING, "0")     # topic
+    group: str = field(STRING, "0")  # group
+    topic: str = field(STRING, "0")  # topic
     partition: int = field(INT32, "0")  # partition number
 
 

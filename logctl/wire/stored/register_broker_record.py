@@ -12,14 +12,14 @@ from logctl.wire.schema import BOOL, INT16, INT32, INT64, STRING, UINT16, UUID, 
 
 
 class BrokerEndpoint(Struct):
-    name: str = field(STRING, "0+")              # listener
-    host: str = field(STRING, "0+")              # host name or address
-    port: int = field(UINT16, "0+")              # TCP port
+    name: str = field(STRING, "0+")  # listener
+    host: str = field(STRING, "0+")  # host name or address
+    port: int = field(UINT16, "0+")  # TCP port
     security_protocol: int = field(INT16, "0+")  # 0 PLAINTEXT, 1 SSL, 2 SASL_PLAINTEXT, 3 SASL_SSL
 
 
 class BrokerFeature(Struct):
-    name: str = field(STRING, "0+")                  # feature
+    name: str = field(STRING, "0+")  # feature
     min_supported_version: int = field(INT16, "0+")  # lowest level supported
     max_supported_version: int = field(INT16, "0+")  # highest level supported
 

@@ -6,5 +6,5 @@ from logctl.wire.schema import INT8, STRING, Message, field
 
 
 class RemoveUserScramCredentialRecord(Message, api_key=22, versions="0", flexible="0+"):
-    name: str = field(STRING, "0+")     # user
+    name: str = field(STRING, "0+")  # user
     mechanism: int = field(INT8, "0+")  # 1 SCRAM-SHA-256, 2 SCRAM-SHA-512

@@ -6,12 +6,12 @@ from logctl.wire.schema import INT8, INT32, STRING, UUID, Message, Struct, array
 
 
 class ShareGroupCurrentMemberAssignmentKey(Message, api_key=14, versions="0"):
-    group_id: str = field(STRING, "0")   # group
+    group_id: str = field(STRING, "0")  # group
     member_id: str = field(STRING, "0")  # member's id within the group
 
 
 class TopicPartitions(Struct):
-    topic_id: bytes = field(UUID, "0+")                # topic, by identifier
+    topic_id: bytes = field(UUID, "0+")  # topic, by identifier
     partitions: list[int] = field(array(INT32), "0+")  # partition numbers
 
 

@@ -10,5 +10,5 @@ class ShareGroupMetadataKey(Message, api_key=11, versions="0"):
 
 
 class ShareGroupMetadataValue(Message, api_key=11, versions="0", flexible="0+"):
-    epoch: int = field(INT32, "0+")          # group epoch, raised with each change that calls for a new assignment
+    epoch: int = field(INT32, "0+")  # group epoch, raised with each change that calls for a new assignment
     metadata_hash: int = field(INT64, "0+")  # of the topics subscribed to; a change calls for a new assignment

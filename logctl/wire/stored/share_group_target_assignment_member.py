@@ -6,12 +6,12 @@ from logctl.wire.schema import INT32, STRING, UUID, Message, Struct, array, fiel
 
 
 class ShareGroupTargetAssignmentMemberKey(Message, api_key=13, versions="0"):
-    group_id: str = field(STRING, "0")   # group
+    group_id: str = field(STRING, "0")  # group
     member_id: str = field(STRING, "0")  # member's id within the group
 
 
 class TopicPartition(Struct):
-    topic_id: bytes = field(UUID, "0+")                # topic, by identifier
+    topic_id: bytes = field(UUID, "0+")  # topic, by identifier
     partitions: list[int] = field(array(INT32), "0+")  # partition numbers
 
 

@@ -10,5 +10,5 @@ class ShareGroupTargetAssignmentMetadataKey(Message, api_key=12, versions="0"):
 
 
 class ShareGroupTargetAssignmentMetadataValue(Message, api_key=12, versions="0", flexible="0+"):
-    assignment_epoch: int = field(INT32, "0+")                          # group epoch it was made for
+    assignment_epoch: int = field(INT32, "0+")  # group epoch it was made for
     assignment_timestamp: int = field(INT64, "0+", tagged="0+", tag=0)  # when it was made, in ms

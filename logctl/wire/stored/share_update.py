@@ -12,9 +12,9 @@ class ShareUpdateKey(Message, api_key=1, versions="0"):
 
 
 class StateBatch(Struct):
-    first_offset: int = field(INT64, "0+")    # first record of the range
-    last_offset: int = field(INT64, "0+")     # last record of the range, inclusive
-    delivery_state: int = field(INT8, "0+")   # 0 available, 2 acknowledged, 4 archived
+    first_offset: int = field(INT64, "0+")  # first record of the range
+    last_offset: int = field(INT64, "0+")  # last record of the range, inclusive
+    delivery_state: int = field(INT8, "0+")  # 0 available, 2 acknowledged, 4 archived
     delivery_count: int = field(INT16, "0+")  # how often these records were handed out
 
 

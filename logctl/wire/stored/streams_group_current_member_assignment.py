@@ -6,7 +6,7 @@ from logctl.wire.schema import INT8, INT32, STRING, Message, Struct, array, fiel
 
 
 class StreamsGroupCurrentMemberAssignmentKey(Message, api_key=22, versions="0"):
-    group_id: str = field(STRING, "0")   # group
+    group_id: str = field(STRING, "0")  # group
     member_id: str = field(STRING, "0")  # member's id within the group
 
 

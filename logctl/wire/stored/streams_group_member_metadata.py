@@ -6,7 +6,7 @@ from logctl.wire.schema import INT32, STRING, UINT16, Message, Struct, array, fi
 
 
 class StreamsGroupMemberMetadataKey(Message, api_key=19, versions="0"):
-    group_id: str = field(STRING, "0")   # group
+    group_id: str = field(STRING, "0")  # group
     member_id: str = field(STRING, "0")  # member's id within the group
 
 
@@ -16,7 +16,7 @@ class Endpoint(Struct):
 
 
 class KeyValue(Struct):
-    key: str = field(STRING, "0+")    # label
+    key: str = field(STRING, "0+")  # label
     value: str = field(STRING, "0+")  # its value
 
 

@@ -10,7 +10,7 @@ class StreamsGroupMetadataKey(Message, api_key=17, versions="0"):
 
 
 class LastAssignmentConfig(Struct):
-    key: str = field(STRING, "0+")    # configuration key
+    key: str = field(STRING, "0+")  # configuration key
     value: str = field(STRING, "0+")  # its value
 
 

@@ -1,5 +1,4 @@
-"""StreamsGroupTargetAssignmentMetadata: which epoch the target assignment was made for, type 20 (__consumer_offsets).
-"""
+"""StreamsGroupTargetAssignmentMetadata: which epoch the target assignment was made for, type 20 (__consumer_offsets)."""
 
 from __future__ import annotations
 
@@ -11,5 +10,5 @@ class StreamsGroupTargetAssignmentMetadataKey(Message, api_key=20, versions="0")
 
 
 class StreamsGroupTargetAssignmentMetadataValue(Message, api_key=20, versions="0", flexible="0+"):
-    assignment_epoch: int = field(INT32, "0+")                          # group epoch it was made for
+    assignment_epoch: int = field(INT32, "0+")  # group epoch it was made for
     assignment_timestamp: int = field(INT64, "0+", tagged="0+", tag=0)  # when it was made, in ms

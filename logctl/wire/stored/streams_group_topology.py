@@ -10,20 +10,20 @@ class StreamsGroupTopologyKey(Message, api_key=23, versions="0"):
 
 
 class TopicConfig(Struct):
-    key: str = field(STRING, "0+")    # configuration key
+    key: str = field(STRING, "0+")  # configuration key
     value: str = field(STRING, "0+")  # its value
 
 
 class TopicInfo(Struct):
-    name: str = field(STRING, "0+")                                     # internal topic
-    partitions: int = field(INT32, "0+")                                # how many; 0 leaves it to the coordinator
-    replication_factor: int = field(INT16, "0+")                        # how many replicas; 0 for the broker's default
+    name: str = field(STRING, "0+")  # internal topic
+    partitions: int = field(INT32, "0+")  # how many; 0 leaves it to the coordinator
+    replication_factor: int = field(INT16, "0+")  # how many replicas; 0 for the broker's default
     topic_configs: list[TopicConfig] = field(array(TopicConfig), "0+")  # settings to create it with
 
 
 class CopartitionGroup(Struct):
-    source_topics: list[int] = field(array(INT16), "0+")              # places in the subtopology's source_topics
-    source_topic_regex: list[int] = field(array(INT16), "0+")         # places in its source_topic_regex
+    source_topics: list[int] = field(array(INT16), "0+")  # places in the subtopology's source_topics
+    source_topic_regex: list[int] = field(array(INT16), "0+")  # places in its source_topic_regex
     repartition_source_topics: list[int] = field(array(INT16), "0+")  # places in its repartition_source_topics
 
 
@@ -40,5 +40,5 @@ class Subtopology(Struct):
 
 
 class StreamsGroupTopologyValue(Message, api_key=23, versions="0", flexible="0+"):
-    epoch: int = field(INT32, "0+")                                     # raised when the topology changes
+    epoch: int = field(INT32, "0+")  # raised when the topology changes
     subtopologies: list[Subtopology] = field(array(Subtopology), "0+")  # its connected parts

@@ -13,7 +13,7 @@ class TransactionLogKey(Message, api_key=0, versions="0"):
 
 
 class PartitionsSchema(Struct):
-    topic: str = field(STRING, "0+")                      # topic
+    topic: str = field(STRING, "0+")  # topic
     partition_ids: list[int] = field(array(INT32), "0+")  # partition numbers
 
 

@@ -17,12 +17,12 @@ class KRaftVersionFeature(Struct):
 
 
 class Voter(Struct):
-    voter_id: int = field(INT32, "0+")                                             # voter
-    voter_directory_id: bytes = field(UUID, "0+")                                  # voter's log directory; zero unknown
-    endpoints: list[Endpoint] = field(array(Endpoint), "0+")                       # where it can be reached
+    voter_id: int = field(INT32, "0+")  # voter
+    voter_directory_id: bytes = field(UUID, "0+")  # voter's log directory; zero unknown
+    endpoints: list[Endpoint] = field(array(Endpoint), "0+")  # where it can be reached
     kraft_version_feature: KRaftVersionFeature = field(KRaftVersionFeature, "0+")  # range of kraft.version it supports
 
 
 class VotersRecord(Message, versions="0", flexible="0+"):
-    version: int = field(INT16, "0+")                # of this record
+    version: int = field(INT16, "0+")  # of this record
     voters: list[Voter] = field(array(Voter), "0+")  # all of them

@@ -53,7 +53,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     for name, text in {
         "client.properties": "client.id=page\n",
         "records.txt": "a\nb\n",
-        "records.jsonl": "{\"value\": \"a\"}\n",
+        "records.jsonl": '{"value": "a"}\n',
         "sent.txt": "{}\n" * 200,
         "photo.jpg": "\x01",
         "offsets.csv": '"billing","orders",0,0\n',

@@ -467,9 +467,10 @@ def test_positions_are_copied_forgotten_and_the_group_deleted(
 @ONE_NODE
 def test_a_group_that_does_not_exist_is_made_by_a_reset(logctl: Logctl, group: Group, fresh: Fresh) -> None:
     name = fresh("newcomer")
-    assert f"group {name} does not exist" in logctl(
-        "group", "reset", name, "--all-topics", "--to-latest", "-y", code=1
-    ).err
+    assert (
+        f"group {name} does not exist"
+        in logctl("group", "reset", name, "--all-topics", "--to-latest", "-y", code=1).err
+    )
     done = logctl("group", "reset", name, "--topic", f"{group.topic}:0", "--to-latest", "-y")
     assert f"group {name} does not exist and will be created" in done.err
     assert Committed(group.cluster.bootstrap, name).look() == {0: COUNT}
@@ -514,5 +515,3 @@ def test_a_watch_tells_a_round_a_line(cluster: MatrixCluster, logctl: Logctl, gr
     assert first["groups"][0]["produce_rate"] is None
     assert second["groups"][0]["produce_rate"] == 0
     assert second["groups"][0]["verdict"] == "stopped"
-
-

@@ -61,9 +61,10 @@ def test_where_the_preferred_replica_leads_there_is_nothing_to_elect(
 
 
 def test_what_cannot_be_meant_is_refused(logctl: Logctl, topic: str) -> None:
-    assert "topic nowhere-at-all does not exist" in logctl(
-        "partition", "elect", "--preferred", "nowhere-at-all", code=1
-    ).err
+    assert (
+        "topic nowhere-at-all does not exist"
+        in logctl("partition", "elect", "--preferred", "nowhere-at-all", code=1).err
+    )
     assert "has no partition 9" in logctl("partition", "elect", "--preferred", f"{topic}:9", code=1).err
     assert "choose one election type" in logctl("partition", "elect", topic, code=2).err
     assert "select the partitions" in logctl("partition", "elect", "--unclean", code=2).err

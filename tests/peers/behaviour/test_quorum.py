@@ -73,9 +73,10 @@ def test_a_vote_is_given_taken_away_and_given_back(
 def test_the_only_voter_keeps_its_vote(logctl: Logctl) -> None:
     assert "node 1 is the only voter" in logctl("cluster", "quorum-remove", "1", "-y", code=5).err
     assert "node 7 is not a voter; nothing to do" in logctl("cluster", "quorum-remove", "7").err
-    assert "node 7 is not fetching the metadata log" in logctl(
-        "cluster", "quorum-add", "7", "--listener", "CONTROLLER://localhost:1", code=1
-    ).err
+    assert (
+        "node 7 is not fetching the metadata log"
+        in logctl("cluster", "quorum-add", "7", "--listener", "CONTROLLER://localhost:1", code=1).err
+    )
 
 
 @only(OURS, APACHE3)

@@ -111,9 +111,7 @@ def test_a_plan_file_is_refused_after_another_change(logctl: Logctl, fresh: Fres
 
 
 @only("ours", "apache")
-def test_the_quota_that_applies_is_explained(
-    logctl: Logctl, fresh: Fresh, cluster: MatrixCluster
-) -> None:
+def test_the_quota_that_applies_is_explained(logctl: Logctl, fresh: Fresh, cluster: MatrixCluster) -> None:
     client, topic = fresh("app"), fresh("orders")
     logctl("quota", "set", "--client", client, "producer_byte_rate=2MiB", "consumer_byte_rate=1GiB")
     logctl("quota", "set", "--user", "ANONYMOUS", "--client", client, "producer_byte_rate=1GiB")

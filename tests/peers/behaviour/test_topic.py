@@ -250,9 +250,7 @@ def test_sizes_are_what_the_log_directories_hold(
     assert sum(one["size_bytes"] for one in first["brokers"]) == first["size_bytes"]
     shown = reference.script("kafka-log-dirs", "--describe", "--topic-list", full)
     told = json.loads(next(line for line in shown.splitlines() if line.startswith("{")))
-    sizes = [
-        entry["size"] for broker in told["brokers"] for one in broker["logDirs"] for entry in one["partitions"]
-    ]
+    sizes = [entry["size"] for broker in told["brokers"] for one in broker["logDirs"] for entry in one["partitions"]]
     assert sum(sizes) == first["size_bytes"] > 0
     assert max(sizes) == first["leader_size_bytes"]
     headline, titles, *_ = logctl("topic", "size", full, "--by-broker").out.splitlines()

@@ -108,9 +108,7 @@ class JavaReader:
 
 
 class JavaStream:
-    def __init__(
-        self, home: Java, bootstrap: str, process: str, topic: str, partitions: int, pause_s: float
-    ) -> None:
+    def __init__(self, home: Java, bootstrap: str, process: str, topic: str, partitions: int, pause_s: float) -> None:
         self._home, self._process, self._topic = home, process, topic
         settings = _producer(bootstrap, Sending(idempotent=True, linger_ms=1, codec="zstd"))
         question = {"topic": topic, "partitions": partitions, "first": fresh_range(), "pause_ms": int(pause_s * 1000)}

@@ -1,6 +1,6 @@
 """Members in processes of their own: kcat, and Python clients that a story is going to kill.
 
-    python -m support.members.apart CLIENT PROTOCOL JOINING      joins, and tells of rebalances a line each
+python -m support.members.apart CLIENT PROTOCOL JOINING      joins, and tells of rebalances a line each
 """
 
 from __future__ import annotations

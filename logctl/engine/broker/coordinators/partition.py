@@ -264,4 +264,3 @@ def _chunks(encoded: list[NewRecord]) -> Iterator[list[NewRecord]]:
         size += bytes_
     if chunk:
         yield chunk
-

@@ -35,8 +35,18 @@ class KnownHeartbeat:
     """`size`: of the frame, with its length."""
 
     __slots__ = (
-        "_coordinator", "_generation", "_group", "_head", "_layout", "_member", "_member_id", "_response_head",
-        "_response_tail", "_shard", "_tail", "size",
+        "_coordinator",
+        "_generation",
+        "_group",
+        "_head",
+        "_layout",
+        "_member",
+        "_member_id",
+        "_response_head",
+        "_response_tail",
+        "_shard",
+        "_tail",
+        "size",
     )
 
     def __init__(

@@ -133,13 +133,15 @@ def _described(broker: Broker, replica: Replica) -> TieredPartitionState:
 def _add_remote(state: TieredPartitionState, partition: TieredPartition) -> None:
     log, remote, known = partition.replica.log, partition.remote, partition.refresh()
     state.waiting_since_ms = partition.uploader.progress_ms
-    state.failures = _failures([
-        (TierTask.UPLOAD, partition.uploader.fault),
-        (TierTask.LOCAL_RETENTION, partition.removal_fault),
-        (TierTask.READ, partition.read_fault),
-        (TierTask.FOLLOWER, partition.restart_fault),
-        (TierTask.CONTINUATION, partition.continuation.fault),
-    ])
+    state.failures = _failures(
+        [
+            (TierTask.UPLOAD, partition.uploader.fault),
+            (TierTask.LOCAL_RETENTION, partition.removal_fault),
+            (TierTask.READ, partition.read_fault),
+            (TierTask.FOLLOWER, partition.restart_fault),
+            (TierTask.CONTINUATION, partition.continuation.fault),
+        ]
+    )
     state.failures += _stalled_upload(partition) + _awaited_metadata(partition)
     if known is None:
         return

@@ -181,12 +181,14 @@ def _add_delayed(
         return answer_parts(request, _response(broker, request, answers))
 
     delayed = DelayedProduce(now_ms + max(0, request.body.timeout_ms), make)
-    delayed.await_all([
-        ((place, number), outcome.replica, outcome.last_offset)
-        for place, (_, several) in enumerate(outcomes)
-        for number, outcome in enumerate(several)
-        if outcome.replica is not None
-    ])
+    delayed.await_all(
+        [
+            ((place, number), outcome.replica, outcome.last_offset)
+            for place, (_, several) in enumerate(outcomes)
+            for number, outcome in enumerate(several)
+            if outcome.replica is not None
+        ]
+    )
     only = _only([one for _, several in outcomes for one in several])
     return AfterReplication(delayed, only, None if only is None else _refuse(broker, request))
 

@@ -210,9 +210,7 @@ class MetadataFetcher:
     def _note_voters(self, records: bytes, first: int, now_ms: int) -> None:
         """A set of voters counts as soon as it stands in the log."""
         noted = [
-            note_batch(self._voters, batch)
-            for batch in control_batches(records)
-            if batch.header.base_offset >= first
+            note_batch(self._voters, batch) for batch in control_batches(records) if batch.header.base_offset >= first
         ]
         if any(noted):
             self._raft.voters_changed(self._voters.voters, now_ms)

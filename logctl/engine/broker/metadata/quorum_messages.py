@@ -223,9 +223,7 @@ def fetch_response(reply: MetadataFetchResponse, at: VoterEndpoint | None = None
         records=reply.records,
     )
     endpoints = [NodeEndpoint(reply.leader_id, at.host, at.port)] if reply.error and at is not None else []
-    return FetchResponse(
-        responses=[FetchableTopicResponse(TOPIC, TOPIC_ID, [partition])], node_endpoints=endpoints
-    )
+    return FetchResponse(responses=[FetchableTopicResponse(TOPIC, TOPIC_ID, [partition])], node_endpoints=endpoints)
 
 
 def reply_in(response: Any) -> MetadataFetchResponse | None:

@@ -70,9 +70,7 @@ def encode_snapshot(
     controls: Sequence[ControlRecord] = (),
 ) -> bytes:
     """The whole file. `controls` are what it says of the quorum, behind the header."""
-    header = ControlRecord(
-        CONTROL_SNAPSHOT_HEADER, SnapshotHeaderRecord(last_contained_log_timestamp=last_append_ms)
-    )
+    header = ControlRecord(CONTROL_SNAPSHOT_HEADER, SnapshotHeaderRecord(last_contained_log_timestamp=last_append_ms))
     parts = [encode_control_batch([header, *controls], now_ms=now_ms, leader_epoch=epoch)]
     offset = 1 + len(controls)
     for chunk in in_batches(records, _RECORDS_PER_BATCH):

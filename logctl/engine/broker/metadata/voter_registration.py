@@ -163,5 +163,3 @@ class VoterRegistration:
             listeners=[Listener(*address) for address in own.addresses],
             ack_when_committed=False,
         )
-
-

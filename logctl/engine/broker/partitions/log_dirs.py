@@ -264,4 +264,3 @@ def _epoch_of_the_last_stop(disk: Disk, path: str) -> int:
         return int(json.loads(disk.read_file(mark))["brokerEpoch"]) if disk.exists(mark) else -1
     except (ValueError, KeyError, TypeError):
         return -1
-

@@ -30,7 +30,14 @@ class FollowerProgress:
     question."""
 
     __slots__ = (
-        "_asked_ms", "_end_then", "_repeats", "_sent_offset", "broker_epoch", "caught_up_ms", "offset", "start_offset",
+        "_asked_ms",
+        "_end_then",
+        "_repeats",
+        "_sent_offset",
+        "broker_epoch",
+        "caught_up_ms",
+        "offset",
+        "start_offset",
     )
 
     def __init__(self, now_ms: int) -> None:
@@ -115,9 +122,7 @@ class Followers:
 
     def late(self, end: int, now_ms: int, lag_ms: int) -> list[int]:
         """The members of the in-sync set that have fallen behind."""
-        return [
-            one for one in self.isr if one in self.members and self.members[one].is_late(end, now_ms, lag_ms)
-        ]
+        return [one for one in self.isr if one in self.members and self.members[one].is_late(end, now_ms, lag_ms)]
 
     def may_join(self, broker_id: int, at_least: int) -> bool:
         """Whether a follower that is not in the in-sync set has what its members have."""

@@ -127,9 +127,7 @@ class _Runs:
 
     def of(self, number: int) -> bytes:
         data, within = self._data, slice(self._bounds[number], self._bounds[number + 1])
-        return b"".join(
-            [data[begin:end] for begin, end in zip(self._begins[within], self._ends[within], strict=True)]
-        )
+        return b"".join([data[begin:end] for begin, end in zip(self._begins[within], self._ends[within], strict=True)])
 
 
 def _with_records(
@@ -150,9 +148,7 @@ def without_records(header: BatchHeader) -> bytearray:
     return _batch(header, attributes, (records.NO_TIMESTAMP, header.max_timestamp), 0, b"")
 
 
-def _batch(
-    header: BatchHeader, attributes: int, timestamps: tuple[int, int], count: int, payload: bytes
-) -> bytearray:
+def _batch(header: BatchHeader, attributes: int, timestamps: tuple[int, int], count: int, payload: bytes) -> bytearray:
     made = bytearray(HEADER_BYTES)
     length = HEADER_BYTES + len(payload) - records.LENGTH_PREFIX_BYTES
     producer = (header.producer_id, header.producer_epoch, header.base_sequence)
