@@ -31,17 +31,17 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final, Protocol
 
-from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
+from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.tier.names import METADATA_TOPIC
 
 if TYPE_CHECKING:
     from logctl.client.deadline import Deadline
     from logctl.client.routing import Cluster
+    from logctl.common.detached import Detached
     from logctl.engine.config.config_file import ConfigFileEntry
     from logctl.engine.config.settings import Settings
     from logctl.engine.node import NodeProcess as Engine
     from logctl.engine.process.ephemeral import Scratch
-    from logctl.local.detached import Detached
     from logctl.services.registry.embedded import RegistryThread
 
 MODES: Final = ("process", "thread")
@@ -197,7 +197,7 @@ class SchemaRegistry:
         self._thread: RegistryThread | None = None
 
     def start(self) -> SchemaRegistry:
-        from logctl.extras import require_packages
+        from logctl.common.extras import require_packages
 
         assert self._thread is None, "the embedded schema registry is already running"
         require_packages("the schema registry", {"aiohttp": "aiohttp"})
@@ -381,8 +381,8 @@ class _Thread:
         return self._addresses
 
     def _run(self, settings: Settings) -> None:
+        from logctl.common.process_log import ProcessLog
         from logctl.engine.node import NodeProcess as Engine
-        from logctl.local.process_log import ProcessLog
 
         assert self._scratch is not None
         with open(self._scratch.log_file, "a", encoding="utf-8") as out:

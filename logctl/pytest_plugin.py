@@ -98,7 +98,7 @@ def schema_registry() -> Iterator[SchemaRegistry]:
 
 def _delete(node: Node, name: str) -> None:
     """Delete the topic, unless the test has deleted it, or reset or stopped the node."""
-    from logctl.errors import OperationFailed
+    from logctl.common.errors import OperationFailed
 
     if not node.is_running:
         return

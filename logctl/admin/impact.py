@@ -19,7 +19,7 @@ from logctl.admin.topics.topics import TopicSelection
 from logctl.admin.wording import listed
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied, LogctlError
+from logctl.common.errors import AccessDenied, LogctlError
 
 _TIMEOUT_S: Final = 3.0
 _TOPICS_SHOWN: Final = 20

@@ -21,7 +21,7 @@ from logctl.admin.wording import listed
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, list_offsets, ranges
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.tier.names import TOPIC_SWITCH
 
 _LIMITS: Final = ("retention.bytes", "retention.ms")

@@ -36,7 +36,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import refuse_empty_variables
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import Cancelled, DeadlineExceeded, Declined, LogctlError, Unreachable, UsageError
+from logctl.common.errors import Cancelled, DeadlineExceeded, Declined, LogctlError, Unreachable, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.history import JournalledPlan

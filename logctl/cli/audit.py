@@ -12,7 +12,7 @@ from logctl.admin.listings.columns import Column, plain
 from logctl.admin.listings.listing import Listing, Nested, View
 from logctl.cli.shell import output
 from logctl.cli.shell.command import CommonOptions, following, required, telling
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.history import History, JournalledPlan

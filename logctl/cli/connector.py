@@ -10,7 +10,7 @@ from logctl.cli.shell.command import talking
 from logctl.cli.shell.documents import DocumentForm, write_document
 from logctl.cli.shell.output import Format, note
 from logctl.cli.shell.registered import add_noun
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Unresolved
@@ -69,7 +69,7 @@ def restart_flags(
     from logctl.admin.changes.registry import find
     from logctl.admin.connectors.requests import Selected
     from logctl.admin.connectors.supervision import Supervision
-    from logctl.durations import parse_duration_s
+    from logctl.common.durations import parse_duration_s
 
     selected = find("connector", "restart").operation(arguments)
     assert isinstance(selected, Selected)

@@ -12,7 +12,7 @@ from logctl.admin.listings.listing import Listing, View
 from logctl.cli.shell import output
 from logctl.cli.shell.command import telling
 from logctl.cli.shell.options import DEFAULT_TIMEOUT, Timeout
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.contexts import Contexts

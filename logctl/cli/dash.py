@@ -12,7 +12,7 @@ import typer
 
 from logctl.cli.shell.output import note
 from logctl.cli.shell.prompts import ask_unseen
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 Context = Annotated[
     str | None,

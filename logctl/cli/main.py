@@ -20,7 +20,7 @@ from logctl.cli.shell.apache_options import translated
 from logctl.cli.shell.exits import Exit, exit_code_for
 from logctl.cli.shell.output import fail, flush
 from logctl.cli.shell.streams import OutputLost, ReaderGone, sentence
-from logctl.errors import LogctlError, OperationFailed
+from logctl.common.errors import LogctlError, OperationFailed
 
 COMMANDS: Final = {
     "up": "logctl.cli.local.up",

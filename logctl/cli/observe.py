@@ -13,8 +13,8 @@ from logctl.cli.dash import Bootstrap, CommandConfig, Context, named_cluster
 from logctl.cli.shell.exits import Exit
 from logctl.cli.shell.output import note
 from logctl.cli.shell.prompts import ask_unseen
-from logctl.durations import parse_duration_s
-from logctl.errors import UsageError
+from logctl.common.durations import parse_duration_s
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.tui.recordings.observe import ClusterObserver

@@ -14,7 +14,7 @@ from logctl.admin.playbooks.listings import PLANNED, PLAYBOOKS, RUNS, ShownPlayb
 from logctl.cli.shell import output
 from logctl.cli.shell.command import CommonOptions, following, reading, required, talking, telling
 from logctl.cli.shell.exits import Exit
-from logctl.errors import Declined, OperationFailed, UsageError
+from logctl.common.errors import Declined, OperationFailed, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import ClusterTarget, Session

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Annotated, Final
 import typer
 
 from logctl.cli.service.run_command import Host, Insecure, Port, ServiceCall, service_command
-from logctl.durations import parse_timeout_s
-from logctl.errors import UsageError
+from logctl.common.durations import parse_timeout_s
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.services.registry.topic_store import StoreSettings
@@ -126,7 +126,7 @@ def run_command(
       logctl registry run --detach
       logctl registry run --host 0.0.0.0 --https-cert registry.pem --login app=env:APP_PASSWORD
     """
-    from logctl.extras import require_packages
+    from logctl.common.extras import require_packages
     from logctl.services.listening import check_exposure
     from logctl.services.registry.protection import HttpsOptions, read_passwords, tls_contexts
 

@@ -12,7 +12,7 @@ from logctl.cli.shell.documents import DocumentForm, write_document
 from logctl.cli.shell.options import Output
 from logctl.cli.shell.output import Format
 from logctl.cli.shell.registered import Arguments, add_changes, with_arguments_of
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

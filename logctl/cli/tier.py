@@ -9,7 +9,7 @@ import typer
 
 from logctl.cli.shell.command import Command
 from logctl.cli.shell.registered import add_noun
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 _REPAIR: Final = inspect.Parameter(
     "repair",

@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.wire import errors
 
 _SETTING: Final = "auto.create.topics.enable"

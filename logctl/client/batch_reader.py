@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 from logctl.client.consumer import ConsumeOptions, Consumer, Notice
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError, OperationFailed
+from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire.checksum import crc32c
 from logctl.wire.errors import WireError
 from logctl.wire.records import CRC_START, HEADER_BYTES, MAGIC, iter_batches, read_header

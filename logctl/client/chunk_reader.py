@@ -19,7 +19,7 @@ from logctl.client.consumer import ConsumeOptions, Consumer, UnreadableBatch, _C
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, ranges
 from logctl.client.routing import Cluster, leaderless
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.wire import compression
 from logctl.wire.errors import WireError
 from logctl.wire.messages.fetch import FetchRequest

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from logctl.errors import Unreachable
+from logctl.common.errors import Unreachable
 
 
 class ExpectedCluster:

@@ -9,12 +9,12 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
-from logctl.amounts import in_unit_of
 from logctl.client.capabilities import need
 from logctl.client.connections import Gathered
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster, refusal
-from logctl.errors import LogctlError, OperationFailed, Unreachable, UsageError
+from logctl.common.amounts import in_unit_of
+from logctl.common.errors import LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.wire import errors
 from logctl.wire.schema import Message
 

@@ -16,7 +16,7 @@ from typing import Any, Final, NamedTuple
 from logctl.client.cluster_identity import ExpectedCluster
 from logctl.client.deadline import Deadline
 from logctl.client.link import Address, Call, Link, State, Traffic
-from logctl.errors import AccessDenied, DeadlineExceeded, LogctlError, Unreachable, UsageError
+from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, Unreachable, UsageError
 from logctl.security.channel import Access, Secured
 from logctl.wire.schema import Message, Versions
 

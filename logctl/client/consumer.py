@@ -34,7 +34,7 @@ from logctl.client.positions import BEGINNING, END, Position, PositionKind, Rang
 from logctl.client.read_errors import may_pass, read_refusal
 from logctl.client.remote_waits import RemoteWaits
 from logctl.client.routing import METADATA_MAX_AGE_S, Cluster, leaderless, refusal
-from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
+from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 from logctl.wire.messages.fetch import FetchPartition, FetchRequest, FetchTopic

@@ -14,7 +14,7 @@ from typing import Final
 
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster, Metadata
-from logctl.errors import LogctlError, OperationFailed
+from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire import errors
 from logctl.wire.offsets_topic import partition_for
 

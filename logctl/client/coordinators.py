@@ -13,7 +13,7 @@ from logctl.client.connections import Lost
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.link import Address
 from logctl.client.routing import Cluster, ClusterBroker, refusal
-from logctl.errors import LogctlError, Unreachable
+from logctl.common.errors import LogctlError, Unreachable
 from logctl.wire import errors
 from logctl.wire.api import BY_NAME
 from logctl.wire.schema import Message

@@ -6,7 +6,7 @@ from typing import Final
 
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.wire.errors import WireError
 from logctl.wire.records import CorruptBatch
 

@@ -16,7 +16,7 @@ from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
 from logctl.client.group_member import ClassicMembership, GroupMember, GroupOccupied
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 _JOIN_TIMEOUT_S: Final = 30.0
 _LEAVE_TIMEOUT_S: Final = 2.0

@@ -24,7 +24,7 @@ from logctl.client.coordinators import Coordinators, GroupMetadata, GroupResult,
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import refusal
-from logctl.errors import LogctlError, OperationFailed
+from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire import errors
 from logctl.wire.schema import Message
 

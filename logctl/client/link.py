@@ -36,7 +36,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl import __version__
 from logctl.client.cluster_identity import ExpectedCluster
-from logctl.errors import AccessDenied, DeadlineExceeded, LogctlError, Unreachable
+from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, Unreachable
 from logctl.security.channel import WRITE_PARTS, Access, Channel, Secured
 from logctl.wire.api import API, API_VERSIONS
 from logctl.wire.connection import ClientConversation, CorrelatedResponse, expects_response

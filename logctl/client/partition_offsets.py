@@ -23,7 +23,7 @@ from typing import Any, Final, NamedTuple
 from logctl.client.deadline import Deadline
 from logctl.client.link import Address
 from logctl.client.routing import Cluster, leaderless, refusal
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.wire import errors
 from logctl.wire.schema import Message
 

@@ -11,7 +11,7 @@ from typing import Final
 
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError, OperationFailed
+from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire import errors
 
 PENDING_HINT: Final = (

@@ -16,8 +16,8 @@ from typing import Any, Final, NamedTuple
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.read_errors import STORAGE_FAULTS, may_pass, read_refusal
 from logctl.client.routing import Cluster, leaderless
-from logctl.durations import parse_duration_s
-from logctl.errors import UsageError
+from logctl.common.durations import parse_duration_s
+from logctl.common.errors import UsageError
 from logctl.wire import errors
 
 TopicPartition = tuple[str, int]

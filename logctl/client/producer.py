@@ -45,7 +45,7 @@ from logctl.client.lanes import Batch, Flight, Lane, fill_open_batches, position
 from logctl.client.names import check_name, near_names, unknown_topics
 from logctl.client.partitioner import Sticky, key_hashes, partition_for
 from logctl.client.routing import METADATA_MAX_AGE_S, Cluster, refusal
-from logctl.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
+from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.wire import errors
 from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
 from logctl.wire.records import NewRecord, RecordRun, build_batch

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from logctl.client.routing import refusal
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.wire import errors
 
 STORAGE_FAULTS: Final = {

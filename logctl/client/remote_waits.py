@@ -15,7 +15,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, list_offsets
 from logctl.client.read_errors import read_refusal
 from logctl.client.routing import Cluster
-from logctl.errors import DeadlineExceeded, LogctlError
+from logctl.common.errors import DeadlineExceeded, LogctlError
 from logctl.tier.names import EARLIEST_LOCAL
 from logctl.wire import errors
 from logctl.wire.api import BY_NAME

@@ -21,7 +21,7 @@ from typing import Any, Final, NamedTuple
 from logctl.client.connections import Client, Gathered, Lost
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.link import Address, NotOffered
-from logctl.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
+from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.wire import errors
 from logctl.wire.api import API
 from logctl.wire.schema import Message

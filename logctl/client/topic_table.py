@@ -25,7 +25,7 @@ from logctl.client.producer import ProduceOptions, Producer
 from logctl.client.routing import Cluster, refusal
 from logctl.client.transaction_requests import NO_IDENTITY, TransactionRequests
 from logctl.client.transactions import TransactionalProducer
-from logctl.errors import Cancelled, OperationFailed, UsageError
+from logctl.common.errors import Cancelled, OperationFailed, UsageError
 from logctl.wire import errors
 from logctl.wire.records import NewRecord, Record
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed
+from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed
 
 
 class TransactionAbortable(OperationFailed):

@@ -19,7 +19,7 @@ from logctl.client.deadline import Backoff, Deadline
 from logctl.client.link import Address, NotOffered
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, refusal, top_level
-from logctl.errors import DeadlineExceeded, LogctlError, Unreachable
+from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable
 from logctl.wire import errors
 from logctl.wire.messages.add_offsets_to_txn import AddOffsetsToTxnRequest
 from logctl.wire.messages.add_partitions_to_txn import AddPartitionsToTxnRequest, AddPartitionsToTxnTopic

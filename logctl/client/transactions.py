@@ -45,7 +45,7 @@ from logctl.client.transaction_errors import (
     TransactionTimedOut,
 )
 from logctl.client.transaction_requests import NO_IDENTITY, VERSION_2, TransactionRequests, protocol_of
-from logctl.errors import LogctlError, OperationFailed, UsageError
+from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
 
 DEFAULT_TIMEOUT_MS: Final = 60_000

@@ -17,10 +17,10 @@ import os
 import sys
 from typing import TYPE_CHECKING
 
+from logctl.common.detached import Announcer
+from logctl.common.errors import LogctlError
+from logctl.common.process_log import ProcessLog
 from logctl.engine.config.config_file import ConfigFileEntry
-from logctl.errors import LogctlError
-from logctl.local.detached import Announcer
-from logctl.local.process_log import ProcessLog
 
 if TYPE_CHECKING:
     from logctl.engine.process.ephemeral import Scratch

@@ -12,6 +12,7 @@ from functools import partial
 from pathlib import PurePath
 from typing import TYPE_CHECKING, Final
 
+from logctl.common.errors import UsageError
 from logctl.engine.broker.broker import Broker
 from logctl.engine.broker.configs.change_log import news
 from logctl.engine.broker.fetch_sessions import FetchSessions
@@ -47,7 +48,6 @@ from logctl.engine.log.log import Log
 from logctl.engine.quorum.raft import Timing
 from logctl.engine.quorum.voters import VoterEndpoint
 from logctl.engine.storage.meta_properties import Identity
-from logctl.errors import UsageError
 from logctl.tier.names import URL_SETTING
 from logctl.wire.errors import WireError
 from logctl.wire.messages.broker_registration import BrokerRegistrationRequest, Feature

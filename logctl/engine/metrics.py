@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
+    from logctl.common.metrics.exposition import Buckets
     from logctl.engine.monitoring.request_times import RequestTimes
-    from logctl.metrics.exposition import Buckets
 
 
 @dataclass(slots=True)

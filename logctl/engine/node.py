@@ -26,6 +26,8 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
+from logctl.common.errors import LogctlError, OperationFailed, UsageError
+from logctl.common.process_log import ProcessLog
 from logctl.engine.broker.partitions.directory_watch import Reopenings, is_worth_waiting
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.config.settings import Settings
@@ -36,10 +38,8 @@ from logctl.engine.network.poller import TickLoop
 from logctl.engine.running_node import RunningNode
 from logctl.engine.storage.log_dir_setup import LogDirSetup
 from logctl.engine.storage.node_disk import NodeDisk
-from logctl.errors import LogctlError, OperationFailed, UsageError
 from logctl.local import local_nodes, metrics_listener
 from logctl.local.local_nodes import LocalNode
-from logctl.local.process_log import ProcessLog
 from logctl.security.secrets import Secret
 from logctl.wire.errors import WireError
 from logctl.wire.primitives import uuid_text
@@ -91,8 +91,8 @@ def format_node(
     """Prepare the log directories that the settings name; sentences about what was done. `controllers`: see
     `LogDirSetup.prepare`. `users`: passwords that a new cluster begins with; their directories are closed to other
     local users. Raises LogctlError."""
+    from logctl.common.private_folders import close_all_if_unused
     from logctl.engine.storage.first_users import first_users  # hashlib loads OpenSSL, which a node need not wait for
-    from logctl.local.private_folders import close_all_if_unused
 
     settings = Settings.of(entries)
     folders = LogDirSetup(settings, RealDisk(), lambda kind, message: None)

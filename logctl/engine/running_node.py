@@ -13,6 +13,7 @@ from random import randrange
 from threading import Event, Thread
 from typing import TYPE_CHECKING, Final
 
+from logctl.common.errors import LogctlError, UsageError
 from logctl.engine.broker.metadata.broker_lifecycle import Stage
 from logctl.engine.broker.metadata.snapshot_policy import SnapshotTask
 from logctl.engine.broker.partitions.log_cleaner import CleaningTask, Outcome
@@ -30,7 +31,6 @@ from logctl.engine.network.server import Server
 from logctl.engine.quorum.voters import VoterEndpoint
 from logctl.engine.storage.cleaner_thread import CleanerThread
 from logctl.engine.storage.job_threads import JobThreads
-from logctl.errors import LogctlError, UsageError
 
 if TYPE_CHECKING:
     from logctl.engine.broker.partitions.directory_watch import Probed, Reopenings

@@ -12,7 +12,7 @@ from functools import cache
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 JAVA_AT_LEAST: Final = 17
 

@@ -18,8 +18,8 @@ import shlex
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from logctl import folders
-from logctl.errors import LogctlError, OperationFailed, UsageError
+from logctl.common import folders
+from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.jvm.jar_folder import fill_jar_folder, missing_jar
 from logctl.jvm.jdk import java
 from logctl.jvm.maven import Coordinates, MavenRequest, Progress, find_maven

@@ -12,7 +12,7 @@ from pathlib import Path
 from threading import Timer
 from typing import Final, NamedTuple
 
-from logctl.errors import DeadlineExceeded, OperationFailed, UsageError
+from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError
 
 MAVEN_TIMEOUT_S: Final = 900.0
 _DOWNLOADED: Final = re.compile(r"Downloaded from \S+: \S*/(\S+)")

@@ -8,8 +8,8 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Final
 
-from logctl import folders
-from logctl.errors import OperationFailed
+from logctl.common import folders
+from logctl.common.errors import OperationFailed
 from logctl.jvm.jar_folder import fill_jar_folder, missing_jar
 from logctl.jvm.maven import Coordinates, MavenRequest, Progress
 

@@ -14,7 +14,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
 
-from logctl import folders
+from logctl.common import folders
 from logctl.local import local_nodes
 from logctl.local.local_nodes import APACHE_FOLDER, APACHE_MEMORY, DESCRIPTION, LocalNode
 

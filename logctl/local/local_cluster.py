@@ -20,7 +20,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.local.local_nodes import APACHE_FOLDER, APACHE_MEMORY, read_properties, replace_file
 from logctl.local.start_options import forget_node
 

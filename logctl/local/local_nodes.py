@@ -27,8 +27,8 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import BinaryIO, Final
 
-from logctl import folders
-from logctl.errors import DeadlineExceeded, OperationFailed
+from logctl.common import folders
+from logctl.common.errors import DeadlineExceeded, OperationFailed
 
 LOCK: Final = ".lock"
 DESCRIPTION: Final = ".logctl-node.json"

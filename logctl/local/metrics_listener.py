@@ -6,7 +6,7 @@ import re
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.security.exposure import is_loopback
 
 if TYPE_CHECKING:

@@ -15,7 +15,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.local.local_nodes import APACHE_FOLDER, APACHE_MEMORY, ENGINES_FILE, engine_of, replace_file
 
 ENGINES: Final = ("logctl", "apache")

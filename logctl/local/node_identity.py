@@ -13,7 +13,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Final
 
-from logctl.errors import Declined, OperationFailed
+from logctl.common.errors import Declined, OperationFailed
 from logctl.local import local_nodes
 from logctl.security.exposure import protocols_of
 

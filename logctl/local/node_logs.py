@@ -10,7 +10,7 @@ from itertools import islice
 from pathlib import Path
 from typing import BinaryIO, Final
 
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.local.local_nodes import LocalNode, apache_file
 
 _BLOCK_BYTES: Final = 64 << 10

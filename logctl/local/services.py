@@ -24,8 +24,8 @@ from itertools import chain, count
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from logctl import folders
-from logctl.errors import DeadlineExceeded, Declined, OperationFailed, UsageError
+from logctl.common import folders
+from logctl.common.errors import DeadlineExceeded, Declined, OperationFailed, UsageError
 from logctl.local.local_nodes import lock_holder, take_lock, write_private
 
 DEFAULT_IDENTITIES: Final = {"registry": "_schemas", "connect": "logctl-connect", "flink": "flink", "sql": "sql"}

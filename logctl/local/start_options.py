@@ -15,7 +15,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from logctl.errors import DeadlineExceeded, OperationFailed, UsageError
+from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError
 from logctl.local.known_folders import remember
 from logctl.local.local_nodes import APACHE_FOLDER, APACHE_MEMORY, write_private
 from logctl.local.shorthands import with_synonyms

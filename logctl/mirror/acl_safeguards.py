@@ -14,7 +14,7 @@ from logctl.client.acl_hosts import RANGES_SINCE, is_range, needs_parsing, range
 from logctl.client.configs import Entity, describe_settings
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied
+from logctl.common.errors import AccessDenied
 from logctl.mirror.acl_rules import TranslatedAcls, is_deny
 from logctl.mirror.instance_status import MirrorProblem
 from logctl.security.acl_index import AclIndex

@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster, refusal
-from logctl.errors import LogctlError, OperationFailed
+from logctl.common.errors import LogctlError, OperationFailed
 from logctl.mirror.acl_rules import deny_first, is_deny, translate_acls
 from logctl.mirror.acl_safeguards import (
     denies_without_acl,

@@ -31,7 +31,7 @@ from logctl.client.producer import ProduceOptions, Producer
 from logctl.client.routing import Cluster, refusal
 from logctl.client.topic_table import RecordsLost, check_table, create_table
 from logctl.client.transaction_requests import NO_IDENTITY, TransactionRequests
-from logctl.errors import Cancelled, OperationFailed
+from logctl.common.errors import Cancelled, OperationFailed
 from logctl.mirror import names
 from logctl.mirror.control_json import ControlEntry, decode, encode, from_fields, reading, stop_from_json, stop_to_json
 from logctl.mirror.definition import MirrorDefinition

@@ -17,7 +17,7 @@ from logctl.client.coordinators import (
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, refusal
-from logctl.errors import AccessDenied, LogctlError
+from logctl.common.errors import AccessDenied, LogctlError
 from logctl.wire import errors
 from logctl.wire.schema import Message
 

@@ -17,7 +17,7 @@ from typing import NamedTuple
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError, OperationFailed
+from logctl.common.errors import LogctlError, OperationFailed
 from logctl.mirror.control import ControlReader, ControlWriter, MirrorControl
 from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.group_offsets import (

@@ -10,7 +10,7 @@ from logctl.client.deadline import Deadline, now_ms
 from logctl.client.producer import ProduceOptions, Producer
 from logctl.client.routing import Cluster, refusal
 from logctl.client.topic_table import create_table
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.group_rules import GroupTranslation
 from logctl.mirror.names import HEARTBEATS_TOPIC, checkpoints_topic

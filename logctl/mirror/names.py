@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable
 from typing import Final
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 TOPIC_PREFIX: Final = "__mirror."
 GROUP_PREFIX: Final = "logctl-mirror."

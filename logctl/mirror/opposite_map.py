@@ -13,7 +13,7 @@ from typing import NamedTuple
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied
+from logctl.common.errors import AccessDenied
 from logctl.mirror.control import ControlReader, MirrorControl, read_control
 from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.group_records import GroupPartition, GroupRecord, group_records

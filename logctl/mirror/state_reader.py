@@ -9,7 +9,7 @@ from logctl.client.aborted import batches_read
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import ranges
 from logctl.client.routing import Cluster, leaderless, refusal
-from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
+from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 from logctl.wire.primitives import ZERO_UUID

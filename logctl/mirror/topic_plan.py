@@ -17,7 +17,7 @@ from logctl.client.names import is_pattern, legal
 from logctl.client.partition_offsets import edges
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, refusal
-from logctl.errors import AccessDenied, LogctlError
+from logctl.common.errors import AccessDenied, LogctlError
 from logctl.mirror import topic_stops
 from logctl.mirror.control import MirrorControl, read_control
 from logctl.mirror.definition import MirrorDefinition

@@ -8,7 +8,7 @@ from typing import Any, Final, NamedTuple
 from logctl.client.configs import Entity, topic_configs, topic_overrides
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster, refusal
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.mirror.topic_settings import TopicSettings
 from logctl.wire import errors
 from logctl.wire.messages.create_partitions import CreatePartitionsRequest, CreatePartitionsTopic

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from logctl.errors import AccessDenied, LogctlError
+from logctl.common.errors import AccessDenied, LogctlError
 from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause
 
 _EXCLUDE: Final = "leave the topic out of the mirror with `logctl mirror run --exclude`"

@@ -9,7 +9,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.partition_offsets import edges
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied, UsageError
+from logctl.common.errors import AccessDenied, UsageError
 from logctl.mirror.control import MirrorControl, read_control
 from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.names import control_topic, mirror_names

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.schemas.comparison import READER, WRITER, Mismatch
 from logctl.schemas.schema import Schema, shortened
 

@@ -9,8 +9,8 @@ from contextlib import contextmanager
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, ClassVar, Self
 
-from logctl.errors import UsageError
-from logctl.extras import install_command
+from logctl.common.errors import UsageError
+from logctl.common.extras import install_command
 
 if TYPE_CHECKING:
     from logctl.schemas.comparison import Mismatch

@@ -23,8 +23,8 @@ from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, load_pem_private_key
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
-from logctl.errors import OperationFailed, UsageError
-from logctl.files.sizes import KEYS_MAX_BYTES, read_file
+from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.files.sizes import KEYS_MAX_BYTES, read_file
 
 CERTIFICATE: Final = "ca.pem"
 KEY: Final = "ca.key"

@@ -11,7 +11,7 @@ import ssl
 from collections.abc import Sequence
 from typing import Final
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 _PREFERRED: Final = "TLS_AES_256_GCM_SHA384"
 _OF_TLS_1_3: Final = frozenset((_PREFERRED, "TLS_AES_128_GCM_SHA256", "TLS_CHACHA20_POLY1305_SHA256"))

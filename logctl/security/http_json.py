@@ -17,7 +17,7 @@ from http.client import HTTPConnection, HTTPException, HTTPSConnection
 from typing import Any, Final, NamedTuple, Protocol
 from urllib.parse import unquote, urlsplit
 
-from logctl.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable, UsageError
+from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable, UsageError
 from logctl.security.tls import Store, https_context
 
 _TIMEOUT_S: Final = 5.0

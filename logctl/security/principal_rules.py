@@ -11,8 +11,8 @@ from __future__ import annotations
 import re
 from typing import Final, NamedTuple
 
-from logctl.errors import UsageError
-from logctl.files.java_patterns import compile_java
+from logctl.common.errors import UsageError
+from logctl.common.files.java_patterns import compile_java
 
 SETTING: Final = "ssl.principal.mapping.rules"
 _RULE: Final = re.compile(

@@ -19,11 +19,11 @@ import stat
 from collections.abc import Callable
 from typing import Final
 
-from logctl.errors import UsageError
-from logctl.extras import install_command
-from logctl.files.properties import parse_settings
-from logctl.files.sizes import SETTINGS_MAX_BYTES, read_stream
-from logctl.files.text import decoded
+from logctl.common.errors import UsageError
+from logctl.common.extras import install_command
+from logctl.common.files.properties import parse_settings
+from logctl.common.files.sizes import SETTINGS_MAX_BYTES, read_stream
+from logctl.common.files.text import decoded
 from logctl.security.secrets import Secret
 
 Ask = Callable[[str], str]

@@ -19,9 +19,9 @@ from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from typing import Final, NamedTuple
 
-from logctl.errors import UsageError
-from logctl.files.sizes import KEYS_MAX_BYTES, read_file
-from logctl.files.text import decoded, encoding_of
+from logctl.common.errors import UsageError
+from logctl.common.files.sizes import KEYS_MAX_BYTES, read_file
+from logctl.common.files.text import decoded, encoding_of
 from logctl.security import cipher_suites, jks
 from logctl.security.secrets import Secret
 

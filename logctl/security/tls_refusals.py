@@ -9,7 +9,7 @@ from __future__ import annotations
 import ssl
 from typing import Final
 
-from logctl.errors import AccessDenied, LogctlError, Unreachable
+from logctl.common.errors import AccessDenied, LogctlError, Unreachable
 
 _TRUST: Final = (
     "set ssl.truststore.location (or ssl.ca.location) to the certificate of the broker's CA, in PEM or PKCS#12"

@@ -7,8 +7,8 @@ from contextlib import closing
 from typing import Any, ClassVar
 
 from logctl.client.deadline import Deadline
-from logctl.errors import OperationFailed
-from logctl.metrics.exposition import Family
+from logctl.common.errors import OperationFailed
+from logctl.common.metrics.exposition import Family
 from logctl.security.http_json import JsonService
 from logctl.services.jvm_state import SupervisedJvm
 from logctl.services.monitoring import ServiceMetrics

@@ -6,7 +6,7 @@ import errno
 import socket
 from typing import Final
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.local.services import all_services
 from logctl.security.exposure import is_loopback
 

@@ -8,7 +8,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 
 ROLL_BYTES: Final = 20 << 20
 

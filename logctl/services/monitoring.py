@@ -14,10 +14,10 @@ from typing import TYPE_CHECKING, Final
 from logctl import __version__
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError
-from logctl.metrics.endpoint import MetricsEndpoint
-from logctl.metrics.exposition import Family
-from logctl.metrics.process import process_families
+from logctl.common.errors import LogctlError
+from logctl.common.metrics.endpoint import MetricsEndpoint
+from logctl.common.metrics.exposition import Family
+from logctl.common.metrics.process import process_families
 from logctl.services.listening import local_url
 
 if TYPE_CHECKING:

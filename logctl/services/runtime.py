@@ -26,10 +26,10 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from logctl.client.connections import Client
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster, Metadata
-from logctl.errors import Cancelled, DeadlineExceeded, Declined, LogctlError, Unreachable
+from logctl.common.detached import Announcer
+from logctl.common.errors import Cancelled, DeadlineExceeded, Declined, LogctlError, Unreachable
+from logctl.common.process_log import ProcessLog
 from logctl.local import services
-from logctl.local.detached import Announcer
-from logctl.local.process_log import ProcessLog
 from logctl.local.services import LocalService
 from logctl.services.log_file import ServiceLogFile
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from logctl.extras import require_packages
+from logctl.common.extras import require_packages
 
 
 def require_sql_packages() -> None:

@@ -6,7 +6,7 @@ import os
 from collections.abc import Mapping
 from typing import Final
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.tier import names
 from logctl.tier.store_url import StoreUrl, parse_url
 

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from obstore.store import AzureStore, GCSStore, S3Store
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.security.secret_sources import from_file
 from logctl.tier.credentials import StoreCredentials
 from logctl.tier.store_url import StoreUrl

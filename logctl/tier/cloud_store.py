@@ -13,7 +13,7 @@ from typing import Any, Final
 
 import obstore
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.tier.cloud_clients import Bucket, BucketClients
 from logctl.tier.cloud_faults import CloudFailure
 from logctl.tier.store import ObjectMissing, StoredObject, StoreFault

@@ -12,8 +12,8 @@ from collections.abc import Mapping
 from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
-from logctl.errors import UsageError
-from logctl.extras import require_packages
+from logctl.common.errors import UsageError
+from logctl.common.extras import require_packages
 from logctl.security import secret_sources
 from logctl.security.aws_chain import find_credentials
 from logctl.tier import names

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
-from logctl.errors import Declined, UsageError
+from logctl.common.errors import Declined, UsageError
 from logctl.tier.aiven_settings import plugin_store
 from logctl.tier.metadata_configs import KEEPS_ALL, losing_configs
 from logctl.tier.names import METADATA_TOPIC, PLUGIN_METADATA_LEVEL, SWITCH_SETTING, URL_SETTING

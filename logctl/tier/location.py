@@ -8,8 +8,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from logctl.errors import UsageError
-from logctl.extras import require_packages
+from logctl.common.errors import UsageError
+from logctl.common.extras import require_packages
 from logctl.tier.aiven_settings import plugin_store
 from logctl.tier.names import URL_SETTING
 from logctl.tier.store_url import StoreUrl, parse_url

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple, Protocol
 
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.tier.names import VERIFY_COMMAND
 
 

@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from typing import Final, NamedTuple
 from urllib.parse import SplitResult, parse_qsl, quote, unquote, urlencode, urlsplit
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.tier import names
 
 _OF_BUCKETS: Final = ("endpoint", "ca_file", "key_prefix")

@@ -19,7 +19,7 @@ from textual.binding import Binding, BindingType
 from textual.message import Message
 
 from logctl.admin.listings.cells import counted
-from logctl.errors import LogctlError, UsageError
+from logctl.common.errors import LogctlError, UsageError
 from logctl.tui.control.actions import NOTHING, Action
 from logctl.tui.control.commands import NameCompletion, completions, parsed
 from logctl.tui.control.global_actions import ACTIONS

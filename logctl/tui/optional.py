@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.tui.data.collect import PolledSource, ReadItems
 from logctl.tui.data.sources import read_rows
 from logctl.tui.read_view import ReadView

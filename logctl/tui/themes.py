@@ -8,7 +8,7 @@ from typing import Final
 
 from textual.theme import BUILTIN_THEMES, Theme
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 _CHANGED: Final = {
     "ansi-dark": {"primary": "ansi_cyan"},  # blue is hard to read on black

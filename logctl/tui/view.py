@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from importlib import import_module
 from typing import TYPE_CHECKING, ClassVar, NamedTuple
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.tui.data.collect import Item, PolledSource
 from logctl.tui.data.store import ReadingStore
 from logctl.tui.views import VIEWS

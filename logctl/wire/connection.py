@@ -27,7 +27,7 @@ from collections import deque
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.wire import errors
 from logctl.wire.api import API, API_VERSIONS
 from logctl.wire.frames import LENGTH, read_response_header, request_parts

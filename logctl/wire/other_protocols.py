@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from logctl.errors import Unreachable
+from logctl.common.errors import Unreachable
 
 
 def not_kafka(peer: str, start: bytes) -> Unreachable:

@@ -8,7 +8,7 @@ import pytest
 
 from logctl.admin.access.acl_explanations import AccessCase, AuthorizerSettings, cases_of, explain
 from logctl.admin.access.acl_rules import Rule
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 READ = AccessCase("User:ann", "", "read", "topic", "orders")
 

@@ -24,7 +24,7 @@ from logctl.admin.changes.snapshot import Resource, Snapshot
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 from logctl.wire import errors
 from logctl.wire.messages.delete_acls import DeleteAclsFilterResult, DeleteAclsMatchingAcl, DeleteAclsResponse
 from logctl.wire.messages.describe_acls import DescribeAclsResponse

@@ -12,7 +12,7 @@ from logctl.admin.balance.layout import BalanceGoal, PlacedPartition, added
 from logctl.admin.balance.planner import balance
 from logctl.admin.balance.shares import share_of
 from logctl.admin.balance.waves import ReplicaMove, duration_s, stages, waves
-from logctl.errors import Declined
+from logctl.common.errors import Declined
 
 
 def placed(*replicas, size=10, **more):

@@ -17,7 +17,7 @@ from logctl.admin.transactions.transactions import AbortHanging
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied
+from logctl.common.errors import AccessDenied
 from logctl.wire import errors
 from logctl.wire.messages import describe_producers, describe_transactions
 from logctl.wire.messages.list_transactions import ListTransactionsResponse

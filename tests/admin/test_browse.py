@@ -12,7 +12,7 @@ from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.positions import BEGINNING, END, parse_position
 from logctl.client.routing import Cluster
-from logctl.errors import Cancelled, OperationFailed
+from logctl.common.errors import Cancelled, OperationFailed
 
 COUNT = 400
 """Records of both partitions together."""

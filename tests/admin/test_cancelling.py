@@ -13,7 +13,7 @@ from support.scripted import SILENCE, ScriptedBroker, ScriptedCluster
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import DeadlineExceeded, Unreachable
+from logctl.common.errors import DeadlineExceeded, Unreachable
 from logctl.wire.messages.metadata import MetadataRequest
 
 ANSWERS_IN_S = 5.0

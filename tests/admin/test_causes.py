@@ -27,7 +27,7 @@ from logctl.admin.topics.logdirs import BrokerLogDir, LogDirReplica
 from logctl.cli.shell.output import Format, Layout, laid_out
 from logctl.client.link import Address
 from logctl.client.routing import ClusterBroker, refusal
-from logctl.errors import Unreachable
+from logctl.common.errors import Unreachable
 from logctl.local.local_nodes import LocalNode
 from logctl.local.node_faults import NodeFault, faults_of
 from logctl.wire import errors

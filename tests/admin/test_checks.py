@@ -19,7 +19,7 @@ from logctl.admin.topics.logdirs import LogDirReplica as HeldReplica
 from logctl.admin.transactions.blocking import BlockedPartition, BlockingTransaction
 from logctl.client.link import Address
 from logctl.client.routing import ClusterBroker, refusal
-from logctl.errors import AccessDenied, LogctlError, Unreachable, UsageError
+from logctl.common.errors import AccessDenied, LogctlError, Unreachable, UsageError
 from logctl.wire import errors
 
 BROKERS = {node: ClusterBroker(node, Address("host", 9092 + node), None) for node in (1, 2, 3)}

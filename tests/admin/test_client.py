@@ -15,7 +15,7 @@ from support.scripted import SILENCE, ScriptedCluster, response_frame
 from logctl.client.connections import Client, Lost, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.link import NotOffered
-from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
+from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 from logctl.wire import errors
 from logctl.wire.api import API
 from logctl.wire.frames import request_frame

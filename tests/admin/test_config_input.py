@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from logctl.admin.configs.input import apache_pairs, entries, from_file, parse_settings, refer_secrets
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.security.secrets import Secret, looks_secret
 
 

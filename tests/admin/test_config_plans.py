@@ -20,7 +20,7 @@ from logctl.client.configs import ALL_BROKERS, HIDDEN, Config, Entity, Layer, de
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import DeadlineExceeded, OperationFailed, UsageError
+from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError
 from logctl.security.secrets import Secret
 from logctl.wire.messages.describe_configs import (
     DescribeConfigsResourceResult,

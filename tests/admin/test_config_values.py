@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from logctl.admin.changes.config_values import same_value
-from logctl.amounts import plain_setting
-from logctl.errors import UsageError
+from logctl.common.amounts import plain_setting
+from logctl.common.errors import UsageError
 
 
 @pytest.mark.parametrize(

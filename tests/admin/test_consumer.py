@@ -16,7 +16,7 @@ from logctl.client.consumer import ConsumeOptions, Consumer, Delivered, Notice
 from logctl.client.deadline import Deadline
 from logctl.client.positions import END, Position, PositionKind
 from logctl.client.routing import Cluster
-from logctl.errors import DeadlineExceeded, OperationFailed, Unreachable, UsageError
+from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable, UsageError
 from logctl.wire import errors
 from logctl.wire.messages.fetch import AbortedTransaction, FetchableTopicResponse, FetchResponse, PartitionData
 

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from logctl.admin.contexts.contexts import Context, Contexts, changing, load, made, path
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 WHOLE = """
 current: prod

@@ -9,10 +9,10 @@ from types import SimpleNamespace
 import pytest
 
 from logctl.admin.topics import delete_records
-from logctl.amounts import plain_setting
 from logctl.client.positions import parse_time_ms
-from logctl.durations import parse_duration_s, span_ms
-from logctl.errors import UsageError
+from logctl.common.amounts import plain_setting
+from logctl.common.durations import parse_duration_s, span_ms
+from logctl.common.errors import UsageError
 from logctl.tui.widgets.filters import keep
 
 NOW_S = 1_800_000_000

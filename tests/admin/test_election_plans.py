@@ -12,7 +12,7 @@ from logctl.admin.changes.snapshot import Partition, Snapshot, Topic
 from logctl.admin.topics.elections import Elect, ElectionType, read_places
 from logctl.client.connections import parse_addresses
 from logctl.client.routing import ClusterBroker
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 
 [WHERE] = parse_addresses("localhost:9092")
 

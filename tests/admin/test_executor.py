@@ -31,7 +31,7 @@ from logctl.admin.runner import run_health_checks
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import (
+from logctl.common.errors import (
     DeadlineExceeded,
     Declined,
     LogctlError,

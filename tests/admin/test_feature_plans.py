@@ -25,7 +25,7 @@ from logctl.admin.nodes.features import (
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 from logctl.wire import errors
 from logctl.wire.messages.api_versions import (
     ApiVersion,

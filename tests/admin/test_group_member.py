@@ -17,7 +17,7 @@ from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
 from logctl.client.group_member import ClassicMembership, ConsumerMembership, GroupMember, GroupOccupied, first_member
 from logctl.client.routing import Cluster
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.wire.messages.consumer_group_heartbeat import ConsumerGroupHeartbeatRequest
 
 pytestmark = pytest.mark.integration

@@ -12,7 +12,7 @@ from logctl.admin.groups.operations import CloneOffsets, DeleteGroups, DeleteOff
 from logctl.admin.groups.reset import ResetGroups, ResetTarget, ResetTo, parse_iso_duration_ms, parse_scope
 from logctl.admin.groups.reset_files import read_positions, write_positions
 from logctl.client.positions import Range, TopicPartition
-from logctl.errors import AccessDenied, OperationFailed, UsageError
+from logctl.common.errors import AccessDenied, OperationFailed, UsageError
 
 HELD: dict[TopicPartition, Range] = {("t", 0): Range(10, 100), ("t", 1): Range(0, 50), ("u", 0): Range(0, 7)}
 

@@ -15,7 +15,7 @@ from logctl.client.connections import Client, parse_addresses
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied, OperationFailed
+from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.wire import errors
 from logctl.wire.messages.consumer_group_describe import ConsumerGroupDescribeResponse
 from logctl.wire.messages.consumer_group_describe import DescribedGroup as DescribedConsumerGroup

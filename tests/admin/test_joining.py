@@ -11,7 +11,7 @@ from logctl.admin.nodes.join import JoinInfo, ask_to_join, wait_until_in
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import DeadlineExceeded, Declined, OperationFailed
+from logctl.common.errors import DeadlineExceeded, Declined, OperationFailed
 from logctl.wire.messages.describe_quorum import (
     DescribeQuorumResponse,
     DescribeQuorumResponsePartitionData,

@@ -16,7 +16,7 @@ from support import fake_resources
 from logctl.admin.changes.history import History, JournalledPlan, read_history
 from logctl.admin.changes.journal import Invocation, Journal, Unwritable
 from logctl.admin.changes.snapshot import Resource
-from logctl.errors import Declined, OperationFailed, UsageError
+from logctl.common.errors import Declined, OperationFailed, UsageError
 from logctl.security.secrets import Secret
 
 RED = {"colour": "red"}

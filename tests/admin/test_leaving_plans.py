@@ -24,7 +24,7 @@ from logctl.client.configs import Entity
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster, ClusterBroker
-from logctl.errors import Declined, OperationFailed, UsageError
+from logctl.common.errors import Declined, OperationFailed, UsageError
 from logctl.local import local_cluster
 from logctl.wire.messages.unregister_broker import UnregisterBrokerResponse
 

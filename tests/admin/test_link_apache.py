@@ -29,8 +29,8 @@ from logctl.cli.main import main
 from logctl.client.connections import Client
 from logctl.client.deadline import Deadline
 from logctl.client.link import Address
+from logctl.common.errors import AccessDenied, LogctlError, Unreachable, UsageError
 from logctl.engine.apache import ApacheNode
-from logctl.errors import AccessDenied, LogctlError, Unreachable, UsageError
 from logctl.wire.messages.metadata import MetadataRequest
 
 pytestmark = [pytest.mark.java, pytest.mark.xdist_group("link-apache")]

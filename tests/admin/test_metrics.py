@@ -28,9 +28,9 @@ from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.partition_offsets import Edges, OffsetsByPartition
 from logctl.client.routing import Cluster
-from logctl.errors import DeadlineExceeded
-from logctl.metrics.exposition import render
-from logctl.metrics.partition_lines import PartitionLines
+from logctl.common.errors import DeadlineExceeded
+from logctl.common.metrics.exposition import render
+from logctl.common.metrics.partition_lines import PartitionLines
 
 
 def test_the_page_lists_every_metric_with_its_labels() -> None:

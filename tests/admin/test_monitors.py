@@ -15,7 +15,7 @@ from logctl.admin.nodes.health_monitor import HealthMonitor
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.wire.messages.list_partition_reassignments import (
     ListPartitionReassignmentsResponse,
     OngoingPartitionReassignment,

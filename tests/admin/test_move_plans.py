@@ -23,7 +23,7 @@ from logctl.admin.topics.logdirs import BrokerLogDir
 from logctl.client.configs import Config, Entity
 from logctl.client.connections import parse_addresses
 from logctl.client.routing import ClusterBroker
-from logctl.errors import Declined, OperationFailed, StalePlan, UsageError
+from logctl.common.errors import Declined, OperationFailed, StalePlan, UsageError
 
 [WHERE] = parse_addresses("far:9092")
 MOVING = {"a:1": {"adding": [3], "removing": [2]}}

@@ -18,7 +18,7 @@ from logctl.admin.moves.wave_run import move
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed
+from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed
 from logctl.wire import errors
 from logctl.wire.messages.alter_partition_reassignments import (
     AlterPartitionReassignmentsResponse,

@@ -9,7 +9,7 @@ from logctl.admin.moves.owned_throttles import ThrottleClaim, set_throttles
 from logctl.admin.moves.throttles import RATES
 from logctl.client.configs import Entity
 from logctl.client.deadline import Deadline
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 
 
 def replace_rate(monkeypatch, reported_rates, timeout_s):

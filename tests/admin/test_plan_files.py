@@ -15,7 +15,7 @@ from logctl.admin.changes.plan_files import read_plan, secrets_missing
 from logctl.admin.changes.snapshot import Resource, Wants
 from logctl.admin.topics.changes import CreateTopic, DeleteTopics
 from logctl.client.configs import Entity
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.security.secrets import Secret
 
 

@@ -12,7 +12,7 @@ from logctl.admin.changes.snapshot import Partition, Snapshot, Topic
 from logctl.admin.topics.changes import CreateTopic, DeleteTopics
 from logctl.admin.topics.topics import TopicSelection
 from logctl.client.names import near_names, unknown_topics
-from logctl.errors import LogctlError, OperationFailed, UsageError
+from logctl.common.errors import LogctlError, OperationFailed, UsageError
 
 
 def topic(name: str, partitions: int = 1, configs: dict[str, str] | None = None) -> Topic:

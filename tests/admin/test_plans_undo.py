@@ -13,7 +13,7 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, State
 from logctl.admin.changes.state_check import ChangeState, Remaining, remaining, standing_of
 from logctl.admin.changes.undo import TakeBack
-from logctl.errors import OperationFailed, StalePlan, UsageError
+from logctl.common.errors import OperationFailed, StalePlan, UsageError
 from logctl.security.secrets import HIDDEN, Secret
 
 A, B, C = (Resource("toy", name) for name in "abc")

@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from logctl.client.positions import BEGINNING, END, Position, PositionKind, parse_position
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 
 @pytest.mark.parametrize(

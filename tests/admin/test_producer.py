@@ -14,7 +14,7 @@ from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.producer import ProduceOptions, Producer
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, UsageError
+from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
 from logctl.wire.messages.init_producer_id import InitProducerIdResponse
 from logctl.wire.messages.produce import (

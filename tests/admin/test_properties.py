@@ -13,9 +13,9 @@ from logctl.admin.contexts.properties import ClientProperties, assemble, from_fi
 from logctl.admin.contexts.property_names import KNOWN_ELSEWHERE, USED
 from logctl.client.connections import parse_addresses
 from logctl.client.link import Address
+from logctl.common.errors import UsageError
+from logctl.common.files.properties import parse
 from logctl.engine.apache import java
-from logctl.errors import UsageError
-from logctl.files.properties import parse
 from logctl.security.secrets import Secret
 
 

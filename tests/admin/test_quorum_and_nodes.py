@@ -13,7 +13,7 @@ from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied, OperationFailed
+from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.wire import errors
 from logctl.wire.messages.describe_cluster import DescribeClusterBroker, DescribeClusterResponse
 from logctl.wire.messages.describe_log_dirs import (

@@ -20,7 +20,7 @@ from logctl.admin.access.quotas import (
 from logctl.admin.changes.executor import agrees
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Snapshot
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 ALICE = Subject((("user", "alice"),))
 PAIR = Subject((("user", "alice"), ("client-id", None)))

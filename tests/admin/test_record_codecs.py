@@ -20,8 +20,8 @@ from logctl.admin.records.encoding import PayloadEncoder, SchemaChoice
 from logctl.admin.records.json_codec import JsonCodec
 from logctl.admin.records.protobuf_codec import ProtobufCodec
 from logctl.admin.records.schemas import RecordSchemas
-from logctl.errors import UsageError
-from logctl.files import exact_json
+from logctl.common.errors import UsageError
+from logctl.common.files import exact_json
 from logctl.schemas.formats import parse
 from logctl.security.http_json import JsonService
 from logctl.tui.records.record_draft import DraftField, new_source, source_of

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from logctl.admin.records.console import console_reader, console_writer
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.wire.records import NewRecord, Record
 
 FULL = Record(7, 1_700_000_000_000, b"k", b"v", (("a", b"1"), ("b", None)))

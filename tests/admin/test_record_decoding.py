@@ -16,7 +16,7 @@ import pytest
 from logctl.admin.records.decoding import PAGE_BYTES, PayloadDecoder
 from logctl.admin.records.masks import parse_masks
 from logctl.admin.records.schemas import RecordSchemas
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.security.http_json import JsonService, basic_authorization
 from logctl.wire.records import Record
 

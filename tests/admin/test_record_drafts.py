@@ -12,7 +12,7 @@ from logctl.admin.records.drafts import HEX, JSON, TEXT, as_bytes, as_text, form
 from logctl.admin.records.json_layout import indented, is_json, json_lines, paths_of
 from logctl.admin.records.json_path import parse_path
 from logctl.admin.records.schemas import RecordSchemas
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.tui.records.record_draft import DraftField, check_schema, converted, source_of
 from logctl.tui.records.record_rows import row, short_time
 from logctl.wire.records import Record

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from logctl.admin.records.filters import Filters
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.wire.records import Record
 
 RECORDS = [

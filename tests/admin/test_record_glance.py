@@ -14,7 +14,7 @@ from logctl.admin.records.sample import SampledRecords, Span, glance
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied, OperationFailed
+from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.wire import errors
 from logctl.wire.messages.fetch import FetchableTopicResponse, FetchResponse, PartitionData
 from logctl.wire.records import NewRecord, build_batch

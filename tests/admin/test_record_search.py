@@ -10,7 +10,7 @@ from logctl.admin.records.decoding import PayloadDecoder
 from logctl.admin.records.json_path import parse_path
 from logctl.admin.records.masks import parse_masks
 from logctl.admin.records.search import parse_search
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.wire.records import Record
 
 VALUE = (

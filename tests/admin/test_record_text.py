@@ -23,7 +23,7 @@ from logctl.admin.records.text import (
     unescape,
     values,
 )
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.wire.records import Record
 
 RECORD = Record(7, 1_700_000_000_123, b"k1", b"v1", (("trace", b"1"), ("none", None)))

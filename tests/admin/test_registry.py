@@ -12,7 +12,7 @@ from logctl.admin.changes.registry import changes, find
 from logctl.admin.topics.changes import CreateTopic, DeleteTopics
 from logctl.cli.main import main
 from logctl.cli.shell import change
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 ALL = {one.name: one for one in changes()}
 

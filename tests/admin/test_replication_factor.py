@@ -10,7 +10,7 @@ from logctl.admin.moves.reassign import Reassign
 from logctl.admin.moves.reassignments import MOVES
 from logctl.client.connections import parse_addresses
 from logctl.client.routing import ClusterBroker
-from logctl.errors import Declined, OperationFailed, UsageError
+from logctl.common.errors import Declined, OperationFailed, UsageError
 
 [WHERE] = parse_addresses("far:9092")
 

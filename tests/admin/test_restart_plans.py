@@ -17,7 +17,7 @@ from logctl.admin.nodes.rolling import QuorumWatch, RollingFacts, RollingOptions
 from logctl.admin.topics.min_isr import UNREADABLE
 from logctl.client.connections import parse_addresses
 from logctl.client.routing import ClusterBroker
-from logctl.errors import Declined, OperationFailed
+from logctl.common.errors import Declined, OperationFailed
 from logctl.local.local_nodes import LocalNode
 
 [WHERE] = parse_addresses("far:9092")

@@ -16,7 +16,7 @@ from logctl.admin.topics.changes import CreateTopic, DeleteTopics
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import DESTINATION, Cluster, refusal
-from logctl.errors import AccessDenied, DeadlineExceeded, OperationFailed, PartialFailure, StalePlan, Unreachable
+from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, PartialFailure, StalePlan, Unreachable
 from logctl.wire import errors
 from logctl.wire.api import BY_NAME
 from logctl.wire.messages.create_topics import CreatableTopicResult, CreateTopicsResponse

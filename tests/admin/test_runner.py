@@ -18,7 +18,7 @@ from logctl.admin.contexts.session import ClusterTarget, Session, open_session
 from logctl.admin.runner import Answer, ChangeRun, Origin, plan_change, take_up
 from logctl.admin.topics.changes import CreateTopic
 from logctl.client.deadline import Deadline
-from logctl.errors import Cancelled, Declined, OperationFailed
+from logctl.common.errors import Cancelled, Declined, OperationFailed
 
 YES = Answer(yes=True)
 

@@ -11,7 +11,7 @@ from support.scripted import SILENCE, ScriptedBroker
 from logctl.client.connections import Client
 from logctl.client.deadline import Deadline
 from logctl.client.link import Address, NotOffered
-from logctl.errors import AccessDenied, LogctlError, Unreachable
+from logctl.common.errors import AccessDenied, LogctlError, Unreachable
 from logctl.security.channel import Access
 from logctl.security.sasl.client import Login
 from logctl.security.secrets import Secret

@@ -20,7 +20,7 @@ from logctl.admin.contexts.services import parse_urls, service_of
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.admin.records.record_view import record_view
 from logctl.client.deadline import Deadline
-from logctl.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable, UsageError
+from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable, UsageError
 from logctl.local.services import LocalService, claimed_name, publish_service, withdraw_service
 from logctl.security.http_json import JsonService
 

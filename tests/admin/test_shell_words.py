@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 from logctl.admin.listings.shell_words import join, split
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 WORDS = ["plain", "", "a b", "it's", 'say "x"', "$'a'", "\\x1b", "t\x1b]0;T\x1b\\z'\x1b[2J", "\u202eé\x9b1", "a\nb\tc"]
 

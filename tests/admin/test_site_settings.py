@@ -23,9 +23,9 @@ from logctl.admin.remote.node_settings import (
     with_listener_for_old_nodes,
 )
 from logctl.admin.remote.site_security import SiteSecurity
+from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.config.settings import Settings
-from logctl.errors import LogctlError, OperationFailed, UsageError
 from logctl.security.authority import CertificateAuthority
 
 BOTH = ("broker", "controller")

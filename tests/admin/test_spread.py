@@ -7,7 +7,7 @@ from collections import Counter
 import pytest
 
 from logctl.admin.topics.spread import spread
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 
 RACKS = {1: "a", 2: "a", 3: "b", 4: "b", 5: "c", 6: "c"}
 

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from logctl.files.spreadsheets import marked, unmarked
+from logctl.common.files.spreadsheets import marked, unmarked
 
 
 @pytest.mark.parametrize(

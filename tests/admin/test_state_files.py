@@ -19,7 +19,7 @@ from logctl.admin.state.files import (
     read_acls,
     read_quotas,
 )
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 WHOLE = """
     owner: payments

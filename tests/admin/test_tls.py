@@ -22,8 +22,8 @@ from logctl.admin.contexts.properties import Given, assemble
 from logctl.client.connections import Client
 from logctl.client.deadline import Deadline
 from logctl.client.link import Address
+from logctl.common.errors import AccessDenied, LogctlError, Unreachable, UsageError
 from logctl.engine.apache import java
-from logctl.errors import AccessDenied, LogctlError, Unreachable, UsageError
 from logctl.wire.messages.metadata import (
     MetadataRequest,
     MetadataRequestTopic,

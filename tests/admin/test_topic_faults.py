@@ -15,7 +15,7 @@ from logctl.admin.topics.partitions import (
     parse_places,
     replication_factor,
 )
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 
 def seen(

@@ -14,7 +14,7 @@ from logctl.admin.topics.changes import AddPartitions, CombinedOperation, Create
 from logctl.admin.topics.clone import CloneTopic, Definition
 from logctl.admin.topics.topics import TopicSelection, selection_of
 from logctl.client.configs import Config, Entity
-from logctl.errors import Declined, OperationFailed, UsageError
+from logctl.common.errors import Declined, OperationFailed, UsageError
 
 
 def topic(name: str, partitions: int = 1, configs: dict[str, str] | None = None, replicas: int = 1) -> Topic:

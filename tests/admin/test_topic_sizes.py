@@ -5,7 +5,7 @@ from __future__ import annotations
 from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.topics.logdirs import BrokerLogDir, Directories, LogDirReplica
 from logctl.admin.topics.sizes import OnBroker, sum_up
-from logctl.errors import LogctlError, OperationFailed
+from logctl.common.errors import LogctlError, OperationFailed
 
 
 def topic(name: str, *led: tuple[int | None, tuple[int, ...]]) -> Topic:

@@ -23,7 +23,7 @@ from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.positions import END
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError, OperationFailed, PartialFailure, Unreachable
+from logctl.common.errors import LogctlError, OperationFailed, PartialFailure, Unreachable
 from logctl.wire import errors
 from logctl.wire.messages.create_topics import CreatableTopicResult, CreateTopicsResponse
 from logctl.wire.messages.delete_records import (

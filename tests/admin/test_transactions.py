@@ -11,7 +11,7 @@ from logctl.admin.changes.snapshot import Resource, Snapshot
 from logctl.admin.transactions.producers import ProducerState, hanging_among
 from logctl.admin.transactions.states import TransactionDescription, Wanted
 from logctl.admin.transactions.transactions import AbortHanging, Terminate
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 
 
 def state(partition: int = 0, producer_id: int = 7) -> ProducerState:

@@ -10,7 +10,7 @@ import pytest
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Resource, Snapshot
 from logctl.admin.topics.delete_records import Trim, read_cuts
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 
 
 def snapshot(**held: tuple[int, int, int | None]) -> Snapshot:

@@ -24,7 +24,7 @@ from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Resource, Snapshot
 from logctl.admin.contexts.session import FrontEnd
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 from logctl.security.secrets import Secret
 
 CANARY = "canary-in-the-mine"

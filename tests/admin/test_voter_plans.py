@@ -22,7 +22,7 @@ from logctl.admin.nodes.voters import (
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import Declined, LogctlError, OperationFailed, UsageError
+from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
 from logctl.wire.messages.add_raft_voter import AddRaftVoterResponse
 from logctl.wire.messages.describe_quorum import (

@@ -18,26 +18,34 @@ from logctl.cli.registry import PACKAGES
 
 ROOT = Path(__file__).parents[2] / "logctl"
 
-SHARED = {"logctl", "logctl.errors", "logctl.extras", "logctl.files", "logctl.folders", "logctl.fsync", "logctl.local"}
+SHARED = {
+    "logctl",
+    "logctl.common.errors",
+    "logctl.common.extras",
+    "logctl.files",
+    "logctl.common.folders",
+    "logctl.common.fsync",
+    "logctl.local",
+}
 SHARED |= {"logctl.jvm", "logctl.metrics"}
 SECRETS = {"logctl.security.secret_sources", "logctl.security.secrets"}
-UNITS = {"logctl.amounts", "logctl.durations"}
+UNITS = {"logctl.common.amounts", "logctl.common.durations"}
 CLIENT_LIBRARIES = {"logctl.client", "logctl.mirror", "logctl.schemas", "logctl.sql", "logctl.wire", "logctl.security"}
 CLIENT_LIBRARIES |= {"logctl.tier"}
 
 # A module belongs to the longest matching package. It may import that package and the listed ones, with subpackages.
 ARROWS = {
     "logctl": set(),
-    "logctl.errors": set(),
-    "logctl.fsync": set(),
-    "logctl.extras": {"logctl.errors"},
-    "logctl.durations": {"logctl.errors"},
-    "logctl.amounts": {"logctl.durations", "logctl.errors"},
-    "logctl.folders": {"logctl.errors"},
-    "logctl.local": {"logctl.errors", "logctl.folders", "logctl.security"},
-    "logctl.jvm": {"logctl.errors", "logctl.folders"},
+    "logctl.common.errors": set(),
+    "logctl.common.fsync": set(),
+    "logctl.common.extras": {"logctl.common.errors"},
+    "logctl.common.durations": {"logctl.common.errors"},
+    "logctl.common.amounts": {"logctl.common.durations", "logctl.common.errors"},
+    "logctl.common.folders": {"logctl.common.errors"},
+    "logctl.local": {"logctl.common.errors", "logctl.common.folders", "logctl.security"},
+    "logctl.jvm": {"logctl.common.errors", "logctl.common.folders"},
     "logctl.__main__": {"logctl", "logctl.cli"},
-    "logctl.wire": {"logctl.errors"},
+    "logctl.wire": {"logctl.common.errors"},
     "logctl.wire.records": {
         "logctl.wire.checksum",
         "logctl.wire.compression",
@@ -48,22 +56,33 @@ ARROWS = {
     "logctl.wire.compression": {"logctl.wire.errors"},
     "logctl.wire.errors": set(),
     "logctl.wire.primitives": set(),
-    "logctl.metrics": {"logctl.errors"},
-    "logctl.files": {"logctl.errors"},
-    "logctl.security": {"logctl.extras", "logctl.wire", "logctl.files", "logctl.errors"},
-    "logctl.tier": {"logctl.errors", "logctl.extras", "logctl.fsync", "logctl.security", "logctl.wire"},
+    "logctl.metrics": {"logctl.common.errors"},
+    "logctl.files": {"logctl.common.errors"},
+    "logctl.security": {"logctl.common.extras", "logctl.wire", "logctl.files", "logctl.common.errors"},
+    "logctl.tier": {
+        "logctl.common.errors",
+        "logctl.common.extras",
+        "logctl.common.fsync",
+        "logctl.security",
+        "logctl.wire",
+    },
     "logctl.engine.log": {
-        "logctl.fsync",
+        "logctl.common.fsync",
         "logctl.wire.record_columns",
         "logctl.wire.records",
         "logctl.wire.checksum",
         "logctl.wire.compression",
         "logctl.wire.errors",
         "logctl.wire.primitives",
-        "logctl.errors",
+        "logctl.common.errors",
     },
-    "logctl.engine.quorum": {"logctl.errors", "logctl.wire.primitives"},
-    "logctl.engine.controller": {"logctl.tier.metadata_configs", "logctl.tier.names", "logctl.wire", "logctl.errors"},
+    "logctl.engine.quorum": {"logctl.common.errors", "logctl.wire.primitives"},
+    "logctl.engine.controller": {
+        "logctl.tier.metadata_configs",
+        "logctl.tier.names",
+        "logctl.wire",
+        "logctl.common.errors",
+    },
     "logctl.engine.broker": {
         "logctl.wire",
         "logctl.wire.records",
@@ -75,15 +94,15 @@ ARROWS = {
         "logctl.engine.quorum",
         "logctl.security",
         "logctl.tier",
-        "logctl.errors",
+        "logctl.common.errors",
     },
-    "logctl.engine.simulation": {"logctl.engine", "logctl.tier", "logctl.wire", "logctl.errors"},
+    "logctl.engine.simulation": {"logctl.engine", "logctl.tier", "logctl.wire", "logctl.common.errors"},
     "logctl.engine": {"logctl.wire", "logctl.security", "logctl.tier", *SHARED},
-    "logctl.client": {"logctl", "logctl.tier.names", "logctl.wire", "logctl.security", "logctl.errors", *UNITS},
-    "logctl.schemas": {"logctl.errors", "logctl.extras"},
-    "logctl.sql": {"logctl.client.partitioner", "logctl.wire", "logctl.errors", "logctl.extras", *UNITS},
+    "logctl.client": {"logctl", "logctl.tier.names", "logctl.wire", "logctl.security", "logctl.common.errors", *UNITS},
+    "logctl.schemas": {"logctl.common.errors", "logctl.common.extras"},
+    "logctl.sql": {"logctl.client.partitioner", "logctl.wire", "logctl.common.errors", "logctl.common.extras", *UNITS},
     "logctl.mirror": {
-        *("logctl.client", "logctl.tier.names", "logctl.wire", "logctl.errors"),
+        *("logctl.client", "logctl.tier.names", "logctl.wire", "logctl.common.errors"),
         "logctl.security.acl_index",  # which ACLs cover a copy, as an authorizer decides it
         *UNITS,
     },
@@ -95,13 +114,13 @@ ARROWS = {
         *SHARED,
         *UNITS,
     },
-    "logctl.tui": {"logctl.admin", "logctl.client", "logctl.errors", *SECRETS, *UNITS},
+    "logctl.tui": {"logctl.admin", "logctl.client", "logctl.common.errors", *SECRETS, *UNITS},
     # An embedded node starts the engine, and resets it between tests over the protocol.
     "logctl.embedded": {
         *("logctl.engine", "logctl.admin", "logctl.client", "logctl.services", "logctl.tier.names", "logctl.wire"),
         *SHARED,
     },
-    "logctl.pytest_plugin": {"logctl.embedded", "logctl.errors"},
+    "logctl.pytest_plugin": {"logctl.embedded", "logctl.common.errors"},
 }
 
 # Inside a package: each folder, and the sibling folders that it imports.

@@ -21,7 +21,7 @@ import pytest
 from support.command_runner import run_command
 from support.engines import ENGINES, Node, started
 
-from logctl.durations import span_ms
+from logctl.common.durations import span_ms
 from logctl.local import local_nodes
 
 AT_ONCE = {"group.initial.rebalance.delay.ms": "0"}

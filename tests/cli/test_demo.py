@@ -20,7 +20,7 @@ from support.waiting import wait_until
 
 from logctl.cli.local.demo import DemoCluster, demo_cluster, user_folders
 from logctl.cli.local.demo_features import DemoFeatures
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.local import local_nodes
 
 pytestmark = pytest.mark.integration
@@ -148,7 +148,7 @@ def test_every_view_without_a_jvm_gets_rows_and_a_kill_leaves_no_process(tmp_pat
 
 
 def test_a_part_whose_package_is_missing_names_the_package_and_the_others_start(tmp_path: Path, monkeypatch):
-    monkeypatch.setattr("logctl.extras._is_installed", lambda module: module not in ("aiohttp", "duckdb"))
+    monkeypatch.setattr("logctl.common.extras._is_installed", lambda module: module not in ("aiohttp", "duckdb"))
     commands, notices = Mock(closed=threading.Event()), {}
     DemoFeatures(tmp_path, commands, Mock(), Mock(), notices.__setitem__).add()
     assert {view for view, reason in notices.items() if reason} == {"subjects", "queries"}

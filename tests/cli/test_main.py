@@ -14,11 +14,12 @@ import typer
 from cli.conftest import command, environment, run
 from support.scripted import ScriptedCluster, topic_id
 
-from logctl import __version__, errors
+from logctl import __version__
 from logctl.admin.listings.text import neutral, neutral_json, neutral_text
 from logctl.cli import main
 from logctl.cli.shell.exits import Exit, exit_code_for
-from logctl.durations import parse_duration_s, parse_timeout_s
+from logctl.common import errors
+from logctl.common.durations import parse_duration_s, parse_timeout_s
 from logctl.wire.messages.metadata import MetadataResponse, MetadataResponseBroker, MetadataResponseTopic
 
 # -- exit codes --------------------------------------------------------------------------------------------------------

@@ -19,7 +19,7 @@ from logctl.admin.listings.columns import Column
 from logctl.admin.listings.listing import Listing, Nested
 from logctl.admin.listings.schema import schema_of
 from logctl.cli.shell.output import Format, Layout, Progress, laid_out
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 
 
 class Fruit(TypedDict):

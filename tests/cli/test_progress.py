@@ -21,7 +21,7 @@ from logctl.cli.shell.progress import Account
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import OperationFailed, PartialFailure
+from logctl.common.errors import OperationFailed, PartialFailure
 
 
 @pytest.fixture

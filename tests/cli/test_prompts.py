@@ -22,7 +22,7 @@ pytestmark = [pytest.mark.integration, pytest.mark.skipif(sys.platform != "linux
 PROGRAM = """
 import fcntl, signal, sys, termios, threading
 from logctl.cli.shell import confirm, prompts
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 fcntl.ioctl(0, termios.TIOCSCTTY, 0)
 threading.Thread(target=threading.Event().wait, daemon=True).start()
 signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT])

@@ -20,7 +20,7 @@ from logctl.admin.groups.changes import observe_groups, set_offsets
 from logctl.admin.playbooks.facts import observed
 from logctl.admin.runner import Answer, plan_change
 from logctl.client.connections import parse_addresses
-from logctl.errors import Unreachable
+from logctl.common.errors import Unreachable
 from logctl.local import known_folders, local_nodes
 from logctl.tui.control.effects import offset_effect
 

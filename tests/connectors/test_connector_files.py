@@ -6,7 +6,7 @@ import pytest
 
 from logctl.admin.connectors.definitions import read_definitions
 from logctl.admin.connectors.operations import ApplyConnectors
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 CONFIG = {"connector.class": "Sink", "tasks.max": "2", "note": "né", "enabled": "no"}
 FORMS = {

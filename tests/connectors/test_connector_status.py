@@ -12,7 +12,7 @@ from logctl.admin.connectors.status import Connector, Instance, root_cause
 from logctl.admin.connectors.supervision import RestartSchedule
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.client.deadline import Deadline
-from logctl.errors import DeadlineExceeded, OperationFailed
+from logctl.common.errors import DeadlineExceeded, OperationFailed
 
 
 @pytest.mark.parametrize(

@@ -12,8 +12,8 @@ import pytest
 from support.apache import apache_node, classpath, new_apache_node
 from support.ports import free_port
 
+from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, UsageError
 from logctl.engine import apache
-from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, UsageError
 
 
 def script(path: Path, text: str) -> Path:

@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
+from logctl.common.errors import OperationFailed
 from logctl.engine.apache.by_config import start_lock_of
 from logctl.engine.apache.layout import files_of
-from logctl.errors import OperationFailed
 
 
 def log_dir_beside(parent: Path, name: str) -> Path:

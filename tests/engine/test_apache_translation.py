@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from logctl.common.errors import UsageError
 from logctl.engine.apache.translation import for_apache
 from logctl.engine.config.config_file import ConfigFileEntry
-from logctl.errors import UsageError
 
 VOTER = {
     "node.id": "1",

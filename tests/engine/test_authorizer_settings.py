@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
+from logctl.common.errors import UsageError
 from logctl.engine.config.authorizer_settings import STANDARD
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.config.settings import Settings
-from logctl.errors import UsageError
 
 
 def node(class_name: str | None = STANDARD, users: str = "", default: str = "") -> Settings:

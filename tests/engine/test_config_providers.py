@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
+from logctl.common.errors import UsageError
 from logctl.engine.apache.by_config import ByConfig
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.config.settings import Settings
-from logctl.errors import UsageError
 
 CLASSES = "org.apache.kafka.common.config.provider"
 DECLARED = {

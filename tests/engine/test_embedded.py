@@ -19,8 +19,8 @@ from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, C
 from support.ports import free_port
 from support.waiting import wait_until
 
+from logctl.common.errors import LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.embedded import MODES, Node
-from logctl.errors import LogctlError, OperationFailed, Unreachable, UsageError
 
 pytestmark = pytest.mark.integration
 

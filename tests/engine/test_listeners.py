@@ -19,13 +19,13 @@ from support.node import Node
 from support.ports import free_port
 
 from logctl.cli.main import main
+from logctl.common.errors import UsageError
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.config.settings import ListenerAddress, Settings
 from logctl.engine.listeners.peer_access import PeerAccess
 from logctl.engine.listeners.secured_listener import SecuredListener
 from logctl.engine.network.peers import PeerEndpoint, Peers
 from logctl.engine.network.poller import TickLoop
-from logctl.errors import UsageError
 from logctl.security.channel import Access
 from logctl.security.sasl.client import Login
 from logctl.security.secrets import Secret

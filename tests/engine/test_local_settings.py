@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
+from logctl.common.errors import OperationFailed, UsageError
 from logctl.engine.config.local_settings import at_port, entries, new_layout, new_member, with_free_ports
 from logctl.engine.network import port_owner
-from logctl.errors import OperationFailed, UsageError
 from logctl.local import local_cluster
 
 

@@ -9,8 +9,8 @@ from kafka.admin import KafkaAdminClient, NewTopic
 from support.node import Node
 from support.ports import free_port
 
+from logctl.common.errors import OperationFailed
 from logctl.engine.broker.metadata.batches import encode_batch
-from logctl.errors import OperationFailed
 from logctl.wire.records import iter_batches, read_header
 from logctl.wire.stored.feature_level_record import FeatureLevelRecord
 from logctl.wire.stored.framing import UnknownRecord

@@ -5,7 +5,7 @@ from __future__ import annotations
 import io
 import json
 
-from logctl.local.process_log import LINES_PER_SECOND, ProcessLog
+from logctl.common.process_log import LINES_PER_SECOND, ProcessLog
 
 
 def test_an_entry_is_a_line_with_its_time_and_kind() -> None:

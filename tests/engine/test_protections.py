@@ -11,13 +11,13 @@ from support.live_server import Client
 from support.node import running_node
 from support.ports import free_port
 
+from logctl.common.errors import UsageError
 from logctl.engine.config import catalogue
 from logctl.engine.config.authorizer_settings import STANDARD
 from logctl.engine.config.config_file import ConfigFileEntry, read_config
 from logctl.engine.config.protections import PROTECTIONS
 from logctl.engine.config.settings import Settings
 from logctl.engine.network.limits import limits_of
-from logctl.errors import UsageError
 from logctl.security.sasl.jaas import PLAIN_MODULE
 from logctl.wire.messages.api_versions import ApiVersionsRequest
 from logctl.wire.messages.sasl_authenticate import SaslAuthenticateRequest

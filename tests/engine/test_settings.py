@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
+from logctl.common.errors import UsageError
 from logctl.engine.config.catalogue import broker_settings, parse
 from logctl.engine.config.config_file import ConfigFileEntry, read_config
 from logctl.engine.config.settings import Settings
-from logctl.errors import UsageError
 
 
 def settings(**given: str) -> Settings:

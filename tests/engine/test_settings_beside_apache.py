@@ -11,13 +11,13 @@ from typing import Final
 import pytest
 from support.setting_facts import NODE, Fact, as_lines, ask_apache, stored
 
+from logctl.common.errors import UsageError
 from logctl.engine.config import catalogue, dynamic_settings
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.config.settings import Settings
 from logctl.engine.controller import group_configs, metrics_configs, topic_configs
 from logctl.engine.controller.config_types import ConfigType, as_text, normal
 from logctl.engine.controller.topic_configs import Layers, typed_configs
-from logctl.errors import UsageError
 from logctl.wire.errors import WireError
 
 MEANT: Final = (

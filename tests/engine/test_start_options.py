@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from logctl.errors import DeadlineExceeded, OperationFailed, UsageError
-from logctl.files import properties
+from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError
+from logctl.common.files import properties
 from logctl.local import local_cluster, start_options
 from logctl.local.start_options import StartOptions, remembered_if_started
 

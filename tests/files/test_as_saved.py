@@ -13,9 +13,9 @@ from logctl.admin.groups.reset_files import read_positions
 from logctl.admin.state.files import load_state, read_acls
 from logctl.admin.topics.delete_records import read_cuts
 from logctl.admin.topics.elections import read_places
+from logctl.common.errors import UsageError
+from logctl.common.files.text import read_text
 from logctl.engine.config.config_file import read_config
-from logctl.errors import UsageError
-from logctl.files.text import read_text
 
 SAVED: dict[str, Callable[[str], bytes]] = {
     "as it is": str.encode,

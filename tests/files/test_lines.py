@@ -6,8 +6,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from logctl.errors import UsageError
-from logctl.files.lines import Documents, Payloads
+from logctl.common.errors import UsageError
+from logctl.common.files.lines import Documents, Payloads
 
 
 def fed(cutter: Payloads, data: bytes, piece_bytes: int = 1 << 20) -> bytes:

@@ -13,8 +13,8 @@ from support.node import running_node
 
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.cli.record import input as record_input
-from logctl.errors import UsageError
-from logctl.files.sizes import SETTINGS_MAX_BYTES, read_file, read_stream
+from logctl.common.errors import UsageError
+from logctl.common.files.sizes import SETTINGS_MAX_BYTES, read_file, read_stream
 
 LOGIN = "topic list -X security.protocol=SASL_PLAINTEXT -X sasl.mechanism=PLAIN -X sasl.username=ann"
 REASSIGN = "apache kafka-reassign-partitions --bootstrap-server BROKER"
@@ -96,8 +96,8 @@ def test_a_slow_pipe_does_not_use_up_the_timeout(monkeypatch) -> None:
             clock.monotonic = lambda: 1100.0
             return b"text"
 
-    monkeypatch.setattr("logctl.files.input_clock.time", clock := SimpleNamespace(monotonic=lambda: 1000.0))
-    monkeypatch.setattr("logctl.files.input_clock._waited_s", 0.0)
+    monkeypatch.setattr("logctl.common.files.input_clock.time", clock := SimpleNamespace(monotonic=lambda: 1000.0))
+    monkeypatch.setattr("logctl.common.files.input_clock._waited_s", 0.0)
     with open_session(ClusterTarget("127.0.0.1:1"), 30) as session:
         deadlines = session.deadline, session.renewed().deadline
         read_stream(SlowPipe(), "stdin", SETTINGS_MAX_BYTES)

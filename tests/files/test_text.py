@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from logctl.errors import UsageError
-from logctl.files.text import decoded, read_text
+from logctl.common.errors import UsageError
+from logctl.common.files.text import decoded, read_text
 
 TEXT = "name=Müller 😀\nsecond\n"
 

@@ -7,8 +7,8 @@ import pytest
 from logctl.admin.changes.documents import documents_in
 from logctl.admin.contexts.context_file import parse
 from logctl.admin.state.files import declared_in
-from logctl.errors import UsageError
-from logctl.files.yaml_text import compose
+from logctl.common.errors import UsageError
+from logctl.common.files.yaml_text import compose
 
 DOUBLING = "a0: &a0 [x]\n" + "".join(f"a{n + 1}: &a{n + 1} [*a{n}, *a{n}]\n" for n in range(40))
 

@@ -5,10 +5,10 @@ from support.eventually import settles
 from support.identity_provider import CLIENT_SECRET
 from support.real_cluster import running_nodes
 
+from logctl.common.errors import UsageError
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.config.settings import Settings
 from logctl.engine.listeners.secured_listener import SecuredListener
-from logctl.errors import UsageError
 from logctl.wire.messages.create_delegation_token import CreateDelegationTokenRequest
 from logins.conftest import logctl_with, logged_in
 

@@ -11,11 +11,11 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from support.scrape import Scrape, get, scrape
 
-from logctl.errors import Unreachable, UsageError
-from logctl.metrics import endpoint as endpoint_module
-from logctl.metrics.endpoint import MOST_CONNECTIONS, MOST_REQUEST_BYTES, MetricsEndpoint
-from logctl.metrics.exposition import Buckets, Family, render
-from logctl.metrics.process import process_families
+from logctl.common.errors import Unreachable, UsageError
+from logctl.common.metrics import endpoint as endpoint_module
+from logctl.common.metrics.endpoint import MOST_CONNECTIONS, MOST_REQUEST_BYTES, MetricsEndpoint
+from logctl.common.metrics.exposition import Buckets, Family, render
+from logctl.common.metrics.process import process_families
 
 
 def one():

@@ -9,6 +9,7 @@ from types import SimpleNamespace
 import pytest
 from support.scrape import Scrape, get
 
+from logctl.common.metrics.exposition import render
 from logctl.engine.broker.metadata.broker_lifecycle import Stage
 from logctl.engine.broker.quotas.client_quotas import ClientQuotas
 from logctl.engine.broker.request import Peer
@@ -22,7 +23,6 @@ from logctl.engine.monitoring.partition_metrics import of_partitions
 from logctl.engine.monitoring.quorum_metrics import QuorumMetrics
 from logctl.engine.monitoring.request_times import RequestTimes
 from logctl.engine.network.poller import LoopTimes, TickLoop
-from logctl.metrics.exposition import render
 from logctl.wire.stored.partition_change_record import PartitionChangeRecord
 
 SETTINGS = Settings.of([ConfigFileEntry("node.id", "1", ""), ConfigFileEntry("metrics.listener", "127.0.0.1:0", "")])

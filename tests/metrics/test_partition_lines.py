@@ -2,8 +2,8 @@
 
 import random
 
-from logctl.metrics.exposition import Family, render
-from logctl.metrics.partition_lines import PartitionLines
+from logctl.common.metrics.exposition import Family, render
+from logctl.common.metrics.partition_lines import PartitionLines
 
 
 def test_lines_equal_the_rows_for_any_name_and_missing_values():

@@ -13,7 +13,7 @@ from support.ports import free_port
 
 from logctl.client.acl_hosts import RangeSupport
 from logctl.client.deadline import Deadline
-from logctl.errors import AccessDenied
+from logctl.common.errors import AccessDenied
 from logctl.mirror import acl_safeguards, acls, topic_changes
 from logctl.mirror.acls import held_back_acls, read_acls
 from logctl.mirror.control import ControlWriter, create_state_topics

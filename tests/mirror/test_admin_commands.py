@@ -20,7 +20,7 @@ from logctl.admin.mirrors import actions, catch_up
 from logctl.admin.mirrors.backlog import MirrorBacklog, count_backlog
 from logctl.cli.completion.complete import answer
 from logctl.client.deadline import Deadline
-from logctl.errors import Unreachable
+from logctl.common.errors import Unreachable
 
 pytestmark = pytest.mark.integration
 

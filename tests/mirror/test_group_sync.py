@@ -14,7 +14,7 @@ from logctl.client.deadline import Deadline, now_ms
 from logctl.client.producer import ProduceOptions
 from logctl.client.routing import Cluster
 from logctl.client.transactions import TransactionalProducer
-from logctl.errors import DeadlineExceeded
+from logctl.common.errors import DeadlineExceeded
 from logctl.mirror import names
 from logctl.mirror.control import ControlWriter, MirrorPhase, create_state_topics
 from logctl.mirror.definition import MirrorDefinition

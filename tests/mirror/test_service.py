@@ -15,7 +15,7 @@ from support.waiting import wait_until
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.producer import ProduceOptions
 from logctl.client.transactions import TransactionalProducer
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.mirror.control import ControlWriter, MirrorPhase, fence_slots, running_instances
 from logctl.mirror.names import transactional_id
 from logctl.mirror.progress import StopCause

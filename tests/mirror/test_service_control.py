@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import pytest
 
 from logctl.client.deadline import Deadline
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.mirror.control import MirrorControl
 from logctl.mirror.control_json import encode
 from logctl.mirror.definition import MirrorDefinition

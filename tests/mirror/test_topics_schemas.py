@@ -13,7 +13,7 @@ from logctl.admin.mirrors.schemas import SchemaCopier
 from logctl.client.connections import Client
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.mirror.definition import MirrorDefinition
 from logctl.security.http_json import JsonService
 

@@ -11,8 +11,8 @@ import pytest
 from support.java import compile_java, java_command
 
 from logctl.admin.records.console import console_reader
-from logctl.errors import UsageError
-from logctl.files.lines import Payloads
+from logctl.common.errors import UsageError
+from logctl.common.files.lines import Payloads
 from logctl.wire.records import NewRecord
 
 pytestmark = pytest.mark.java

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from support.java import compile_java, java_command
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.security.sasl import jaas
 
 pytestmark = pytest.mark.java

@@ -10,7 +10,7 @@ from random import Random
 import pytest
 from support.java import JavaProgram, compile_java
 
-from logctl.files import java_patterns
+from logctl.common.files import java_patterns
 
 PARTS = (
     "a", ".*", "|", "(?i)", "(?-i)", r"\w+", r"\d", r"\p{Alnum}*", r"\P{Alpha}", r"\p{Punct}", r"\pL+", r"\p{IsNd}",

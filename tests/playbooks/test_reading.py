@@ -9,7 +9,7 @@ from logctl.admin.playbooks.fields import InvalidPlaybook
 from logctl.admin.playbooks.model import ChangeAct, CheckAct, LoopAct, Playbook
 from logctl.admin.playbooks.parameters import values_of
 from logctl.admin.playbooks.reader import read_playbook
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 HEAD = "name: a\ndescription: For a test.\n"
 

@@ -15,7 +15,7 @@ from support.node import running_node
 from logctl.admin.changes.cluster_lock import only_run_on
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.admin.playbooks.group_lock import held_by_group
-from logctl.errors import Declined
+from logctl.common.errors import Declined
 
 pytestmark = pytest.mark.integration
 

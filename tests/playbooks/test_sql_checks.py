@@ -14,7 +14,7 @@ from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.admin.playbooks.expressions import template
 from logctl.admin.playbooks.reader import read_playbook
 from logctl.admin.playbooks.sql_check import question_rows, read_question
-from logctl.errors import Cancelled, UsageError
+from logctl.common.errors import Cancelled, UsageError
 
 HEAD = "name: trial\ndescription: For a test.\nparameters:\n  who: {type: text, description: A name., default: x}\n"
 ORDERS = b'{"customer": "alice", "amount": 3}\n{"customer": "o\'neil", "amount": 5}\n'

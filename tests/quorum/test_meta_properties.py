@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from logctl.common.errors import UsageError
 from logctl.engine.broker.metadata.snapshots import decode_snapshot
 from logctl.engine.log.disk import RealDisk
 from logctl.engine.storage.meta_properties import (
@@ -19,7 +20,6 @@ from logctl.engine.storage.meta_properties import (
     read_identity,
     write_identity,
 )
-from logctl.errors import UsageError
 from logctl.wire.primitives import uuid_from_text
 
 CLUSTER = "AAAAAAAAQACAAAAAAAAAAQ"

@@ -12,6 +12,7 @@ import pytest
 from support.controller import numbered_id
 from support.metadata import OneNode, running
 
+from logctl.common.errors import OperationFailed
 from logctl.engine.broker.metadata.batches import ControlRecord, decode_batches, encode_batch, encode_control_batch
 from logctl.engine.broker.metadata.snapshot_policy import Options, SnapshotTask
 from logctl.engine.broker.metadata.snapshots import OffsetAndEpoch, decode_snapshot, encode_snapshot
@@ -21,7 +22,6 @@ from logctl.engine.controller.replay import apply
 from logctl.engine.controller.topics import delete_topics
 from logctl.engine.controller.versions import record_version
 from logctl.engine.log.disk import DiskFault
-from logctl.errors import OperationFailed
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 from logctl.wire.messages.delete_topics import DeleteTopicsRequest

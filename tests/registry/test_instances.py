@@ -26,7 +26,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.group_member import ClassicMembership, GroupMember
 from logctl.client.routing import Cluster
 from logctl.client.topic_table import TableOutdated, TableReader, TableWriter
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 pytestmark = pytest.mark.integration
 

@@ -9,7 +9,7 @@ from support.command_runner import run_command
 
 from logctl.admin.contexts.contexts import load, path
 from logctl.admin.contexts.inventory import RemoteHost, hosts_of, inventory, jump_host, select
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 WHOLE = """
 current: prod

@@ -17,7 +17,7 @@ from logctl.admin.contexts.target import refuse_to_ask
 from logctl.admin.remote.events import RemoteDone, RemoteFailed, RemoteOutput, RemoteProgress
 from logctl.admin.remote.known_hosts import KnownHosts
 from logctl.admin.remote.nodes import RemoteNodes
-from logctl.errors import (
+from logctl.common.errors import (
     AccessDenied,
     Cancelled,
     DeadlineExceeded,

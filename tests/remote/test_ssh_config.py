@@ -13,7 +13,7 @@ from logctl.admin.contexts.target import refuse_to_ask
 from logctl.admin.remote.events import RemoteDone
 from logctl.admin.remote.known_hosts import KnownHosts
 from logctl.admin.remote.nodes import RemoteNodes
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 
 @pytest.fixture

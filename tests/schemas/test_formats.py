@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.schemas.compatibility import LEVELS, incompatibilities
 from logctl.schemas.formats import InvalidSchema, MissingLibrary, parse
 

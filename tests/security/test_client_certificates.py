@@ -11,7 +11,7 @@ from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import Encoding
 from cryptography.x509.oid import NameOID
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.security.distinguished_name import subject
 from logctl.security.principal_rules import PrincipalRules
 

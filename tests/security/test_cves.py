@@ -11,10 +11,10 @@ from support.node import running_node
 from logctl.admin.access.users import salted_password
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
+from logctl.common.errors import DeadlineExceeded, UsageError
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.config.settings import Settings
 from logctl.engine.controller.scram_credentials import stored
-from logctl.errors import DeadlineExceeded, UsageError
 from logctl.security.sasl.client import Login
 from logctl.security.sasl.login_session import Authenticated, PlainServer
 from logctl.security.sasl.scram import fresh_nonce

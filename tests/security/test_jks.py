@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 from support.certificates import Authority
 
+from logctl.common.errors import UsageError
 from logctl.engine.apache import java
-from logctl.errors import UsageError
 from logctl.security.secrets import Secret
 from logctl.security.tls import Store, TlsSettings, client_contexts, server_context
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.security.sasl.kerberos_rules import KerberosRules
 
 

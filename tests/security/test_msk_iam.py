@@ -9,7 +9,7 @@ from threading import Thread
 import pytest
 
 from logctl.admin.contexts.properties import parse_properties
-from logctl.errors import AccessDenied
+from logctl.common.errors import AccessDenied
 
 BROKER = "boot-abc.c1.kafka-serverless.eu-west-1.amazonaws.com"
 ROLE = {"AccessKeyId": "OF_ROLE", "SecretAccessKey": "x", "Token": "a+b/c=", "Expiration": "2100-01-01T00:00:00Z"}

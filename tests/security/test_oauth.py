@@ -16,7 +16,7 @@ from support.eventually import settles
 from support.identity_provider import AUDIENCE, CLIENT_SECRET, ISSUER, identity_provider
 
 from logctl.admin.contexts.properties import assemble, from_file, parse_properties
-from logctl.errors import AccessDenied, LogctlError, Unreachable, UsageError
+from logctl.common.errors import AccessDenied, LogctlError, Unreachable, UsageError
 from logctl.security.sasl.jwks import ProviderKeys
 from logctl.security.sasl.login_session import LoginFailed, LoginRules, LoginSession
 from logctl.security.sasl.oauth import OAuthLogin, from_command, from_endpoint

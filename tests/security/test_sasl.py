@@ -7,7 +7,7 @@ import base64
 import pytest
 from scramp import ScramMechanism
 
-from logctl.errors import AccessDenied, UsageError
+from logctl.common.errors import AccessDenied, UsageError
 from logctl.security.sasl.client import Login, check_mechanism
 from logctl.security.sasl.scram import ScramDialogue
 from logctl.security.secrets import Secret

@@ -8,7 +8,7 @@ import pytest
 from scramp import ScramMechanism
 from support.scripted import response_frame
 
-from logctl.errors import AccessDenied, LogctlError, UsageError
+from logctl.common.errors import AccessDenied, LogctlError, UsageError
 from logctl.security.sasl.client import Login
 from logctl.security.sasl.exchange import SaslExchange
 from logctl.security.secrets import Secret

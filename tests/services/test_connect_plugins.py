@@ -13,7 +13,7 @@ import pytest
 from support.command_runner import CommandResult, run_command
 from support.connect_plugins import worker_environment
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.local import services
 from logctl.services.connect.archives import unpack
 from logctl.services.connect.worker import PLUGINS_FILE

@@ -9,7 +9,7 @@ import trustme
 
 from logctl.admin.contexts.java_properties import java_properties
 from logctl.admin.contexts.target import ClusterTarget, approach, refuse_to_ask
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.security.sasl import jaas
 from logctl.services.connect.plugins import InstalledPlugin, PluginSource
 from logctl.services.connect.settings import check_listeners, with_listener, worker_identity, worker_properties

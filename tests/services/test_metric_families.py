@@ -8,7 +8,7 @@ import pytest
 from support.command_runner import run_command
 from support.scrape import Scrape
 
-from logctl.metrics.exposition import render
+from logctl.common.metrics.exposition import render
 from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause
 from logctl.services.connect.metrics import ConnectMetrics
 from logctl.services.jvm_state import SupervisedJvm

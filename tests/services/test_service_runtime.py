@@ -35,10 +35,10 @@ from support.waiting import wait_until
 from logctl.admin.contexts.session import open_session
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.cli.service import background
-from logctl.errors import DeadlineExceeded, UsageError
-from logctl.extras import require_packages
+from logctl.common.detached import Announcer, Detached
+from logctl.common.errors import DeadlineExceeded, UsageError
+from logctl.common.extras import require_packages
 from logctl.local import services
-from logctl.local.detached import Announcer, Detached
 from logctl.services.connect.topic_watch import TopicWatch
 from logctl.services.log_file import ServiceLogFile
 

@@ -18,7 +18,7 @@ from logctl.cli.shell import output
 from logctl.cli.shell.output import Format, Layout
 from logctl.cli.sql.result_output import result_writer
 from logctl.cli.sql.statement_runner import progress_line
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 from logctl.sql.continuous.plan import SqlColumn
 
 LONG = "12345678901234567890123456.780"

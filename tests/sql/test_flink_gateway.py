@@ -16,7 +16,7 @@ from logctl.admin.sql.flink_gateway import FlinkSession
 from logctl.admin.sql.flink_inputs import flink_connection
 from logctl.admin.sql.flink_jobs import FlinkJob, ask, list_jobs
 from logctl.client.deadline import Deadline
-from logctl.errors import DeadlineExceeded, OperationFailed, Unreachable, UsageError
+from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable, UsageError
 from logctl.security.http_json import JsonService
 
 Result = Callable[[int], tuple[int, Any]]

@@ -28,7 +28,7 @@ from logctl.admin.sql.flink_inputs import topic_ranges
 from logctl.admin.sql.statements import prepare
 from logctl.client.chunk_reader import ChunkReader
 from logctl.client.deadline import Deadline
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 
 pytestmark = [pytest.mark.java, pytest.mark.timeout(900)]  # the first test also waits for a cold JVM
 

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.security.sasl import jaas
 from logctl.sql.continuous.plan import QueryPlan, SqlColumn, SqlRelation
 from logctl.sql.flink.connection import FlinkConnection

@@ -12,7 +12,7 @@ import pytest
 from support.sql_records import chunk_of, decoded, encoded, relation_of
 
 from logctl.client.partitioner import partition_for
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.sql.database import open_database
 from logctl.sql.formats.decoding import RowDecoder, UnreadableRecords
 from logctl.sql.formats.encoding import RowEncoder, topic_partition

@@ -17,8 +17,8 @@ from support.sql_statements import SqlOperator
 from logctl.admin.sql.answer import SqlOptions
 from logctl.admin.sql.statements import prepare
 from logctl.client.partitioner import partition_for
+from logctl.common.errors import UsageError
 from logctl.embedded import Node
-from logctl.errors import UsageError
 
 pytestmark = pytest.mark.integration
 

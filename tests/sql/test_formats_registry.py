@@ -20,7 +20,7 @@ from support.sql_records import decoded, encoded, relation_of
 from logctl.admin.contexts.session import open_session
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.sql.registry_schemas import registry_schemas
-from logctl.errors import OperationFailed, Unreachable
+from logctl.common.errors import OperationFailed, Unreachable
 from logctl.schemas.formats import parse
 from logctl.sql.database import open_database
 from logctl.sql.formats.decoding import UnreadableRecords

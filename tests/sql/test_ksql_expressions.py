@@ -15,7 +15,7 @@ import duckdb
 import pytest
 from support.ksql import RELATIONS, plan
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.sql.database import open_database, quote_name
 from logctl.sql.ksql.functions import FUNCTIONS
 from logctl.sql.ksql.type_rules import decimal_digits

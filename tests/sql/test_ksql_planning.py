@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from support.ksql import RELATIONS, declare, plan, sink_columns
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.sql.ksql.parsing import parse_statement
 from logctl.sql.ksql.planning import declared_relation, plan_query, values_query
 from logctl.sql.ksql.script import lexemes, split_statements

@@ -9,7 +9,7 @@ import duckdb
 import pytest
 from support.ksql import RELATIONS, declare
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.sql.continuous.plan import SqlColumn, SqlRelation
 from logctl.sql.ksql import statements as s
 from logctl.sql.ksql.parsing import MAX_STATEMENT_CHARACTERS, parse_statement

@@ -17,8 +17,8 @@ from support.registry import running_registry
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.admin.sql.answer import SqlOptions
 from logctl.admin.sql.question import ask
+from logctl.common.errors import OperationFailed
 from logctl.embedded import Node
-from logctl.errors import OperationFailed
 from logctl.schemas.formats import parse
 from logctl.sql.continuous.plan import SqlColumn, SqlRelation
 

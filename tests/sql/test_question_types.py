@@ -10,7 +10,7 @@ from decimal import Decimal
 import numpy as np
 import pytest
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.sql.arrow import PulledStream
 from logctl.sql.database import open_database
 from logctl.sql.questions.field_sql import rows_with_long_numbers

@@ -21,8 +21,8 @@ from support.registry import running_registry
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.admin.sql.answer import SqlOptions
 from logctl.admin.sql.question import ask, columns_of
+from logctl.common.errors import Cancelled, OperationFailed, UsageError
 from logctl.embedded import Node
-from logctl.errors import Cancelled, OperationFailed, UsageError
 
 pytestmark = pytest.mark.integration
 

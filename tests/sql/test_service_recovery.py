@@ -21,7 +21,7 @@ from logctl.client.group_member import ClassicMembership, GroupMember
 from logctl.client.positions import ranges
 from logctl.client.transaction_errors import CommitUnknown, ProducerFenced
 from logctl.client.transactions import TransactionalProducer
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.services.sql.chains import QueryChains
 from logctl.services.sql.commits import QueryCommitter
 from logctl.services.sql.inputs import StepLimits

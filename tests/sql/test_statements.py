@@ -22,8 +22,8 @@ from logctl.admin.sql.answer import SqlOptions
 from logctl.admin.sql.definition_rules import DefinitionEdit, apply_edit
 from logctl.admin.sql.statements import prepare
 from logctl.client.election import GroupElection
+from logctl.common.errors import LogctlError, OperationFailed
 from logctl.embedded import Node
-from logctl.errors import LogctlError, OperationFailed
 from logctl.sql.continuous.plan import SqlRelation
 from logctl.sql.definitions import DEFINITIONS_TOPIC, plan_of
 from logctl.sql.status import ELECTION_GROUP

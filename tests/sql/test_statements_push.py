@@ -12,8 +12,8 @@ from support.waiting import wait_until
 from logctl.admin.sql import push
 from logctl.admin.sql.answer import SqlAnswer, SqlOptions
 from logctl.admin.sql.statements import prepare
+from logctl.common.errors import OperationFailed
 from logctl.embedded import Node
-from logctl.errors import OperationFailed
 
 pytestmark = pytest.mark.integration
 

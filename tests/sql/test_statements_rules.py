@@ -14,7 +14,7 @@ from logctl.admin.causes.queries import findings_of_queries, query_causes
 from logctl.admin.sql.definition_rules import DefinitionEdit, apply_edit, find_cycle
 from logctl.admin.sql.new_queries import new_query_id
 from logctl.admin.sql.query_reads import service_condition
-from logctl.errors import OperationFailed, StalePlan
+from logctl.common.errors import OperationFailed, StalePlan
 from logctl.sql.continuous.plan import SqlColumn, SqlRelation
 from logctl.sql.definitions import QueryDefinition, SqlDefinitions, query_record, relation_record
 from logctl.sql.status import QueryStatus

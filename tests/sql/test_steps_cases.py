@@ -7,7 +7,7 @@ import pytest
 from support.sql_oracle import OracleEvent
 from support.sql_steps import SteppedQuery, plan_of_text
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.sql.continuous import keyed_state
 from logctl.sql.continuous.pipeline import QueryPipeline
 from logctl.sql.continuous.plan import TimeWindow

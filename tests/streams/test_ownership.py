@@ -7,7 +7,7 @@ import pytest
 from logctl.admin.streams.applications import StreamsApplication
 from logctl.admin.streams.ownership import GroupEvidence, Ownership, TopicOwner, possible_ids, role_of
 from logctl.admin.streams.reset import choose_topics
-from logctl.errors import AccessDenied, OperationFailed
+from logctl.common.errors import AccessDenied, OperationFailed
 
 BY_STREAMS = {"message.timestamp.type": "CreateTime"}
 

@@ -13,8 +13,8 @@ from support.class_archive import archive_of
 from support.ports import free_port
 from support.several import several_up
 
+from logctl.common.errors import LogctlError
 from logctl.engine import apache
-from logctl.errors import LogctlError
 
 HEAP = "512m"
 QUICK_FLAGS = (

@@ -16,7 +16,7 @@ from support.stream_libraries import connect_jars
 from support.waiting import wait_until
 
 from logctl.client.deadline import Deadline
-from logctl.errors import Unreachable
+from logctl.common.errors import Unreachable
 from logctl.security.http_json import JsonService
 
 PATIENCE_S: Final = 180

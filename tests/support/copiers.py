@@ -15,7 +15,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.link import Address, Call
 from logctl.client.positions import TopicPartition, ranges
 from logctl.client.routing import Cluster
-from logctl.errors import Unreachable
+from logctl.common.errors import Unreachable
 from logctl.mirror.control import create_state_topics
 from logctl.mirror.definition import MirroredTopic
 from logctl.mirror.names import transactional_id

@@ -16,7 +16,7 @@ from logctl.admin.changes import snapshot as observe
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State, Wants
 from logctl.client.deadline import Deadline
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 painted: dict[str, State] = {}
 faults: dict[str, LogctlError | Callable[[], None]] = {}

@@ -26,7 +26,7 @@ import pytest
 
 from logctl.admin.sql.flink_gateway import FlinkSession
 from logctl.client.deadline import Deadline
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.jvm import flink_jars, jdk
 from logctl.security.http_json import JsonService
 

@@ -16,7 +16,7 @@ from typing import Final
 
 import pytest
 
-from logctl import folders
+from logctl.common import folders
 from logctl.engine import apache
 from logctl.jvm.kafka_jars import LOG4J
 

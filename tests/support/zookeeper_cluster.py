@@ -17,8 +17,8 @@ import pytest
 from support.apache import QUICK_FLAGS
 from support.waiting import wait_until
 
-from logctl import folders
 from logctl.admin.contexts.session import ClusterTarget, open_session
+from logctl.common import folders
 from logctl.engine import apache
 
 RELEASE: Final = os.environ.get("ZOOKEEPER_KAFKA", "3.9.1")

@@ -16,7 +16,7 @@ from cryptography.hazmat.primitives.asymmetric import rsa
 from support.ports import free_port
 from support.scripted_bucket import BucketRequest, Response, error, scripted_bucket
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.security.secrets import looks_secret
 from logctl.tier import cloud_store, names
 from logctl.tier.cloud_clients import BucketClients

@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from logctl import extras
+from logctl.common import extras
+from logctl.common.errors import UsageError
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.config.settings import Settings
-from logctl.errors import UsageError
 from logctl.tier import names
 from logctl.tier.credentials import StoreCredentials
 from logctl.tier.location import open_store, url_in, url_of

@@ -15,7 +15,7 @@ from logctl.admin.tier.restore_batches import RestoredBatches
 from logctl.admin.tier.restore_selection import PartitionSelection, select_records
 from logctl.admin.tier.store_access import open_named_store
 from logctl.admin.tier.verify_segment import check_segment
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 from logctl.tier.folder_store import FolderStore
 from logctl.tier.objects import INDEXES, LOG, MANIFEST, IndexKind
 from logctl.tier.segment import RemoteSegment

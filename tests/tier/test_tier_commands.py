@@ -24,7 +24,7 @@ from support.waiting import wait_until
 
 from logctl.admin.topics import tier_status
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied
+from logctl.common.errors import AccessDenied
 
 pytestmark = pytest.mark.integration
 METADATA = "__remote_log_metadata"

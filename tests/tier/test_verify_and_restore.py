@@ -38,7 +38,7 @@ from logctl.admin.tier import restore_run, store_contents
 from logctl.admin.tier.restore_writer import PartitionAppender
 from logctl.admin.tier.store_access import reported_url
 from logctl.admin.topics import tier_metadata
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 from logctl.tier.objects import MANIFEST, key_of
 from logctl.tier.store import ObjectStore
 from logctl.wire import records

@@ -7,7 +7,7 @@ from support.command_runner import run_command
 from support.dashboard import dashboard
 from support.node import running_node
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.tui.screens.configs import entity_of
 
 pytestmark = pytest.mark.integration

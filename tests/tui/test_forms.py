@@ -6,7 +6,7 @@ import pytest
 
 from logctl.admin.changes.registry import changes, find
 from logctl.client.routing import refusal
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.security.secrets import Secret
 from logctl.tui.dialogs.panel import command_lines, error_text
 from logctl.tui.forms.fields import (

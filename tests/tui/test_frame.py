@@ -7,7 +7,7 @@ from support.pictures import replayed
 from support.waiting import wait_until
 
 from logctl.admin.contexts.target import ClusterTarget, approach
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.tui.control.commands import completions, parsed
 from logctl.tui.control.global_actions import ACTIONS
 from logctl.tui.data.cluster import ShownCluster

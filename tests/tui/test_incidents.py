@@ -17,7 +17,7 @@ from support.scram_node import scram_node
 from logctl.admin.contexts.session import open_session
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.records.produce_rate import ProduceMeter
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.local import local_nodes
 
 pytestmark = pytest.mark.integration

@@ -10,7 +10,7 @@ from support.dashboard import dashboard
 from support.filled_topics import fill
 from support.node import running_node
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.tui.records.record_address import parse_address
 
 pytestmark = pytest.mark.integration

@@ -7,7 +7,7 @@ from rich.cells import cell_len
 
 from logctl.admin.listings.text import neutral
 from logctl.admin.records.produce_rate import ProduceMeter
-from logctl.errors import AccessDenied, Unreachable
+from logctl.common.errors import AccessDenied, Unreachable
 from logctl.tui.data.cluster_state import plain_cause, shown_causes
 from logctl.tui.data.collect import Reading, ReadItems
 from logctl.tui.data.sources import HEALTH, LAG, PRODUCE_RATE

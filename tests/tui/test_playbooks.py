@@ -7,7 +7,7 @@ from support.command_runner import run_command
 from support.dashboard import dashboard
 from support.node import running_node
 
-from logctl.folders import config_home
+from logctl.common.folders import config_home
 
 pytestmark = pytest.mark.integration
 

@@ -12,7 +12,7 @@ from support.dashboard import Dashboard
 from support.waiting import wait_until
 
 from logctl.admin.nodes.health import PartitionCounts
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 from logctl.security.secrets import Secret
 from logctl.tui.data.collect import PolledSource, Reading, ReadItems
 from logctl.tui.recordings.player import RecordingPlayer

@@ -12,7 +12,7 @@ from textual.app import App
 
 from logctl.admin.listings.columns import count, plain, size
 from logctl.admin.listings.text import neutral
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.tui.widgets.columns import aligned, all_listed, fitted
 from logctl.tui.widgets.filters import keep
 from logctl.tui.widgets.table import ItemTable

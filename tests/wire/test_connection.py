@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from support.scripted import response_frame
 
-from logctl.errors import LogctlError, OperationFailed, Unreachable
+from logctl.common.errors import LogctlError, OperationFailed, Unreachable
 from logctl.wire import errors
 from logctl.wire.api import API, API_VERSIONS, Api
 from logctl.wire.connection import ClientConversation, CorrelatedResponse, NotOffered

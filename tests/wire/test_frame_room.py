@@ -8,7 +8,7 @@ from random import Random
 
 import pytest
 
-from logctl.errors import Unreachable
+from logctl.common.errors import Unreachable
 from logctl.wire.connection import FrameRoom
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
     from logctl.client.deadline import Deadline

@@ -14,7 +14,7 @@ from logctl.admin.access.acl_rules import (
     word_from,
 )
 from logctl.admin.access.acls import Grant, RevokeRules
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.wire.addresses import java_spelling
 
 Names = Sequence[str]

@@ -25,7 +25,7 @@ from logctl.admin.access.acl_rules import (
     word_of,
 )
 from logctl.client.acl_hosts import needs_parsing
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.security.acl import need_of
 from logctl.security.acl_index import AclIndex, AclQuestion
 from logctl.wire.access_control import AccessControlEntry, AclOperation, AclPermission, AclResource

@@ -11,7 +11,7 @@ import json
 from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.security.acl import CLUSTER_NAME as CLUSTER_NAME
 from logctl.security.acl import AclOperation as _Operation
 from logctl.security.acl import AclResource as _Resource

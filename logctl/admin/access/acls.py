@@ -20,7 +20,7 @@ from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
 from logctl.client.names import or_near
 from logctl.client.routing import Cluster, refusal
-from logctl.errors import LogctlError, OperationFailed, UsageError
+from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
 
 EVERY: Final = Resource("acl", "*")

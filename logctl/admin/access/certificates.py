@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Annotated, Final, NamedTuple, TypedDict
 
 from logctl.admin.listings.columns import USEFUL, Column, moment, plain
 from logctl.admin.listings.listing import Listing
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.security.authority import FoundCertificate

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
-from logctl.errors import UsageError
-from logctl.files.properties import read
+from logctl.common.errors import UsageError
+from logctl.common.files.properties import read
 from logctl.security.sasl.jaas import parse
 from logctl.security.secret_sources import is_reference, resolve_nonempty
 from logctl.security.secrets import Secret

@@ -12,7 +12,7 @@ from typing import NamedTuple
 from logctl.admin.access.quotas import LIMITS, Quota, Subject
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster, refusal
-from logctl.errors import LogctlError, UsageError
+from logctl.common.errors import LogctlError, UsageError
 from logctl.security.quotas import IP, Names, address, client, matches, normalized
 from logctl.wire.addresses import network_of
 

@@ -15,12 +15,12 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
-from logctl.amounts import is_small_rate, size_factor, small_rate_warning
 from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
 from logctl.client.names import near_names, or_near
 from logctl.client.routing import Cluster, refusal
-from logctl.errors import LogctlError, OperationFailed, UsageError
+from logctl.common.amounts import is_small_rate, size_factor, small_rate_warning
+from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.security.quotas import normalized, user_of
 from logctl.wire import errors
 

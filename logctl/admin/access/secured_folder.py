@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
 
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 from logctl.local import local_nodes
 from logctl.local.start_options import load
 from logctl.security.node_principal import NODE_PRINCIPAL, NODE_RULE

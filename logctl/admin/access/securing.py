@@ -30,7 +30,7 @@ from logctl.admin.nodes.restart import RestartNodes, RestartRequest
 from logctl.client.configs import Entity, describe_each
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import Declined, OperationFailed, UsageError
+from logctl.common.errors import Declined, OperationFailed, UsageError
 from logctl.local import start_options
 
 if TYPE_CHECKING:

@@ -19,8 +19,8 @@ from logctl.admin.listings.units import duration_text
 from logctl.client.capabilities import need
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster, refusal
-from logctl.errors import OperationFailed, UsageError
-from logctl.files.text import reason
+from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.files.text import reason
 from logctl.local import local_nodes
 from logctl.security.sasl import jaas
 from logctl.wire import errors

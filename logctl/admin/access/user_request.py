@@ -14,8 +14,8 @@ from logctl.admin.access.users import (
     refuse_unreadable,
     typed_password,
 )
-from logctl.files.input_clock import waiting_for_input
-from logctl.files.sizes import SETTINGS_MAX_BYTES
+from logctl.common.files.input_clock import waiting_for_input
+from logctl.common.files.sizes import SETTINGS_MAX_BYTES
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -46,7 +46,7 @@ class UserRequest(NamedTuple):
         return (CreateUser if self.is_new else AlterUser)(self.name, credential)
 
     def _found(self, session: Session) -> Secret | str:
-        from logctl.files.text import read_text
+        from logctl.common.files.text import read_text
 
         if self.password == ASK:
             return typed_password(session.front_end.ask_new(f"password of user {self.name}"))

@@ -19,7 +19,7 @@ from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
 from logctl.client.names import near_names
 from logctl.client.routing import Cluster, refusal
-from logctl.errors import LogctlError, OperationFailed, UsageError
+from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.security.node_principal import NODE_USER
 from logctl.security.secret_sources import is_reference
 from logctl.security.secrets import Secret as Secret

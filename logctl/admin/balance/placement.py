@@ -13,7 +13,7 @@ from typing import Final
 
 from logctl.admin.balance.layout import ReplicaLayout, Replicas, added, substituted
 from logctl.admin.wording import counted
-from logctl.errors import Declined
+from logctl.common.errors import Declined
 
 _LIGHT_SHARE: Final = 20
 """A partition is light when it has less than the average weight divided by this."""

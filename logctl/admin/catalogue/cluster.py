@@ -178,8 +178,8 @@ def health(
     from logctl.admin.causes.remedy_flags import with_target_flags
     from logctl.admin.causes.services import HealthWithServices
     from logctl.admin.nodes.checks import HealthThresholds
-    from logctl.durations import parse_duration_s
-    from logctl.errors import UsageError
+    from logctl.common.durations import parse_duration_s
+    from logctl.common.errors import UsageError
 
     if not 0 < full <= 100:
         raise UsageError(f"--full {full}: expected a percentage from 1 to 100")
@@ -202,7 +202,7 @@ def _until_healthy(monitor: HealthWithServices, session: Session) -> HealthRepor
     """Repeat the checks until the cluster is healthy or time is up, also while the cluster is unreachable."""
     from logctl.admin.nodes.health import was_cut_short
     from logctl.client.deadline import Backoff
-    from logctl.errors import DeadlineExceeded, Unreachable
+    from logctl.common.errors import DeadlineExceeded, Unreachable
 
     backoff = Backoff()
     report: HealthReport | None = None
@@ -307,7 +307,7 @@ def api_versions(
     Replaces kafka-broker-api-versions.
     """
     from logctl.client.capabilities import ask_each, compared, served
-    from logctl.errors import OperationFailed
+    from logctl.common.errors import OperationFailed
 
     metadata = session.cluster.refresh(session.deadline)
     for broker in brokers:

@@ -21,7 +21,7 @@ from logctl.admin.configs.listing import (
     side_item,
 )
 from logctl.admin.listings.listing import View
-from logctl.errors import LogctlError, OperationFailed, UsageError
+from logctl.common.errors import LogctlError, OperationFailed, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Unresolved

@@ -23,7 +23,7 @@ from logctl.admin.connectors.listing import (
     offset_item,
 )
 from logctl.admin.listings.listing import View
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved

@@ -13,7 +13,7 @@ from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import View
 from logctl.admin.topics.logdir_listing import DESCRIBED, LISTED, held, listed, place
-from logctl.errors import LogctlError, UsageError
+from logctl.common.errors import LogctlError, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation

@@ -18,7 +18,7 @@ from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import View
 from logctl.admin.nodes.listing import DESCRIBED, LISTED, described, ids, listed
 from logctl.admin.remote.drift_listing import DRIFT
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved

@@ -22,7 +22,7 @@ from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import View
 from logctl.admin.moves import move_listing
 from logctl.admin.topics.partition_listing import LISTED, ListedPartition, is_meant, items_of
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
@@ -162,7 +162,7 @@ def elect(
     """
     from logctl.admin.topics.elections import Elect, ElectionType, read_places
     from logctl.admin.topics.partitions import parse_places
-    from logctl.files.text import read_text, source_name
+    from logctl.common.files.text import read_text, source_name
 
     if preferred == unclean:
         raise UsageError("choose one election type: --preferred or --unclean")
@@ -201,7 +201,7 @@ def move(
     from logctl.admin.moves.move_partitions import MovePartitions, parse_brokers
     from logctl.admin.moves.reassignment_files import read_targets
     from logctl.admin.topics.partitions import parse_places
-    from logctl.files.text import read_text, source_name
+    from logctl.common.files.text import read_text, source_name
 
     pace = pace_or_default(throttle, batch, per_broker, allow)
     if reassignment_json_file is not None:

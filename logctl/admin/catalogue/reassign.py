@@ -22,7 +22,7 @@ from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import ReadOutcome, View
 from logctl.admin.moves.move_listing import PROGRESS, RUNS, THROTTLES
 from logctl.admin.moves.plan_listing import PLANNED
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved

@@ -10,7 +10,7 @@ from logctl.admin.catalogue.topic_arguments import PartitionNumbers, TopicPatter
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.listings.columns import USEFUL, Column, moment, plain
 from logctl.admin.listings.listing import Listing, OfCluster, View
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

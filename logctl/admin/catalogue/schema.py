@@ -11,7 +11,7 @@ from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import View
 from logctl.admin.schemas.listing import CHECKED, DIFF, EXPORTED, SCHEMAS, SETTINGS, SUBJECTS, ListedSubject
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved

@@ -13,7 +13,7 @@ from logctl.admin.listings.listing import View
 from logctl.admin.tier.listing import TIERS, ListedTier
 from logctl.admin.tier.restore_listing import STORED_TOPICS
 from logctl.admin.tier.verify_listing import VERIFIED_TIERS
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved

@@ -11,7 +11,7 @@ from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import View
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation
@@ -123,7 +123,7 @@ def expire(
 
 def _period_ms(text: str | None) -> int:
     from logctl.admin.access.tokens import UNSET_MS
-    from logctl.durations import span_ms
+    from logctl.common.durations import span_ms
 
     if text is None:
         return UNSET_MS

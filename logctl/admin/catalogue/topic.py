@@ -35,7 +35,7 @@ from logctl.admin.topics.listing import (
     with_faults,
     with_moves,
 )
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
@@ -43,7 +43,7 @@ if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.admin.nodes.health import ClusterView
     from logctl.admin.topics.topics import TopicSelection
-    from logctl.errors import LogctlError
+    from logctl.common.errors import LogctlError
 
 Topics = Annotated[tuple[str, ...], Argument("The names of the topics.", "TOPIC", also=("--topic",))]
 TopicName = Annotated[str, Argument("The topic's name.", "TOPIC", also=("--topic",))]
@@ -417,7 +417,7 @@ def trim(
     """
     from logctl.admin.topics.delete_records import TrimAsListed, TrimBefore, cut_of, read_cuts
     from logctl.admin.topics.partitions import parse_places
-    from logctl.files.text import read_text, source_name
+    from logctl.common.files.text import read_text, source_name
 
     if (before_offset is not None, before is not None, to_latest, offset_json_file is not None).count(True) != 1:
         raise UsageError(

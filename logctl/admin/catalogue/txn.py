@@ -23,8 +23,8 @@ from logctl.admin.transactions.listing import (
     producer_item,
     since_ms,
 )
-from logctl.durations import parse_duration_s
-from logctl.errors import LogctlError, UsageError
+from logctl.common.durations import parse_duration_s
+from logctl.common.errors import LogctlError, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation

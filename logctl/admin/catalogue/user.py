@@ -10,7 +10,7 @@ from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import View
-from logctl.errors import LogctlError, OperationFailed
+from logctl.common.errors import LogctlError, OperationFailed
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved

@@ -21,7 +21,7 @@ from logctl.admin.nodes.checks import HealthFinding, Severity
 from logctl.admin.nodes.damage import LogDirFault
 from logctl.admin.nodes.health import ClusterView, missing, unanswered
 from logctl.admin.wording import listed
-from logctl.errors import AccessDenied
+from logctl.common.errors import AccessDenied
 
 _NOT_EFFECTS: Final = ("quorum-voters", "no-preferred-leader")
 

@@ -18,7 +18,7 @@ from logctl.admin.nodes.checks import HealthFinding, Severity
 from logctl.admin.wording import NEEDS_RIGHT, listed
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied, Cancelled, LogctlError, OperationFailed
+from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed
 from logctl.mirror.names import control_topic, mirror_names
 
 if TYPE_CHECKING:

@@ -24,7 +24,7 @@ from logctl.admin.nodes.local_node import emptied_beside
 from logctl.admin.nodes.reuse import Reuse
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.local import known_folders, local_nodes
 from logctl.local.node_faults import faults_of
 

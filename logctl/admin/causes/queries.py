@@ -13,7 +13,7 @@ from logctl.admin.nodes.checks import HealthFinding, Severity
 from logctl.admin.wording import NEEDS_RIGHT
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied, Cancelled, LogctlError
+from logctl.common.errors import AccessDenied, Cancelled, LogctlError
 from logctl.sql.definitions import DEFINITIONS_TOPIC, QueryDefinition
 from logctl.sql.status import STALE_AFTER_MS, WATERMARK_AHEAD
 

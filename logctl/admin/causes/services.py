@@ -27,7 +27,7 @@ from logctl.admin.nodes.reuse import Reuse
 from logctl.admin.wording import NEEDS_RIGHT
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied, Cancelled, LogctlError, UsageError
+from logctl.common.errors import AccessDenied, Cancelled, LogctlError, UsageError
 from logctl.mirror.names import mirror_names
 from logctl.sql.definitions import DEFINITIONS_TOPIC
 

@@ -18,7 +18,7 @@ from logctl.admin.topics.tier_status import TierStatus, tier_status, tiered_topi
 from logctl.admin.wording import NEEDS_RIGHT
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied, Cancelled, LogctlError
+from logctl.common.errors import AccessDenied, Cancelled, LogctlError
 from logctl.tier.names import METADATA_TOPIC, URL_SETTING, VERIFY_COMMAND
 
 if TYPE_CHECKING:

@@ -19,7 +19,7 @@ from enum import Enum
 from inspect import Parameter, signature
 from typing import Annotated, Any, Final, Literal, NamedTuple, Union, get_args, get_origin
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.security.secrets import Secret
 
 

@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from pathlib import Path
 
-from logctl.errors import Declined
+from logctl.common.errors import Declined
 
 
 def only_run_on(cluster_id: str | None, folder: Path, owner: str) -> AbstractContextManager[None]:

@@ -12,9 +12,9 @@ from pathlib import Path
 from typing import Any, Final
 
 from logctl.client.names import near_names
-from logctl.errors import UsageError
-from logctl.files.text import read_text, source_name
-from logctl.files.yaml_text import compose
+from logctl.common.errors import UsageError
+from logctl.common.files.text import read_text, source_name
+from logctl.common.files.yaml_text import compose
 
 _NULL: Final = "tag:yaml.org,2002:null"
 

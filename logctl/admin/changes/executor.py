@@ -33,7 +33,7 @@ from logctl.admin.changes.snapshot import BY_STEP, SHOWN_BY, Resource, Snapshot,
 from logctl.admin.changes.state_check import Remaining, about, agrees, ended_meanwhile, remaining, stale, state_of
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import (
+from logctl.common.errors import (
     Cancelled,
     DeadlineExceeded,
     Declined,

@@ -9,7 +9,7 @@ from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import RESTORE_THROTTLES, Plan
 from logctl.admin.changes.plan_files import plan_from
 from logctl.admin.changes.snapshot import Resource, State
-from logctl.errors import Declined, UsageError
+from logctl.common.errors import Declined, UsageError
 
 DONE: Final = "done"
 PARTLY: Final = "partly done"

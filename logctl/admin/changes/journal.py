@@ -38,9 +38,9 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.executor import Outcomes
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Resource, State
-from logctl.errors import Declined, LogctlError, UsageError
-from logctl.folders import state_home
-from logctl.fsync import fsync
+from logctl.common.errors import Declined, LogctlError, UsageError
+from logctl.common.folders import state_home
+from logctl.common.fsync import fsync
 from logctl.security.secrets import concealed
 
 _DIGITS: Final = "0123456789abcdefghjkmnpqrstvwxyz"

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol, runtime_chec
 
 from logctl.admin.changes.risk import Risk
 from logctl.admin.changes.snapshot import Resource, Snapshot, State, Wants
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.security.secrets import concealed
 
 if TYPE_CHECKING:

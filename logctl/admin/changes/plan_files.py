@@ -13,9 +13,9 @@ from logctl.admin.changes.executor import MODULES
 from logctl.admin.changes.operation import PLAN_VERSION, Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import OBSERVERS, Resource, Wants
 from logctl.client.configs import Entity
-from logctl.errors import UsageError
-from logctl.files import json_text, yaml_text
-from logctl.files.json_text import as_written
+from logctl.common.errors import UsageError
+from logctl.common.files import json_text, yaml_text
+from logctl.common.files.json_text import as_written
 from logctl.security.secrets import HIDDEN
 
 _HINT: Final = "to write a plan file, run the command that makes the change with --dry-run -o json"

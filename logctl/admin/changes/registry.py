@@ -35,7 +35,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from logctl.admin.changes.arguments import ChangeArgument, fields_of
 from logctl.admin.changes.risk import Risk
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved

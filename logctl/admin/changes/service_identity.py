@@ -10,7 +10,7 @@ from logctl.admin.contexts.service_kinds import CONNECT, ServiceKind
 from logctl.admin.contexts.services import service_of
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied, OperationFailed
+from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.local.services import all_services
 
 

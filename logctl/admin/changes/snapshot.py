@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from logctl.client.deadline import Deadline
 from logctl.client.names import is_internal
 from logctl.client.routing import Cluster, ClusterBroker, Metadata, NeedsKRaft, refusal
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.wire import errors
 from logctl.wire.primitives import uuid_text
 

@@ -16,7 +16,7 @@ from logctl.admin.changes.plan_files import secrets_missing
 from logctl.admin.changes.snapshot import BY_STEP, IN_PROGRESS, Resource, Snapshot, State, Wants
 from logctl.admin.changes.state_check import ChangeState, about, refuse_other_cluster, stale, standings, state_of
 from logctl.admin.changes.tier_undo import without_lower_retention
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.security.secrets import concealed
 
 

@@ -11,9 +11,9 @@ from collections.abc import Mapping, Sequence
 
 from logctl.admin.changes.arguments import named_values
 from logctl.admin.configs.changes import Edit
-from logctl.amounts import plain_setting
-from logctl.errors import UsageError
-from logctl.files.properties import Pair, read
+from logctl.common.amounts import plain_setting
+from logctl.common.errors import UsageError
+from logctl.common.files.properties import Pair, read
 from logctl.security.secret_sources import WAYS, Ask, is_reference, refuse_open_to_others, resolve_nonempty
 from logctl.security.secrets import Secret, looks_secret
 

@@ -10,7 +10,7 @@ from logctl.admin.configs.changes import ChangeSettings, Edit
 from logctl.admin.configs.input import from_file, refer_secrets
 from logctl.client.configs import ALL_BROKERS, Entity, existing
 from logctl.client.names import is_pattern, refuse_patterns
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

@@ -9,7 +9,7 @@ from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, St
 from logctl.client.configs import Config, Entity, describe_settings
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 OF_TOPICS: Final = Resource("setting-names", "topic")
 OF_BROKERS: Final = Resource("setting-names", "broker")

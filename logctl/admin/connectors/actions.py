@@ -27,7 +27,7 @@ from logctl.admin.connectors.status import (
 from logctl.admin.listings import shell_words
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import DeadlineExceeded, OperationFailed, UsageError
+from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError
 from logctl.security.secrets import HIDDEN
 
 Arguments = Mapping[str, Any]

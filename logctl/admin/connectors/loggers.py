@@ -10,7 +10,7 @@ from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, St
 from logctl.admin.connectors.rest import ConnectApi, segment
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import DeadlineExceeded, OperationFailed, UsageError
+from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError
 
 KIND: Final = "connector-logger"
 LEVELS: Final = ("OFF", "FATAL", "ERROR", "WARN", "INFO", "DEBUG", "TRACE")

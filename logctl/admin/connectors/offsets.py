@@ -18,9 +18,9 @@ from logctl.admin.connectors.status import STOPPED, connector_names, read_connec
 from logctl.admin.listings.cells import counted
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import DeadlineExceeded, OperationFailed, PartialFailure, Unreachable, UsageError
-from logctl.files import json_text
-from logctl.files.text import read_text, source_name
+from logctl.common.errors import DeadlineExceeded, OperationFailed, PartialFailure, Unreachable, UsageError
+from logctl.common.files import json_text
+from logctl.common.files.text import read_text, source_name
 from logctl.security.secrets import HIDDEN, Secret
 
 KIND: Final = "connector-offsets"

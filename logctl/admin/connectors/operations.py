@@ -18,7 +18,7 @@ from logctl.admin.connectors.observers import CONNECTOR, NAMES, PLUGIN, connecto
 from logctl.admin.connectors.plugins import CLASS, plugins_in, rules_from
 from logctl.admin.connectors.status import PAUSED, RUNNING, STOPPED, Connector
 from logctl.admin.listings.cells import counted
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 from logctl.security.secrets import HIDDEN, Secret, fits_mask
 
 VERBS: Final = {RUNNING: "resume", PAUSED: "pause", STOPPED: "stop"}

@@ -20,7 +20,7 @@ from logctl.admin.connectors.plugins import definitions_of, unknown_plugin
 from logctl.admin.connectors.rest import ConnectApi, connector_path
 from logctl.admin.connectors.sink_lag import group_of, sink_lags
 from logctl.admin.connectors.status import RUNNING, Connector, read_connectors
-from logctl.errors import AccessDenied, OperationFailed
+from logctl.common.errors import AccessDenied, OperationFailed
 
 
 def listed_items(api: ConnectApi, connectors: Sequence[Connector]) -> list[ListedConnector]:

@@ -15,7 +15,7 @@ from logctl.admin.connectors.plugins import CLASS, masking_rules
 from logctl.admin.connectors.rest import ConnectApi
 from logctl.admin.connectors.secret_settings import refuse_clear_secrets, settings_to_read, with_secrets
 from logctl.admin.connectors.status import connector_names, matches, read_connector, unknown_connector
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 from logctl.security.secret_sources import resolve_nonempty
 from logctl.security.secrets import Secret
 

@@ -14,7 +14,7 @@ from logctl.admin.contexts.service_kinds import CONNECT
 from logctl.admin.contexts.services import service_of
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable
+from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 from logctl.security.secrets import Secret
 
 if TYPE_CHECKING:

@@ -14,7 +14,7 @@ from logctl.admin.connectors.masked_texts import REFERENCE, masked_text
 from logctl.admin.connectors.masking import MaskingRules, is_harmless
 from logctl.admin.connectors.plugins import masking_rules
 from logctl.admin.connectors.rest import ConnectApi
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.security.secret_sources import WAYS, is_reference, resolve_nonempty
 from logctl.security.secrets import HIDDEN, Secret
 

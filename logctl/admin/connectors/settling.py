@@ -16,7 +16,7 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.connectors.rest import SILENT_WORKER_HINT, ConnectApi, connector_path
 from logctl.admin.connectors.status import FAILED, RUNNING, STOPPED, Connector, Instance, read_connector
 from logctl.admin.listings import shell_words
-from logctl.errors import DeadlineExceeded, OperationFailed, Unreachable
+from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable
 from logctl.security.secrets import Secret
 
 _QUICK_POLLS_S: Final = 6.0

@@ -10,7 +10,7 @@ from logctl.admin.connectors.status import Connector
 from logctl.admin.groups.groups import GroupSelection, group_names
 from logctl.admin.groups.lag import lag_of_groups
 from logctl.client.deadline import Deadline
-from logctl.errors import LogctlError, OperationFailed
+from logctl.common.errors import LogctlError, OperationFailed
 
 _TIMEOUT_S: Final = 5.0
 

@@ -16,7 +16,7 @@ from logctl.admin.connectors.sink_lag import check_same_cluster
 from logctl.admin.connectors.status import Connector
 from logctl.client.deadline import Deadline
 from logctl.client.positions import ranges
-from logctl.errors import Cancelled, LogctlError, OperationFailed
+from logctl.common.errors import Cancelled, LogctlError, OperationFailed
 
 _TIMEOUT_S: Final = 5.0
 _OTHER_BROKERS: Final = "consumer.override.bootstrap.servers"

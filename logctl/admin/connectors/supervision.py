@@ -11,7 +11,7 @@ from logctl.admin.connectors.requests import Selected
 from logctl.admin.connectors.rest import ConnectApi
 from logctl.admin.connectors.status import STOPPED, matches, read_connectors
 from logctl.admin.listings.units import duration_text
-from logctl.errors import DeadlineExceeded, OperationFailed, Unreachable
+from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation

@@ -12,8 +12,8 @@ from typing import Any
 import yaml
 
 from logctl.admin.contexts import inventory
-from logctl.errors import UsageError
-from logctl.files.yaml_text import compose
+from logctl.common.errors import UsageError
+from logctl.common.files.yaml_text import compose
 
 Fields = dict[str, Any]
 """Of one context: text, a dict of text for `properties`, and a dict of such dicts for `nodes`."""

@@ -29,10 +29,10 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from logctl.errors import UsageError
-from logctl.files.sizes import DOCUMENT_MAX_BYTES, read_stream
-from logctl.folders import NoHome, config_home
-from logctl.fsync import fsync
+from logctl.common.errors import UsageError
+from logctl.common.files.sizes import DOCUMENT_MAX_BYTES, read_stream
+from logctl.common.folders import NoHome, config_home
+from logctl.common.fsync import fsync
 
 GUARDS: Final = ("none", "confirm", "type-name", "read-only")
 COLOURS: Final = ("red", "green", "yellow", "blue", "magenta", "cyan", "white")
@@ -175,7 +175,7 @@ def load() -> Contexts:
     except OSError as error:
         raise UsageError(f"contexts file {place} cannot be read: {(error.strerror or str(error)).lower()}") from None
     from logctl.admin.contexts.context_file import parse
-    from logctl.files.text import decoded
+    from logctl.common.files.text import decoded
 
     current, found = parse(decoded(data, str(place)), str(place), _KNOWN)
     contexts = Contexts(current, {name: Context(check_name(name), **fields) for name, fields in found.items()})

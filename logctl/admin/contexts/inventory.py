@@ -23,7 +23,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.contexts.ssh_config import SshOptions, ssh_host
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.security.secrets import looks_secret
 
 if TYPE_CHECKING:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 from logctl.admin.contexts.logins import TOKEN_COMMAND, LoginProperties
 from logctl.admin.contexts.properties import MergedProperties, from_file, from_flags
 from logctl.admin.contexts.target import Approach, ClusterTarget, of_context
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.security.sasl import jaas
 from logctl.security.sasl.client import Login
 from logctl.security.sasl.oauth import ENDPOINT

@@ -10,9 +10,9 @@ import os
 import re
 from typing import TYPE_CHECKING, Final
 
-from logctl.errors import UsageError
-from logctl.files.sizes import SETTINGS_MAX_BYTES
-from logctl.files.text import read_text
+from logctl.common.errors import UsageError
+from logctl.common.files.sizes import SETTINGS_MAX_BYTES
+from logctl.common.files.text import read_text
 from logctl.security.sasl import jaas
 from logctl.security.sasl.client import Login, SaslLogin, check_mechanism
 from logctl.security.secret_sources import WAYS, Ask, expanded, is_reference, resolve

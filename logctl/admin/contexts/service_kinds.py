@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from logctl.errors import Unreachable, UsageError
+from logctl.common.errors import Unreachable, UsageError
 
 
 class ServiceKind(NamedTuple):

@@ -23,7 +23,7 @@ from logctl.admin.contexts.service_kinds import CONNECT, FLINK, KINDS, REGISTRY,
 from logctl.admin.contexts.target import Approach, ClusterTarget, of_context
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.security.http_json import JsonService

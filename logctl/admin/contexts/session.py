@@ -13,7 +13,7 @@ from logctl.admin.contexts.target import Approach, ClusterTarget, approach, refu
 from logctl.client.deadline import Deadline
 from logctl.client.link import Address
 from logctl.client.routing import Cluster
-from logctl.files.input_clock import clock_s
+from logctl.common.files.input_clock import clock_s
 
 __all__ = ["ClusterTarget", "FrontEnd", "Session", "open_session"]
 

@@ -15,8 +15,8 @@ from glob import glob
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from logctl.errors import UsageError
-from logctl.files.sizes import DOCUMENT_MAX_BYTES, read_file
+from logctl.common.errors import UsageError
+from logctl.common.files.sizes import DOCUMENT_MAX_BYTES, read_file
 
 if TYPE_CHECKING:
     import paramiko

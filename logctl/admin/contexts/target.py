@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, NamedTuple, NoReturn
 
 from logctl.client.connections import Client, parse_addresses, refuse_credentials
 from logctl.client.link import Address
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.contexts import Context

@@ -18,7 +18,7 @@ from logctl.client.coordinators import Coordinators, GroupResult, commit_request
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, refusal
-from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
+from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 from logctl.wire import errors
 
 Offsets = Mapping[TopicPartition, int | None]

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from logctl.admin.groups.groups import GroupSelection, list_groups
 from logctl.admin.groups.operations import DeleteGroups
 from logctl.client.names import is_pattern
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

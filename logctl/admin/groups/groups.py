@@ -17,7 +17,7 @@ from logctl.client.coordinators import Coordinators, newest
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.names import is_pattern, near_names
 from logctl.client.routing import Cluster, refusal
-from logctl.errors import LogctlError, OperationFailed
+from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire import errors
 
 

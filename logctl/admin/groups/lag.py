@@ -39,7 +39,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.partition_offsets import Edges, edges
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, Metadata, refusal
-from logctl.errors import LogctlError, OperationFailed
+from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire import errors
 from logctl.wire.primitives import uuid_text
 

@@ -22,7 +22,7 @@ from logctl.client.coordinators import Coordinators, worst_code
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import refusal
-from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed
+from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed
 from logctl.wire import errors
 
 _ATTEMPTS: Final = 20

@@ -17,7 +17,7 @@ from typing import Final
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 Position = tuple[str, int, int]
 """Topic, partition and the offset at which a group stands."""

@@ -17,7 +17,7 @@ from logctl.admin.groups.kinds import CLASSIC, CONSUMER, SHARE, Member
 from logctl.client.coordinators import Coordinators, GroupResult
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import DeadlineExceeded, OperationFailed, Unreachable, UsageError
+from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable, UsageError
 from logctl.wire import errors
 
 if TYPE_CHECKING:

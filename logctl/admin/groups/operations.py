@@ -18,7 +18,7 @@ from logctl.admin.groups.kinds import IDLE_STATES, SHARE
 from logctl.admin.wording import listed
 from logctl.client.names import or_near, refuse_patterns
 from logctl.client.positions import TopicPartition
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

@@ -11,7 +11,7 @@ from logctl.admin.records.sample import Span, glance
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError, UsageError
+from logctl.common.errors import LogctlError, UsageError
 from logctl.wire.records import Record as Record
 
 MOST: Final = 1000

@@ -27,7 +27,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.group_member import ConsumerMembership, GroupMember
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError, OperationFailed
+from logctl.common.errors import LogctlError, OperationFailed
 
 _COMMIT_EVERY_S: Final = 5.0
 _FIRST_PARTITIONS_S: Final = 10.0

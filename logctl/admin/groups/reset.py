@@ -39,7 +39,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.names import near_names, unknown_topics
 from logctl.client.positions import Range, TopicPartition, list_offsets, ranges
 from logctl.client.routing import Cluster
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 
 _DURATION: Final = re.compile(
     r"(-)?P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d+)?)S)?)?", re.IGNORECASE | re.ASCII

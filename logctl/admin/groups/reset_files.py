@@ -14,8 +14,8 @@ from typing import Final
 
 from logctl.admin.wording import counted
 from logctl.client.positions import TopicPartition
-from logctl.errors import UsageError
-from logctl.files.spreadsheets import unmarked
+from logctl.common.errors import UsageError
+from logctl.common.files.spreadsheets import unmarked
 
 _UNQUOTED_LENGTH: Final = 24
 _LARGEST_OFFSET: Final = (1 << 63) - 1

@@ -20,8 +20,8 @@ from logctl.admin.groups.reset import (
     prepare,
 )
 from logctl.client.positions import TopicPartition, parse_time_ms
-from logctl.durations import parse_duration_s
-from logctl.errors import UsageError
+from logctl.common.durations import parse_duration_s
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -64,7 +64,7 @@ class ResetRequest(NamedTuple):
 
 def read_offsets_file(path: str, names: tuple[str, ...]) -> dict[str, dict[TopicPartition, int]]:
     from logctl.admin.groups.reset_files import read_positions
-    from logctl.files.text import read_text, source_name
+    from logctl.common.files.text import read_text, source_name
 
     source = source_name(path)
     filed = read_positions(read_text(path, "--from-file"), source, names)

@@ -9,7 +9,7 @@ from logctl.admin.groups.lag import positions_of
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 
 class TopicReader(NamedTuple):

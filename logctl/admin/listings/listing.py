@@ -7,7 +7,7 @@ from types import MappingProxyType
 from typing import Any, Literal, NamedTuple, TypedDict
 
 from logctl.admin.listings.columns import Column
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 ReadOutcome = Literal["ok", "failed", "pending", "differs"]
 

@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from logctl.admin.listings.text import neutral
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 _QUOTED: Final = r"""\$'(?:\\.|[^'\\])*'|'[^']*'|"[^"]*\""""
 _WORD: Final = rf"""(?:{_QUOTED}|[^\s'"])+"""

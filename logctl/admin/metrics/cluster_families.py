@@ -15,8 +15,8 @@ from logctl.admin.topics.logdirs import Directories
 from logctl.admin.topics.sizes import sum_up
 from logctl.client.partition_offsets import Edges
 from logctl.client.routing import Metadata
-from logctl.metrics.exposition import Family
-from logctl.metrics.partition_lines import PartitionLines
+from logctl.common.metrics.exposition import Family
+from logctl.common.metrics.partition_lines import PartitionLines
 
 _OF_PARTITION: Final[dict[str, Callable[[Partition], int | None]]] = {
     "kafka_topic_partition_leader": lambda partition: partition.leader,

@@ -18,8 +18,8 @@ from logctl.admin.metrics.health import TimedHealth
 from logctl.admin.metrics.names import family
 from logctl.admin.metrics.reading import ClusterReading
 from logctl.admin.metrics.scope import HEALTH, SIZES, TIME_LAG
-from logctl.metrics.exposition import Family
-from logctl.metrics.partition_lines import PartitionLines
+from logctl.common.metrics.exposition import Family
+from logctl.common.metrics.partition_lines import PartitionLines
 
 
 class ClusterExporter:

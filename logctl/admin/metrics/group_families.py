@@ -11,8 +11,8 @@ from logctl.admin.groups.markers import Position
 from logctl.admin.metrics.group_offsets import GroupLags, TopicLag
 from logctl.admin.metrics.names import family
 from logctl.admin.metrics.time_lag import UnreadRecords
-from logctl.metrics.exposition import Family
-from logctl.metrics.partition_lines import PartitionLines
+from logctl.common.metrics.exposition import Family
+from logctl.common.metrics.partition_lines import PartitionLines
 
 MOST_CLIENT_IDS: Final = 10
 OTHER_CLIENTS: Final = "(other)"

@@ -17,7 +17,7 @@ from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
 from logctl.client.partition_offsets import Edges
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 
 class GroupCommits(NamedTuple):

@@ -20,7 +20,7 @@ from logctl.admin.nodes.reuse import Reuse
 from logctl.client.deadline import Deadline
 from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster, ClusterBroker, leaderless
-from logctl.errors import LogctlError, Unreachable
+from logctl.common.errors import LogctlError, Unreachable
 
 _REUSE_FACTOR: Final = 2000
 """A result is repeated for this multiple of the CPU time that it took."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from logctl.metrics.exposition import Family
+from logctl.common.metrics.exposition import Family
 
 _TOPIC: Final = ("topic",)
 _PARTITION: Final = ("topic", "partition")

@@ -29,7 +29,7 @@ from logctl.admin.nodes.health import unanswered
 from logctl.client.deadline import Deadline
 from logctl.client.partition_offsets import Edges, OffsetsByPartition, edges
 from logctl.client.routing import Cluster, Metadata
-from logctl.errors import Declined, LogctlError, Unreachable
+from logctl.common.errors import Declined, LogctlError, Unreachable
 
 T = TypeVar("T")
 

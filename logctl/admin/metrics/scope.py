@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable
 from typing import Final, NamedTuple
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 METADATA: Final = "metadata"
 OFFSETS: Final = "offsets"

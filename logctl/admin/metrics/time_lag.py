@@ -18,7 +18,7 @@ from logctl.admin.groups.lag import oldest_unread
 from logctl.admin.groups.markers import MarkerFilter, Position
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import DeadlineExceeded, LogctlError
+from logctl.common.errors import DeadlineExceeded, LogctlError
 
 _RENEW_AFTER_S: Final = 60.0
 

@@ -12,7 +12,7 @@ from typing import Any, Final, Generic, TypeVar
 
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed
+from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed
 
 T = TypeVar("T")
 

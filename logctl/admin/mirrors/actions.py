@@ -19,7 +19,7 @@ from logctl.admin.mirrors.states import FailoverStage, failover_resource, failov
 from logctl.client.deadline import Backoff, Deadline, now_ms
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError, OperationFailed, StalePlan
+from logctl.common.errors import LogctlError, OperationFailed, StalePlan
 from logctl.mirror.control import ControlReader, ControlWriter, MirrorControl, MirrorPhase, fence_slots
 from logctl.mirror.group_offsets import Failures, fetch_offsets
 from logctl.mirror.group_sync import GroupTranslation, commit_groups, plan_groups

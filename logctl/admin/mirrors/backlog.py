@@ -13,7 +13,7 @@ from logctl.client.consumer import ConsumeOptions, Consumer, _Cursor, _Portion
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
-from logctl.errors import Cancelled, LogctlError
+from logctl.common.errors import Cancelled, LogctlError
 from logctl.wire.errors import WireError
 from logctl.wire.messages.fetch import FetchRequest
 from logctl.wire.records import iter_records, read_header

@@ -24,7 +24,7 @@ from logctl.admin.mirrors.partition_progress import (
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
-from logctl.errors import Cancelled, LogctlError, OperationFailed
+from logctl.common.errors import Cancelled, LogctlError, OperationFailed
 from logctl.mirror.control import ControlReader, MirrorControl, running_instances
 from logctl.mirror.group_offsets import named_groups
 from logctl.mirror.offset_map import OffsetTranslator

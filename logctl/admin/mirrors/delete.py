@@ -23,7 +23,7 @@ from logctl.admin.topics import changes as topic_changes
 from logctl.admin.wording import listed
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.mirror.control import fence_slots, read_control, running_instances
 from logctl.mirror.names import check_mirror_name, control_topic, mirror_group, state_topics
 

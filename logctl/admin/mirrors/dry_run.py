@@ -16,7 +16,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.partition_offsets import edges
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied, LogctlError, OperationFailed
+from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
 from logctl.mirror.acls import plan_acls
 from logctl.mirror.control import MirrorControl, read_control
 from logctl.mirror.definition import MirrorDefinition

@@ -32,8 +32,8 @@ from logctl.admin.topics.changes import merged
 from logctl.admin.wording import listed
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.durations import parse_duration_s
-from logctl.errors import DeadlineExceeded, Unreachable, UsageError
+from logctl.common.durations import parse_duration_s
+from logctl.common.errors import DeadlineExceeded, Unreachable, UsageError
 from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.group_rules import unmoved_groups
 from logctl.mirror.group_sync import GroupsPlan, plan_groups

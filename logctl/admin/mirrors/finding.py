@@ -12,7 +12,7 @@ from logctl.admin.wording import listed
 from logctl.client.cluster_identity import ExpectedCluster
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable, UsageError
+from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable, UsageError
 from logctl.mirror.control import MirrorControl, read_control
 from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.names import check_mirror_name, mirror_names

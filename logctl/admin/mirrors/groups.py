@@ -18,7 +18,7 @@ from logctl.admin.wording import listed
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 from logctl.mirror.control import MirrorControl
 from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.group_offsets import fetch_offsets, group_states

@@ -19,7 +19,7 @@ from logctl.admin.wording import listed
 from logctl.client.configs import Entity
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied
+from logctl.common.errors import AccessDenied
 from logctl.mirror.acl_rules import denies_writes
 from logctl.mirror.acls import failover_acls, held_back_acls, narrowed_acls, plan_acls, surplus_acls
 from logctl.mirror.control import ControlReader, MirrorControl

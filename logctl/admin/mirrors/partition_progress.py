@@ -11,7 +11,7 @@ from logctl.client.deadline import Deadline, now_ms
 from logctl.client.partition_offsets import edges
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError, OperationFailed
+from logctl.common.errors import LogctlError, OperationFailed
 from logctl.mirror.control import MirrorControl, read_control
 from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.instance_status import InstanceStatus

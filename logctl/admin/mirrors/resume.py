@@ -18,7 +18,7 @@ from logctl.client.deadline import Backoff, Deadline
 from logctl.client.names import or_near
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
-from logctl.errors import DeadlineExceeded, OperationFailed
+from logctl.common.errors import DeadlineExceeded, OperationFailed
 from logctl.mirror.control import ControlReader, ControlWriter, MirrorControl, is_accepted
 from logctl.mirror.control_json import stop_from_json, stop_to_json
 from logctl.mirror.positions import read_positions

@@ -21,7 +21,7 @@ from logctl.admin.schemas.settings import COMPATIBILITY, MODE, import_mode
 from logctl.admin.schemas.subjects import versions_by_subject
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied, OperationFailed, UsageError
+from logctl.common.errors import AccessDenied, OperationFailed, UsageError
 from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.instance_status import MirrorProblem
 

@@ -35,7 +35,7 @@ from logctl.admin.wording import listed
 from logctl.client.deadline import now_ms
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied, LogctlError, OperationFailed, UsageError
+from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, UsageError
 from logctl.mirror.control import ACCEPTED_ADVICE, MirrorControl, is_accepted
 from logctl.mirror.control_json import UnreadableControl
 from logctl.mirror.instance_status import MirrorProblem, PartitionStatus

@@ -12,7 +12,7 @@ from logctl.admin.mirrors.finding import FoundMirror, find_mirror
 from logctl.admin.mirrors.listing import TRANSLATED_OFFSETS, TranslatedOffset
 from logctl.client.names import or_near
 from logctl.client.positions import TopicPartition
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.mirror.offset_map import Accuracy, OffsetTranslator
 from logctl.mirror.progress import CopyPosition
 

@@ -21,7 +21,7 @@ from logctl.admin.mirrors.verify_spans import CopyMaps, MappedCopy
 from logctl.client.deadline import Deadline
 from logctl.client.positions import Range, TopicPartition, by_topic, ranges
 from logctl.client.routing import Cluster, refusal
-from logctl.errors import Cancelled, LogctlError, OperationFailed, Unreachable
+from logctl.common.errors import Cancelled, LogctlError, OperationFailed, Unreachable
 from logctl.mirror.selection import is_selected, matches
 from logctl.wire import errors
 

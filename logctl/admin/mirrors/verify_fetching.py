@@ -11,7 +11,7 @@ from logctl.client.consumer import ConsumeOptions, Consumer, _Cursor, _header, _
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import Range, TopicPartition, ranges
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied, DeadlineExceeded, OperationFailed
+from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
 from logctl.wire.errors import WireError
 from logctl.wire.messages.fetch import FetchRequest
 

@@ -12,7 +12,7 @@ from hashlib import blake2b
 from typing import Final
 
 from logctl.admin.mirrors.verify_differences import RecordDifference
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.wire.records import Record
 
 _PENDING_ROWS: Final = 20_000

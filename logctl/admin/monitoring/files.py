@@ -22,7 +22,7 @@ from typing import Final, Literal, NamedTuple
 from logctl.admin.monitoring import prometheus
 from logctl.admin.monitoring.alerts import rules_text
 from logctl.admin.monitoring.grafana import dashboard_text
-from logctl.errors import Declined, OperationFailed, UsageError
+from logctl.common.errors import Declined, OperationFailed, UsageError
 from logctl.local.local_nodes import replace_file
 
 _MANIFEST: Final = ".logctl-setup.json"

@@ -13,7 +13,7 @@ from logctl.admin.access.secured_folder import admin_properties, is_secured
 from logctl.admin.contexts import contexts
 from logctl.admin.monitoring.prometheus import MonitoredCluster, ScrapeTarget, TargetRole
 from logctl.client.connections import parse_addresses
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.local import known_folders, local_nodes, metrics_listener, start_options
 from logctl.local.local_cluster import load_layout
 from logctl.local.services import LocalService, all_services

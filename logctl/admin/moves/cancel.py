@@ -29,7 +29,7 @@ from logctl.admin.wording import counted
 from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 
 class CancelMoves(NamedTuple):

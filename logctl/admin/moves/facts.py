@@ -19,7 +19,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.fenced import fenced_brokers
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 DISKS: Final = Resource("move-facts", "disks")
 WRITE_RATES: Final = Resource("move-facts", "write rates")

@@ -14,7 +14,7 @@ from logctl.admin.moves.limits import ONLY_WARNED, MoveLimits
 from logctl.admin.topics.min_isr import UNREADABLE
 from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import counted
-from logctl.errors import Declined
+from logctl.common.errors import Declined
 
 
 class ClosedGate(NamedTuple):

@@ -15,7 +15,7 @@ from logctl.admin.moves.held import HeldPartition, every_partition, listed, refu
 from logctl.admin.moves.reassignments import MOVES, TargetReplicas
 from logctl.admin.wording import counted
 from logctl.client.names import check_name, unknown_topics
-from logctl.errors import Declined, OperationFailed, UsageError
+from logctl.common.errors import Declined, OperationFailed, UsageError
 
 
 def unevenness_warnings(reasons: Mapping[str, str]) -> tuple[str, ...]:

@@ -13,7 +13,7 @@ from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import counted
 from logctl.client.names import unknown_topics
 from logctl.client.positions import TopicPartition
-from logctl.errors import Declined, OperationFailed
+from logctl.common.errors import Declined, OperationFailed
 
 _NAMED_AT_MOST = 5
 Moving = Mapping[str, Mapping[str, Any]]

@@ -12,8 +12,8 @@ from logctl.admin.moves.reassignment_files import read_reassignment
 from logctl.admin.moves.reassignments import TargetReplicas, targets_in
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import UsageError
-from logctl.files.text import STDIN, source_name
+from logctl.common.errors import UsageError
+from logctl.common.files.text import STDIN, source_name
 
 
 class NamedReassignment(NamedTuple):

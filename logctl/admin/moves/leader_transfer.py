@@ -14,7 +14,7 @@ from logctl.admin.moves.schedule import schedule
 from logctl.admin.topics.elections import Elect, ElectionType
 from logctl.admin.topics.partitions import place_text
 from logctl.client.positions import by_topic
-from logctl.errors import Declined
+from logctl.common.errors import Declined
 
 
 class TransferLeader(NamedTuple):

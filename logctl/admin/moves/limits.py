@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Final, NamedTuple
 
-from logctl.amounts import is_small_rate, size_bytes, small_rate_warning
-from logctl.errors import UsageError
+from logctl.common.amounts import is_small_rate, size_bytes, small_rate_warning
+from logctl.common.errors import UsageError
 
 GATES: Final = ("under-replicated", "moving", "racks", "disk", "broker-down", "min-isr", "slow-throttle")
 ONLY_WARNED: Final = tuple(sorted(set(GATES) - {"slow-throttle"}))

@@ -32,7 +32,7 @@ from logctl.client.capabilities import need
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, refusal
-from logctl.errors import DeadlineExceeded, OperationFailed, Unreachable, UsageError
+from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable, UsageError
 from logctl.wire.messages.alter_replica_log_dirs import (
     AlterReplicaLogDir,
     AlterReplicaLogDirsRequest,

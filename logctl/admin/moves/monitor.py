@@ -17,7 +17,7 @@ from logctl.admin.topics.logdirs import BrokerLogDir
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 
 class RunningMove(NamedTuple):

@@ -14,7 +14,7 @@ from logctl.admin.moves.schedule import looks_for, schedule
 from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import counted
 from logctl.client.positions import by_topic
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 
 class MovePartitions(NamedTuple):

@@ -31,7 +31,7 @@ from logctl.client.configs import Entity
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster
-from logctl.errors import DeadlineExceeded, OperationFailed, StalePlan
+from logctl.common.errors import DeadlineExceeded, OperationFailed, StalePlan
 
 SET_THROTTLES: Final = "throttles.set"
 _OWN: Final = "rates"

@@ -18,7 +18,7 @@ from logctl.admin.moves.reassignments import TargetReplicas
 from logctl.admin.moves.report import report_of
 from logctl.admin.moves.schedule import MoveSchedule, looks_for, schedule
 from logctl.client.positions import by_topic
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

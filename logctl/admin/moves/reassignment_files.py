@@ -13,8 +13,8 @@ from typing import Final
 from logctl.admin.balance.waves import Wave
 from logctl.admin.moves.reassignments import TargetReplicas
 from logctl.admin.topics.partition_files import Entry, read_partition_file
-from logctl.errors import OperationFailed, UsageError
-from logctl.files.text import read_text, reason, source_name
+from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.files.text import read_text, reason, source_name
 
 _FORM: Final = '{"partitions": [{"topic": "orders", "partition": 0, "replicas": [1, 2]}]}'
 

@@ -15,7 +15,7 @@ from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, refusal
-from logctl.errors import LogctlError, OperationFailed
+from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire import errors
 
 MOVES: Final = Resource("moves", "all")

@@ -29,7 +29,7 @@ from logctl.admin.moves.reassignments import MOVES, TargetReplicas, arguments_of
 from logctl.admin.moves.throttle_access import THROTTLE_ACCESS, denied_throttle_warnings
 from logctl.admin.moves.throttles import RATES
 from logctl.admin.topics.partitions import place_text
-from logctl.errors import OperationFailed, StalePlan
+from logctl.common.errors import OperationFailed, StalePlan
 
 
 def looks_for(limits: MoveLimits) -> tuple[Resource, ...]:

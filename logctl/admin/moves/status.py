@@ -26,7 +26,7 @@ from logctl.admin.topics.partitions import place_text
 from logctl.client.deadline import Deadline
 from logctl.client.positions import by_topic
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied, OperationFailed
+from logctl.common.errors import AccessDenied, OperationFailed
 
 _SAMPLE_S: Final = 2.0
 _WHOLE_CLUSTER: Final = NamedReassignment("cluster", (), None)

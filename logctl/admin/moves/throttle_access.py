@@ -13,7 +13,7 @@ from logctl.admin.moves.throttles import RATES, REPLICAS
 from logctl.client.configs import Entity, describe_each
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied
+from logctl.common.errors import AccessDenied
 
 THROTTLE_ACCESS: Final = Resource("throttle-access", "denied")
 

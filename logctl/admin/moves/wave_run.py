@@ -39,7 +39,7 @@ from logctl.client.capabilities import need
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
-from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
+from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 
 _METADATA_LAG_S: Final = 3.0
 """The metadata of a broker may be older than the end of a reassignment."""

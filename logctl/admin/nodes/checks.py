@@ -32,7 +32,7 @@ from logctl.client.coordinator_faults import LOADING, OFFSETS_TOPIC
 from logctl.client.deadline import Deadline
 from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster, NeedsKRaft
-from logctl.errors import AccessDenied, LogctlError, UsageError
+from logctl.common.errors import AccessDenied, LogctlError, UsageError
 
 
 class Severity(str, Enum):  # noqa: UP042 - shown by its value in JSON

@@ -10,7 +10,7 @@ from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.moves.held import refuse_unknown
 from logctl.admin.topics.changes import CombinedOperation
 from logctl.client.configs import Entity
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 
 _SETTING: Final = "cordoned.log.dirs"
 _ALL: Final = "*"

@@ -50,7 +50,7 @@ from logctl.client.capabilities import need
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster, refusal
-from logctl.errors import DeadlineExceeded, Declined, LogctlError, OperationFailed
+from logctl.common.errors import DeadlineExceeded, Declined, LogctlError, OperationFailed
 from logctl.local import local_cluster, local_nodes
 from logctl.wire import errors
 

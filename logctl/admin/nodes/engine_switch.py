@@ -23,7 +23,7 @@ from logctl.admin.nodes.tiered_switch import ClusterTiering, cluster_tiering
 from logctl.admin.wording import ENGINE_NAMES
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import Declined, LogctlError, OperationFailed, UsageError
+from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageError
 from logctl.jvm.kafka_jars import VERSION
 from logctl.jvm.tier_plugin import fetch_plugin
 from logctl.local import local_nodes, metrics_listener, start_options

@@ -16,7 +16,7 @@ from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, St
 from logctl.client.capabilities import ask_each, need
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster, refusal
-from logctl.errors import LogctlError, OperationFailed, UsageError
+from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.tier.names import PLUGIN_METADATA_LEVEL
 from logctl.wire import errors
 

@@ -57,7 +57,7 @@ from logctl.client.fenced import fenced_brokers
 from logctl.client.link import Address
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, ClusterBroker, refusal
-from logctl.errors import DeadlineExceeded, LogctlError, Unreachable
+from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable
 from logctl.tier.names import METADATA_TOPIC, SWITCH_SETTING
 from logctl.wire import errors
 from logctl.wire.messages.metadata import MetadataRequest

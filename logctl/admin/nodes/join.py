@@ -16,7 +16,7 @@ from logctl.client.deadline import Backoff, Deadline
 from logctl.client.fenced import fenced_brokers
 from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster
-from logctl.errors import DeadlineExceeded, Declined, LogctlError, OperationFailed
+from logctl.common.errors import DeadlineExceeded, Declined, LogctlError, OperationFailed
 from logctl.wire.messages.metadata import MetadataRequest
 
 

@@ -21,7 +21,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.fenced import fenced_brokers
 from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster, ClusterBroker
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 
 class ClusterNode(NamedTuple):

@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 from logctl.client.capabilities import need
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster, refusal
-from logctl.errors import DeadlineExceeded, Unreachable
+from logctl.common.errors import DeadlineExceeded, Unreachable
 from logctl.wire import errors
 from logctl.wire.primitives import ZERO_UUID, uuid_text
 

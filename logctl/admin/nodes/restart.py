@@ -21,7 +21,7 @@ from logctl.admin.nodes.rolling import NodeService, RollingFacts, RollingOptions
 from logctl.admin.nodes.start import resume, start_node
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import Declined, OperationFailed, UsageError
+from logctl.common.errors import Declined, OperationFailed, UsageError
 from logctl.local import local_nodes, node_identity, start_options
 
 if TYPE_CHECKING:

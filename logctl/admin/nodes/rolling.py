@@ -31,7 +31,7 @@ from logctl.admin.wording import counted, listed
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.link import Address, Link, NotOffered
 from logctl.client.routing import Cluster
-from logctl.errors import DeadlineExceeded, Declined, LogctlError, OperationFailed, Unreachable
+from logctl.common.errors import DeadlineExceeded, Declined, LogctlError, OperationFailed, Unreachable
 from logctl.wire.messages.metadata import MetadataRequest
 
 NODE_TIMEOUT_S: Final = 600.0

@@ -22,7 +22,7 @@ from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, St
 from logctl.admin.nodes.local_node import EMPTIED, emptied_nodes, local_nodes_of
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import Cancelled, DeadlineExceeded, LogctlError, OperationFailed, UsageError
+from logctl.common.errors import Cancelled, DeadlineExceeded, LogctlError, OperationFailed, UsageError
 from logctl.local import local_nodes
 from logctl.local.local_cluster import load_layout
 from logctl.local.local_nodes import LocalNode

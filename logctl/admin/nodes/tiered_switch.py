@@ -10,7 +10,7 @@ from logctl.admin.nodes.health import look
 from logctl.client.configs import Entity, describe_each
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.tier.engines import (
     PLUGIN_CLASS,
     PLUGIN_PATH,

@@ -7,7 +7,7 @@ from logctl.admin.groups.kinds import IDLE_STATES, SHARE, STREAMS
 from logctl.admin.wording import listed
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import Declined
+from logctl.common.errors import Declined
 
 
 def unserved_uses(cluster: Cluster, blocking: bool, deadline: Deadline) -> tuple[str, ...]:

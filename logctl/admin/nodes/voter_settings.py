@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from logctl.admin.nodes.voters import AddVoter
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 _DIRECTORIES: Final = ("metadata.log.dir", "log.dirs", "log.dir")
 """The metadata log is in the first directory of the first of these."""
@@ -33,7 +33,7 @@ def voter_to_add(node: int | None, listeners: Sequence[str], config: str | None,
 
 def read_settings(config: str) -> VoterSettings:
     """Raises UsageError for a file that is not that of a controller."""
-    from logctl.files.properties import read
+    from logctl.common.files.properties import read
 
     pairs = {pair.name: pair.value for pair in read(config)}
     node_id = pairs.get("node.id", "")

@@ -28,7 +28,7 @@ from logctl.admin.wording import counted
 from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster, refusal
-from logctl.errors import Declined, LogctlError, OperationFailed, UsageError
+from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
 from logctl.wire.primitives import uuid_from_text
 

@@ -11,8 +11,8 @@ from logctl.admin.playbooks.fields import root
 from logctl.admin.playbooks.listings import ListedPlaybook
 from logctl.admin.playbooks.places import ENDINGS, PlaybookFile, files
 from logctl.admin.wording import first_paragraph
-from logctl.errors import LogctlError, UsageError
-from logctl.files.text import read_text
+from logctl.common.errors import LogctlError, UsageError
+from logctl.common.files.text import read_text
 
 if TYPE_CHECKING:
     from logctl.admin.playbooks.model import Playbook

@@ -15,9 +15,9 @@ from importlib.machinery import PathFinder
 from importlib.util import module_from_spec
 from typing import Any, Final, NamedTuple
 
-from logctl.durations import parse_duration_s
-from logctl.errors import OperationFailed, UsageError
-from logctl.extras import install_command
+from logctl.common.durations import parse_duration_s
+from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.extras import install_command
 
 LONGEST: Final = 2000
 """Characters of one expression."""

@@ -13,7 +13,7 @@ from logctl.admin.catalogue.read_registry import ItemFact, RegisteredRead, RowsF
 from logctl.admin.nodes.checks import CHECKS, parts_of
 from logctl.admin.nodes.health import look
 from logctl.admin.playbooks.model import MACHINE
-from logctl.errors import Unreachable
+from logctl.common.errors import Unreachable
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.inventory import RemoteHost

@@ -13,9 +13,9 @@ from contextlib import contextmanager
 from difflib import get_close_matches
 from typing import Any, Final, NoReturn
 
-from logctl.durations import parse_duration_s
-from logctl.errors import UsageError
-from logctl.files import yaml_text
+from logctl.common.durations import parse_duration_s
+from logctl.common.errors import UsageError
+from logctl.common.files import yaml_text
 
 MANUAL: Final = "see docs/playbooks.md, or run `logctl playbook show NAME` for an example playbook"
 _LARGEST: Final = 1_000_000

@@ -28,7 +28,7 @@ from logctl.admin.contexts.session import Session, session_with
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.group_member import ClassicMembership, GroupMember, GroupOccupied, first_member
-from logctl.errors import Declined, LogctlError
+from logctl.common.errors import Declined, LogctlError
 from logctl.wire import errors
 
 GROUP: Final = "logctl-playbooks"

@@ -9,8 +9,8 @@ from typing import Any, Final
 from logctl.admin.changes.arguments import VALUE_TYPES, ValueType
 from logctl.admin.playbooks.model import SECRET, Playbook, PlaybookParameter
 from logctl.admin.playbooks.secret_values import evaluate
-from logctl.durations import parse_duration_s
-from logctl.errors import UsageError
+from logctl.common.durations import parse_duration_s
+from logctl.common.errors import UsageError
 from logctl.security.secret_sources import is_reference, resolve_nonempty
 from logctl.security.secrets import Secret
 

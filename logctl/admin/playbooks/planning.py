@@ -45,7 +45,7 @@ from logctl.admin.playbooks.remote_nodes import NodeAccess, host_names
 from logctl.admin.playbooks.retries import can_retry
 from logctl.admin.playbooks.runs import PlaybookRecord, plans_of, taken_up
 from logctl.admin.playbooks.variables import PlaybookVariables, item_name
-from logctl.errors import DeadlineExceeded, LogctlError, Unreachable, UsageError
+from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable, UsageError
 
 CHANGES: Final = "changes"
 NOTHING: Final = "nothing to do"

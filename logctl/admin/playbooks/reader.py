@@ -48,7 +48,7 @@ from logctl.admin.playbooks.model import (
 from logctl.admin.playbooks.parameters import TYPES, converted
 from logctl.admin.playbooks.retries import read_retries
 from logctl.admin.playbooks.sql_check import ROWS, SqlQuestion, read_question
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 _NAME: Final = re.compile(r"[a-z][a-z0-9-]*")
 _VARIABLE: Final = re.compile(r"[a-z][a-z0-9_]*")
@@ -87,14 +87,14 @@ def read_playbook(text: str, source: str) -> Playbook:
 
 def source_lines(path: str) -> list[str]:
     """The lines of a playbook's file. Raises UsageError."""
-    from logctl.files.text import read_text
+    from logctl.common.files.text import read_text
 
     return read_text(path).splitlines()
 
 
 def read_file(path: Path) -> Playbook:
     """Raises UsageError for a file that cannot be read, and InvalidPlaybook."""
-    from logctl.files.text import read_text
+    from logctl.common.files.text import read_text
 
     return read_playbook(read_text(str(path)), str(path))
 

@@ -15,7 +15,7 @@ from logctl.admin.playbooks.remote_nodes import HostAnswer, NodeAccess, RemoteWo
 from logctl.admin.playbooks.this_machine import THIS_MACHINE, carried_out_here
 from logctl.admin.remote.events import RemoteDone, RemoteEvent, RemoteFailed, RemoteOutput
 from logctl.admin.remote.nodes import RemoteNodes
-from logctl.errors import AccessDenied, DeadlineExceeded, Unreachable, UsageError
+from logctl.common.errors import AccessDenied, DeadlineExceeded, Unreachable, UsageError
 
 
 def machines(session: Session, playbook: Playbook) -> NodeAccess | None:

@@ -8,7 +8,7 @@ from typing import Any, Final, NamedTuple, Protocol
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.playbooks.model import MACHINE, LoopAct, PlaybookStep, RemoteAct
 from logctl.admin.remote.events import RemoteOutput
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 TIMEOUT_S: Final = 60.0
 """Of the work on a host, where the step states no deadline."""

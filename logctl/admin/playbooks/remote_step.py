@@ -10,7 +10,7 @@ from logctl.admin.playbooks.model import RemoteAct
 from logctl.admin.playbooks.remote_nodes import HostAnswer, NodeAccess, RemoteWork
 from logctl.admin.playbooks.secret_values import mask, mask_lines, secrets_in
 from logctl.admin.remote.events import RemoteOutput, last_lines
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.security.secrets import Secret
 
 _LONG_LINE: Final = 1 << 15

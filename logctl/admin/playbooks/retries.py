@@ -8,7 +8,7 @@ from typing import Final
 from logctl.admin.playbooks.fields import PlaybookField
 from logctl.admin.playbooks.model import RETRY_DELAY_S, Act, ChangeAct, CheckAct, LoopAct, RemoteAct, restarts_nodes
 from logctl.admin.playbooks.remote_step import HostsFailed
-from logctl.errors import AccessDenied, Cancelled, LogctlError, StalePlan, UsageError
+from logctl.common.errors import AccessDenied, Cancelled, LogctlError, StalePlan, UsageError
 
 MOST_RETRIES: Final = 100
 

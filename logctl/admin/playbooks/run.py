@@ -71,7 +71,7 @@ from logctl.admin.remote.events import RemoteOutput
 from logctl.admin.runner import Answer, ChangeRun, Origin, plan_change
 from logctl.admin.wording import counted
 from logctl.client.deadline import Backoff, Deadline
-from logctl.errors import (
+from logctl.common.errors import (
     Cancelled,
     DeadlineExceeded,
     Declined,

@@ -21,7 +21,7 @@ from logctl.admin.changes.history import DONE, INTERRUPTED, OF_PLAYBOOKS, RUNNIN
 from logctl.admin.changes.journal import Journal, entry_time, written_by
 from logctl.admin.contexts.session import Session
 from logctl.admin.runner import ChangeRun, Origin, resumed_run
-from logctl.errors import LogctlError, UsageError
+from logctl.common.errors import LogctlError, UsageError
 from logctl.security.secrets import concealed
 
 BEGUN: Final = "begun"

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, TypeVar
 
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.security.secrets import HIDDEN, Secret
 
 Result = TypeVar("Result")

@@ -11,7 +11,7 @@ from decimal import Decimal
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.playbooks.expressions import Expression, Template, shown
-from logctl.errors import Cancelled, OperationFailed, UsageError
+from logctl.common.errors import Cancelled, OperationFailed, UsageError
 from logctl.sql.ksql.script import is_question, lexemes, split_statements
 
 if TYPE_CHECKING:

@@ -14,7 +14,7 @@ from typing import Final
 from logctl.admin.playbooks.remote_nodes import HostAnswer, RemoteWork
 from logctl.admin.remote.events import RemoteDone, RemoteOutput, StreamName
 from logctl.admin.remote.kept import KeptOutput, Lines
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 THIS_MACHINE: Final = "localhost"
 _NOT_FOUND: Final = 127

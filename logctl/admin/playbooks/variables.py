@@ -16,7 +16,7 @@ from logctl.admin.playbooks.projection import Projection
 from logctl.admin.playbooks.remote_nodes import NodeAccess
 from logctl.admin.playbooks.secret_values import evaluate, secrets_in
 from logctl.admin.playbooks.sql_check import ROWS, question_rows
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.security.secrets import HIDDEN
 
 

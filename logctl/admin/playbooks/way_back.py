@@ -15,7 +15,7 @@ from logctl.admin.playbooks.planning import CHANGES, LATER, NOTHING, PlannedStep
 from logctl.admin.playbooks.projection import joined
 from logctl.admin.playbooks.runs import BEGUN, FAILED, STAYS, PlaybookRecord, PlaybookStepRecord
 from logctl.admin.playbooks.variables import PlaybookVariables, item_name
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 
 NO_WAY_BACK: Final = "the playbook defines no undo for this step"
 

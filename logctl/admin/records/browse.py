@@ -32,7 +32,7 @@ from logctl.client.consumer import ConsumeOptions, Consumer, Delivered, Notice
 from logctl.client.deadline import Deadline
 from logctl.client.positions import END, Position, PositionKind, Range, TopicPartition, ranges, resolve
 from logctl.client.routing import Cluster
-from logctl.errors import Cancelled, OperationFailed
+from logctl.common.errors import Cancelled, OperationFailed
 from logctl.wire.records import Record as Record  # the dashboard imports nothing from `wire`
 
 PAGE_RECORDS: Final = 500

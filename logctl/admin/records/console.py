@@ -11,7 +11,7 @@ from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
 from logctl.admin.records.text import Parsed, Writer, unescape
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.wire.records import Headers, NewRecord, Record
 
 _PRINTED: Final = ("timestamp", "partition", "offset", "headers", "key", "value")

@@ -79,13 +79,13 @@ class PayloadDecoder:
 
     def exact(self, data: bytes) -> Any:
         """As `structure`, with numbers as they were written, and without names that are given twice."""
-        from logctl.files import exact_json
+        from logctl.common.files import exact_json
 
         return self.structure(data, exact_json.loads)
 
     def texts_at(self, data: bytes, path: JsonPath, most: int) -> list[str]:
         """The first values at a path: strings as they are, other values as JSON. Raises ValueError, RecursionError."""
-        from logctl.files import exact_json
+        from logctl.common.files import exact_json
 
         found = path.found(self.exact(data))[:most]
         return [value if isinstance(value, str) else exact_json.compact(value) for value in found]
@@ -154,7 +154,7 @@ def _text(data: bytes) -> str:
 
 
 def _laid_out(data: bytes) -> str:
-    from logctl.files import exact_json
+    from logctl.common.files import exact_json
 
     if len(data) > PAGE_BYTES:
         raise ValueError("the record data is larger than 1 MiB")

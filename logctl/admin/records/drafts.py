@@ -11,7 +11,7 @@ from typing import Final
 
 from logctl.admin.listings.text import neutral_text
 from logctl.admin.records.json_layout import indented, is_json, json_lines, split_at_scalars
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.wire.records import Headers
 
 JSON: Final = "json"
@@ -98,7 +98,7 @@ def _structure(gaps: list[str]) -> str:
 def _compact(text: str) -> str:
     import json
 
-    from logctl.files.json_text import refuse_constant
+    from logctl.common.files.json_text import refuse_constant
 
     try:
         json.loads(text, parse_int=len, parse_float=len, parse_constant=refuse_constant)

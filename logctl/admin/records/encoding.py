@@ -6,8 +6,8 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from logctl.admin.records.schemas import RecordSchemas, RegisteredCodec, UnusableSchema
-from logctl.errors import OperationFailed, UsageError
-from logctl.files import exact_json
+from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.files import exact_json
 
 
 class SchemaChoice(NamedTuple):

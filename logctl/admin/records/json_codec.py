@@ -19,7 +19,7 @@ from fractions import Fraction
 from typing import Any, Final
 
 from logctl.admin.records.codec import DataMisfit, DecodedData, shortened
-from logctl.files import exact_json
+from logctl.common.files import exact_json
 from logctl.schemas.formats import JSON, Schema, parse
 from logctl.schemas.schema import all_references
 

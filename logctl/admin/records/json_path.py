@@ -9,7 +9,7 @@ import re
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 _STEP: Final = re.compile(
     r"""(?P<deep>\.\.)?\[(?:(?P<all>\*)|(?P<index>-?\d{1,9})|'(?P<single>[^']*)'|"(?P<double>[^"]*)")\]"""

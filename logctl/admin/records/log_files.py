@@ -17,8 +17,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final, NamedTuple, TypeAlias
 
-from logctl.errors import UsageError
-from logctl.files.sizes import ARTIFACT_MAX_BYTES, check_size, read_file
+from logctl.common.errors import UsageError
+from logctl.common.files.sizes import ARTIFACT_MAX_BYTES, check_size, read_file
 from logctl.wire import compression
 from logctl.wire.checksum import crc32c
 from logctl.wire.errors import WireError

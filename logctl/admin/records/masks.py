@@ -20,7 +20,7 @@ from typing import Any, Final
 from logctl.admin.records.json_path import JsonPath
 from logctl.admin.records.record_fields import HEADER, KEY, VALUE, RecordField, parse_field
 from logctl.admin.records.text import DecodedJson
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.wire.records import Record
 
 MASK: Final = "***"
@@ -73,7 +73,7 @@ def _in_part(data: bytes, paths: list[JsonPath], structure: Callable[[bytes], An
     if len(data) > _SEARCHED_BYTES_MAX:
         return MASK.encode()
     from logctl.admin.records.codec import without_branch_names
-    from logctl.files import exact_json
+    from logctl.common.files import exact_json
 
     try:
         document, count = _replaced(data.document if isinstance(data, DecodedJson) else structure(data), paths)

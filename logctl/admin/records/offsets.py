@@ -14,7 +14,7 @@ from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import TopicPartition, offsets_request, parse_time_ms
 from logctl.client.read_errors import may_pass, read_refusal
 from logctl.client.routing import Cluster, leaderless
-from logctl.errors import LogctlError, OperationFailed
+from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire import errors
 
 LATEST: Final = -1

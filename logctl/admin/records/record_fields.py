@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Final, NamedTuple
 
 from logctl.admin.records.json_path import JsonPath, parse_path
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 KEY: Final = "key"
 VALUE: Final = "value"

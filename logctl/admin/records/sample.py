@@ -21,7 +21,7 @@ from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.read_errors import may_pass, read_refusal
 from logctl.client.routing import Cluster, leaderless, refusal
-from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed
+from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed
 from logctl.wire.errors import WireError
 from logctl.wire.records import BatchHeader, Record, check_batch, unchecked_records
 

@@ -8,8 +8,8 @@ from importlib import import_module
 from typing import Any
 
 from logctl.admin.records.codec import Codec
-from logctl.errors import UsageError
-from logctl.files.text import decoded, read_bytes
+from logctl.common.errors import UsageError
+from logctl.common.files.text import decoded, read_bytes
 from logctl.schemas.formats import AVRO, parse
 from logctl.schemas.schema import require_library
 

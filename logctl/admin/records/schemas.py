@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 from logctl.admin.records.codec import Codec
 from logctl.admin.records.text import DecodedJson
 from logctl.client.deadline import Deadline
-from logctl.errors import LogctlError, OperationFailed, UsageError
+from logctl.common.errors import LogctlError, OperationFailed, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.schemas.client import SchemaRegistryClient, SchemaSource
@@ -182,7 +182,7 @@ def _keep(cache: dict[Any, Any], key: object, value: object) -> None:
 
 
 def _decoded(codec: Codec, payload: bytes, schema_id: int | None) -> DecodedJson:
-    from logctl.files import exact_json
+    from logctl.common.files import exact_json
 
     document, message = codec.decode(payload)
     decoded = DecodedJson.of(exact_json.compact(document).encode("utf-8", "backslashreplace"), schema_id, message)

@@ -22,7 +22,7 @@ from collections.abc import Callable, Iterable
 from typing import Any, Final
 
 from logctl.admin.records.record_fields import HEADER, KEY, RecordField, parse_field
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.wire.records import Record
 
 Keep = Callable[[Record], bool]

@@ -8,7 +8,7 @@ from logctl.client.consumer import ConsumeOptions, Consumer
 from logctl.client.deadline import Deadline
 from logctl.client.producer import ProduceOptions, Producer
 from logctl.client.routing import Cluster
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.wire.records import NO_TIMESTAMP, NewRecord, Record
 
 

@@ -22,8 +22,8 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.listings.units import iso_time
-from logctl.errors import UsageError
-from logctl.files.spreadsheets import marked
+from logctl.common.errors import UsageError
+from logctl.common.files.spreadsheets import marked
 from logctl.wire.records import NO_TIMESTAMP, Headers, NewRecord, Record, RecordRun
 
 
@@ -159,7 +159,7 @@ def parse_json_as_new(line: bytes, number: int, encoded: Collection[str] = ()) -
 
 
 def _loaded(line: bytes, number: int) -> Any:
-    from logctl.files import exact_json
+    from logctl.common.files import exact_json
 
     try:
         return exact_json.loads(line.decode())
@@ -215,7 +215,7 @@ def _bytes_of(item: Mapping[str, Any], name: str, number: int) -> bytes | None:
 
 
 def _json_of(value: Any) -> bytes:
-    from logctl.files import exact_json
+    from logctl.common.files import exact_json
 
     return exact_json.compact(value).encode("utf-8", "backslashreplace")  # half a character can only be an escape
 
@@ -269,7 +269,7 @@ def as_json(topic: str, partition: int, record: Record, forms: Forms = _AS_THEY_
     """A record as one JSON line."""
     item = as_item(topic, partition, record, forms)
     if "json" in forms or isinstance(record.value, DecodedJson) or isinstance(record.key, DecodedJson):
-        from logctl.files import exact_json
+        from logctl.common.files import exact_json
 
         text = exact_json.spaced(item)
     else:
@@ -295,7 +295,7 @@ def _text_of(name: str, value: bytes | None, form: str = "string") -> dict[str, 
 
 
 def _decoded_fields(name: str, value: DecodedJson) -> dict[str, Any]:
-    from logctl.files import exact_json
+    from logctl.common.files import exact_json
 
     fields = {name: exact_json.loads(value.decode())}
     if value.schema_id is not None:
@@ -307,7 +307,7 @@ def _decoded_fields(name: str, value: DecodedJson) -> dict[str, Any]:
 def _structure(text: str) -> Any:
     """The object or list that a text of JSON means, its numbers as they were written; any other text as it is, so that
     it can be read back."""
-    from logctl.files import exact_json
+    from logctl.common.files import exact_json
 
     try:
         found = exact_json.loads(text)
@@ -323,7 +323,7 @@ def in_form(value: bytes, form: str) -> bytes:
     if form == "base64":
         return base64.b64encode(value)
     if form == "json":
-        from logctl.files import exact_json
+        from logctl.common.files import exact_json
 
         try:
             found = _structure(value.decode())
@@ -460,7 +460,7 @@ def as_yaml(forms: Forms) -> Writer:
     """A writer of YAML: each record an entry of one long list."""
     import yaml
 
-    from logctl.files.exact_json import Number
+    from logctl.common.files.exact_json import Number
 
     class Dumper(yaml.SafeDumper):
         """The safe one, which writes numbers of JSON as they stand there."""

@@ -25,7 +25,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from logctl.admin.remote.connection import SshConnection, loaded_paramiko
 from logctl.admin.remote.events import StreamName
 from logctl.client.deadline import Deadline
-from logctl.errors import AccessDenied, Cancelled, DeadlineExceeded, UsageError
+from logctl.common.errors import AccessDenied, Cancelled, DeadlineExceeded, UsageError
 
 if TYPE_CHECKING:
     import paramiko

@@ -15,7 +15,7 @@ from logctl.admin.remote.known_hosts import HostKey, KnownHosts
 from logctl.admin.remote.login_keys import LoginKeys
 from logctl.admin.remote.proxy_command import ProxyProcess
 from logctl.admin.wording import counted
-from logctl.errors import AccessDenied, Unreachable
+from logctl.common.errors import AccessDenied, Unreachable
 
 if TYPE_CHECKING:
     import paramiko

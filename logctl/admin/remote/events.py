@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final, Literal, NamedTuple
 
 from logctl.admin.remote.known_hosts import HostKey
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 StreamName = Literal["stdout", "stderr"]
 _LONGEST: Final = 500

@@ -13,8 +13,8 @@ import zipfile
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from logctl.errors import UsageError
-from logctl.files.sizes import ARTIFACT_MAX_BYTES, read_file
+from logctl.common.errors import UsageError
+from logctl.common.files.sizes import ARTIFACT_MAX_BYTES, read_file
 
 _LIBRARY: Final = re.compile(r"\.cpython-[^/]*\.so$")
 _HINT: Final = "run the script packaging/executable in logctl's source checkout, and pass --executable dist/logctl"

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from logctl.files.properties import Pair, escaped, parse_settings
+from logctl.common.files.properties import Pair, escaped, parse_settings
 from logctl.security.secrets import HIDDEN, looks_secret
 
 Edits = Mapping[str, str | None]

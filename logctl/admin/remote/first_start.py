@@ -17,7 +17,7 @@ from logctl.admin.remote.joining import has_listening_server
 from logctl.admin.remote.nodes import RemoteNodes
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError, OperationFailed
+from logctl.common.errors import LogctlError, OperationFailed
 
 _LISTEN_TIMEOUT_S: Final = 300.0
 _QUORUM_CHECK_S: Final = 3.0

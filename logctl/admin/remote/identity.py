@@ -8,7 +8,7 @@ from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.remote.machines import last_event
 from logctl.admin.remote.node_files import places_of
 from logctl.admin.remote.nodes import RemoteNodes
-from logctl.errors import Declined
+from logctl.common.errors import Declined
 
 _READ_IDS: Final = r"""
 ids() { grep -hE '^[[:space:]]*(node|broker|cluster)\.id[[:space:]]*=' "$1" 2>/dev/null; }

@@ -58,7 +58,7 @@ from logctl.admin.remote.site_security import SiteSecurity
 from logctl.admin.remote.survey import MachineSurvey
 from logctl.admin.remote.votes import vote_step
 from logctl.admin.wording import ENGINE_NAMES
-from logctl.errors import OperationFailed, StalePlan, UsageError
+from logctl.common.errors import OperationFailed, StalePlan, UsageError
 
 KIND: Final = "machine"
 _DECIDED: Final = (*FILES, "service")

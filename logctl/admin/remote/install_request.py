@@ -44,8 +44,8 @@ from logctl.admin.remote.node_settings import (
 )
 from logctl.admin.remote.site_security import SiteSecurity
 from logctl.admin.remote.survey import MachineSurvey, SiteSurvey, refuse_other_service, survey
-from logctl.errors import LogctlError, UsageError
-from logctl.files.sizes import SETTINGS_MAX_BYTES
+from logctl.common.errors import LogctlError, UsageError
+from logctl.common.files.sizes import SETTINGS_MAX_BYTES
 from logctl.local.shorthands import with_synonyms
 from logctl.security.node_principal import NODE_PRINCIPAL
 
@@ -86,8 +86,8 @@ class InstallRequest(NamedTuple):
         )
 
     def _given(self) -> dict[str, str]:
-        from logctl.files.properties import parse_settings
-        from logctl.files.text import read_text
+        from logctl.common.files.properties import parse_settings
+        from logctl.common.files.text import read_text
 
         text = read_text(self.config, "--config", max_bytes=SETTINGS_MAX_BYTES) if self.config else ""
         settings = {pair.name: pair.value for pair in parse_settings(text, self.config or "")}

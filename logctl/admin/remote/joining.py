@@ -13,7 +13,7 @@ from logctl.admin.remote.events import RemoteDone
 from logctl.admin.remote.nodes import RemoteNodes
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import DeadlineExceeded, OperationFailed
+from logctl.common.errors import DeadlineExceeded, OperationFailed
 
 _JOIN_TIMEOUT_S: Final = 300.0
 _ROUND_S: Final = 5.0

@@ -18,8 +18,8 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from logctl.errors import AccessDenied, OperationFailed, UsageError
-from logctl.files.sizes import DOCUMENT_MAX_BYTES, read_file
+from logctl.common.errors import AccessDenied, OperationFailed, UsageError
+from logctl.common.files.sizes import DOCUMENT_MAX_BYTES, read_file
 
 _SSH_PORT: Final = 22
 _FOR_ALL: Final = Path("/etc/ssh/ssh_known_hosts")

@@ -14,8 +14,8 @@ from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.contexts.inventory import RemoteHost
-from logctl.errors import LogctlError, UsageError
-from logctl.files.sizes import KEYS_MAX_BYTES, read_file
+from logctl.common.errors import LogctlError, UsageError
+from logctl.common.files.sizes import KEYS_MAX_BYTES, read_file
 
 if TYPE_CHECKING:
     import paramiko

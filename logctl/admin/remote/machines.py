@@ -21,8 +21,8 @@ from logctl.admin.remote.removal import refuse_needed_node
 from logctl.admin.remote.site_security import SiteSecurity
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError, OperationFailed, StalePlan
-from logctl.files.sizes import ARTIFACT_MAX_BYTES, read_file
+from logctl.common.errors import LogctlError, OperationFailed, StalePlan
+from logctl.common.files.sizes import ARTIFACT_MAX_BYTES, read_file
 
 _SETUP_TIMEOUT_S: Final = 300.0
 

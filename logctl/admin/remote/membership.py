@@ -25,7 +25,7 @@ from logctl.admin.remote.joining import has_listening_server
 from logctl.admin.remote.node_settings import BOOTSTRAP_SERVERS, STATIC_VOTERS, Settings
 from logctl.admin.remote.survey import MachineSurvey, SiteSurvey
 from logctl.client.deadline import Deadline
-from logctl.errors import Declined, LogctlError, OperationFailed, UsageError
+from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageError
 from logctl.wire.primitives import uuid_text
 
 if TYPE_CHECKING:

@@ -9,7 +9,7 @@ from itertools import pairwise
 from typing import Final, NamedTuple
 
 from logctl.admin.contexts.inventory import RemoteHost
-from logctl.files.properties import escaped
+from logctl.common.files.properties import escaped
 from logctl.local.systemd import service_unit, unit_word
 
 FILES: Final = ("executable", "settings", "unit")

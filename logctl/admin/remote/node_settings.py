@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 from logctl.admin.access.secured_folder import secured_settings
 from logctl.admin.contexts.inventory import ROLES, RemoteHost
 from logctl.admin.remote.node_files import KEYSTORE_SUFFIX, data_directories, places_of
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.security.exposure import protocols_of, requires_login
 from logctl.security.node_principal import NODE_RULE
 from logctl.security.sasl.jaas import SCRAM_MODULE

@@ -43,8 +43,8 @@ from logctl.admin.remote.events import (
 from logctl.admin.remote.kept import KeptOutput, Lines
 from logctl.admin.remote.known_hosts import HostKey, KnownHosts
 from logctl.client.deadline import Deadline
-from logctl.errors import Cancelled, LogctlError, OperationFailed, UsageError
-from logctl.files.sizes import ARTIFACT_MAX_BYTES, read_file
+from logctl.common.errors import Cancelled, LogctlError, OperationFailed, UsageError
+from logctl.common.files.sizes import ARTIFACT_MAX_BYTES, read_file
 
 AT_ONCE: Final = 10
 CONNECT_TIMEOUT_S: Final = 10.0

@@ -37,8 +37,8 @@ from logctl.admin.remote.services import InventoryNodes, RemoteService, host_nam
 from logctl.admin.wording import ENGINE_NAMES
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import OperationFailed, StalePlan, UsageError
-from logctl.files.sizes import ARTIFACT_MAX_BYTES, read_file
+from logctl.common.errors import OperationFailed, StalePlan, UsageError
+from logctl.common.files.sizes import ARTIFACT_MAX_BYTES, read_file
 from logctl.jvm.kafka_jars import VERSION
 
 _KIND: Final = "program"

@@ -13,7 +13,7 @@ from typing import Final
 
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.remote.events import last_lines
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 _END_S: Final = 1.0
 _STDERR_BYTES: Final = 1 << 12

@@ -19,7 +19,7 @@ from logctl.admin.remote.joining import has_listening_server
 from logctl.admin.topics.hidden import hidden_text, hidden_topic_counts
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import DeadlineExceeded, Declined, LogctlError, Unreachable
+from logctl.common.errors import DeadlineExceeded, Declined, LogctlError, Unreachable
 
 UNINSTALL: Final = "machine.uninstall"
 _ANSWER_S: Final = 10.0

@@ -34,7 +34,7 @@ from logctl.admin.remote.site_security import SiteSecurity
 from logctl.admin.remote.survey import MachineSurvey, refuse_other_service, survey, survey_of
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable, UsageError
+from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation

@@ -8,8 +8,8 @@ from logctl.admin.contexts.inventory import hosts_of
 from logctl.admin.nodes.engine_switch import SwitchLocalNodes
 from logctl.admin.nodes.restart import RestartNodes, RestartRequest
 from logctl.admin.nodes.rolling import RollingOptions
-from logctl.durations import parse_duration_s
-from logctl.errors import UsageError
+from logctl.common.durations import parse_duration_s
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation

@@ -21,7 +21,7 @@ from logctl.admin.remote.machines import last_event, machines_of, observe_each, 
 from logctl.admin.remote.nodes import RemoteNodes
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

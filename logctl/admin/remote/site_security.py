@@ -15,8 +15,8 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.access.secured_folder import ADMIN, CERTIFICATE_DAYS, admin_properties, make_admin
 from logctl.admin.contexts.contexts import site_folder
-from logctl.errors import OperationFailed, UsageError
-from logctl.files.sizes import KEYS_MAX_BYTES, read_file
+from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.files.sizes import KEYS_MAX_BYTES, read_file
 from logctl.local.local_nodes import replace_file
 from logctl.security.secrets import Secret
 

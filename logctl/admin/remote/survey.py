@@ -11,7 +11,7 @@ from logctl.admin.remote.file_edits import settings_in
 from logctl.admin.remote.machines import answer_of
 from logctl.admin.remote.node_files import data_directories, directories_in, places_of
 from logctl.admin.remote.nodes import RemoteNodes
-from logctl.errors import LogctlError, OperationFailed
+from logctl.common.errors import LogctlError, OperationFailed
 
 _SURVEY: Final = r"""
 import glob, json, os, pwd, re, sys

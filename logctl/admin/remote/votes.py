@@ -20,7 +20,7 @@ from logctl.admin.remote.services import host_named
 from logctl.admin.remote.survey import survey_of
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError, OperationFailed
+from logctl.common.errors import LogctlError, OperationFailed
 
 _KIND: Final = "vote"
 

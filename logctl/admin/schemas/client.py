@@ -14,7 +14,7 @@ from urllib.parse import quote, urlencode
 from logctl.admin.contexts.service_kinds import REGISTRY
 from logctl.admin.contexts.services import service_of
 from logctl.client.deadline import Backoff, Deadline
-from logctl.errors import AccessDenied, DeadlineExceeded, OperationFailed, UsageError
+from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, UsageError
 
 if TYPE_CHECKING:
     from logctl.client.routing import Cluster

@@ -43,7 +43,7 @@ from logctl.admin.schemas.subjects import (
 from logctl.admin.wording import listed
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import OperationFailed, StalePlan, UsageError
+from logctl.common.errors import OperationFailed, StalePlan, UsageError
 
 
 class DeleteSchemas(NamedTuple):

@@ -19,9 +19,9 @@ from urllib.parse import quote
 from logctl.admin.schemas.client import RegisteredVersion, SchemaSource, check_subject
 from logctl.admin.schemas.schema_files import EXTENSIONS
 from logctl.admin.schemas.settings import COMPATIBILITY, MODE, MODES
-from logctl.errors import OperationFailed, UsageError
-from logctl.files import json_text
-from logctl.files.text import read_text, reason
+from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.files import json_text
+from logctl.common.files.text import read_text, reason
 from logctl.schemas.compatibility import LEVELS
 
 MANIFEST: Final = "registry.json"

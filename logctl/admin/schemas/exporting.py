@@ -9,7 +9,7 @@ from logctl.admin.schemas.export_folder import ExportedSubject, RegistryExport
 from logctl.admin.schemas.settings import COMPATIBILITY, MODE
 from logctl.admin.schemas.subjects import DELETED, ReportProgress, VersionKey, matcher, prefetched, version_states
 from logctl.admin.wording import listed
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 
 
 def read_registry(

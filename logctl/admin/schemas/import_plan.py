@@ -35,7 +35,7 @@ from logctl.admin.schemas.settings import (
 )
 from logctl.admin.schemas.subjects import DELETED, VersionKey, observed, renewing_progress, version_states
 from logctl.admin.wording import listed
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.schemas.formats import InvalidSchema, MissingLibrary
 
 if TYPE_CHECKING:

@@ -24,7 +24,7 @@ from logctl.admin.schemas.settings import COMPATIBILITY, MODE, import_mode, own_
 from logctl.admin.schemas.subjects import DELETED, LIVE, SUBJECT, VersionKey, version_states
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, PartialFailure, StalePlan
+from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, PartialFailure, StalePlan
 
 _Work = Generator[Event, None, Outcomes]
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from logctl.admin.schemas.client import SchemaReference, SchemaRegistryClient, SchemaSource
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.schemas.formats import InvalidSchema, Schema, parse
 from logctl.schemas.schema import MAX_REFERENCES
 

@@ -24,8 +24,8 @@ from logctl.admin.schemas.subjects import (
 )
 from logctl.admin.schemas.texts import diff_lines, schema_lines
 from logctl.admin.schemas.verdict import judge, judge_files, with_numbered_references
-from logctl.errors import OperationFailed, UsageError
-from logctl.files.text import source_name
+from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.files.text import source_name
 from logctl.schemas.compatibility import Incompatibility
 from logctl.schemas.formats import InvalidSchema, MissingLibrary
 

@@ -26,8 +26,8 @@ from logctl.admin.schemas.verdict import judge, with_numbered_references
 from logctl.admin.wording import listed
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import DeadlineExceeded, OperationFailed, StalePlan
-from logctl.files.text import source_name
+from logctl.common.errors import DeadlineExceeded, OperationFailed, StalePlan
+from logctl.common.files.text import source_name
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

@@ -8,8 +8,8 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from logctl.admin.schemas.client import LATEST, SchemaReference, SchemaSource, check_subject
-from logctl.errors import UsageError
-from logctl.files.text import read_text, source_name
+from logctl.common.errors import UsageError
+from logctl.common.files.text import read_text, source_name
 
 EXTENSIONS: Final = {"AVRO": ".avsc", "JSON": ".json", "PROTOBUF": ".proto"}
 _FORMATS: Final = {

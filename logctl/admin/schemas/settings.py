@@ -14,7 +14,7 @@ from logctl.admin.schemas.subjects import SUBJECT, observe_each, observed
 from logctl.admin.wording import listed
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError, OperationFailed, UsageError
+from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.schemas.compatibility import LEVELS
 
 COMPATIBILITY: Final = "compatibility"

@@ -12,7 +12,7 @@ from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, St
 from logctl.admin.schemas.client import PathNotServed, RegisteredVersion, SchemaRegistryClient, registry_of
 from logctl.admin.wording import listed
 from logctl.client.names import is_pattern, near_names
-from logctl.errors import AccessDenied, OperationFailed
+from logctl.common.errors import AccessDenied, OperationFailed
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

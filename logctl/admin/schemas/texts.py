@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from logctl.admin.listings.text import neutral_json
 from logctl.admin.schemas.client import SchemaSource
-from logctl.files import exact_json
+from logctl.common.files import exact_json
 
 _WIDTH: Final = 100
 

@@ -12,8 +12,8 @@ from typing import NamedTuple
 from logctl.admin.schemas.client import RegisteredVersion, RegistryRefusal, SchemaRegistryClient, SchemaSource
 from logctl.admin.schemas.parsing import SchemaLoader, missing_reference
 from logctl.admin.schemas.schema_files import format_of, read_schema
-from logctl.errors import LogctlError, UsageError
-from logctl.files.text import source_name
+from logctl.common.errors import LogctlError, UsageError
+from logctl.common.files.text import source_name
 from logctl.schemas.compatibility import Incompatibility, incompatibilities
 from logctl.schemas.formats import InvalidSchema, MissingLibrary, Schema, parse
 

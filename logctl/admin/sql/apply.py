@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from logctl.admin.sql.answer import SqlOptions
-from logctl.errors import UsageError
-from logctl.files.text import read_text, source_name
+from logctl.common.errors import UsageError
+from logctl.common.files.text import read_text, source_name
 from logctl.sql.ksql.script import split_statements
 from logctl.sql.packages import require_sql_packages
 

@@ -27,7 +27,7 @@ from logctl.admin.sql.query_rights import grant_plan, refuse_author_without_righ
 from logctl.admin.topics.changes import DeleteTopics
 from logctl.admin.wording import listed
 from logctl.client.deadline import now_ms
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 from logctl.sql.continuous.plan import SqlRelation
 from logctl.sql.definitions import QUERY_PREFIX, RELATION_PREFIX, QueryDefinition, SqlDefinitions
 from logctl.sql.ksql.statements import DropStatement

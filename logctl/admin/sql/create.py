@@ -25,7 +25,7 @@ from logctl.admin.topics.changes import CreateTopic
 from logctl.client.deadline import now_ms
 from logctl.client.names import check_name
 from logctl.client.positions import ranges
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 from logctl.sql.continuous.limits import check_plan as check_step_limits
 from logctl.sql.continuous.plan import QueryPlan, SqlExpression, SqlRelation
 from logctl.sql.definitions import RELATION_PREFIX, QueryDefinition, QueryEngine, plan_of

@@ -15,7 +15,7 @@ from logctl.admin.sql.query_rights import refuse_author_without_rights, revoke_u
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
 from logctl.client.topic_table import check_write_rights
-from logctl.errors import DeadlineExceeded, LogctlError, StalePlan, Unreachable
+from logctl.common.errors import DeadlineExceeded, LogctlError, StalePlan, Unreachable
 from logctl.sql.definitions import DEFINITIONS_TOPIC, QueryDefinition, SqlDefinitions, query_from, query_record
 
 _NEW_TOPIC_WAIT_S: Final = 3.0

@@ -11,7 +11,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.wording import listed
 from logctl.client.names import near_names
-from logctl.errors import OperationFailed, StalePlan
+from logctl.common.errors import OperationFailed, StalePlan
 from logctl.sql.continuous.plan import SqlRelation
 from logctl.sql.definitions import (
     DEFINITIONS_TOPIC,

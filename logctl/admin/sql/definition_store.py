@@ -17,7 +17,7 @@ from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import END
 from logctl.client.routing import Cluster, refusal
-from logctl.errors import DeadlineExceeded, OperationFailed
+from logctl.common.errors import DeadlineExceeded, OperationFailed
 from logctl.sql.definitions import DEFINITIONS_TOPIC, SqlDefinitions
 from logctl.sql.status import STATUS_TOPIC, QueryStatus, parse_status
 from logctl.wire import errors

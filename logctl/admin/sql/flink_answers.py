@@ -14,7 +14,7 @@ from logctl.admin.sql.flink_inputs import flink_connection, sampled_reading, top
 from logctl.admin.sql.flink_topics import CurrentTopics
 from logctl.admin.sql.masking import masking_rules
 from logctl.client.deadline import Deadline
-from logctl.errors import Cancelled, Declined, OperationFailed, UsageError
+from logctl.common.errors import Cancelled, Declined, OperationFailed, UsageError
 from logctl.sql.continuous.plan import QueryPlan, SqlColumn, SqlRelation
 from logctl.sql.flink.connection import FlinkConnection
 from logctl.sql.flink.queries import FlinkProgram, select_program

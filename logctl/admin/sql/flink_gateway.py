@@ -11,7 +11,7 @@ from logctl.admin.contexts.service_kinds import FLINK
 from logctl.admin.contexts.services import service_of
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import Cancelled, DeadlineExceeded, LogctlError, OperationFailed, UsageError
+from logctl.common.errors import Cancelled, DeadlineExceeded, LogctlError, OperationFailed, UsageError
 from logctl.security.http_json import JsonService
 from logctl.security.secrets import HIDDEN
 

@@ -14,7 +14,7 @@ from logctl.client.consumer import ConsumeOptions, Consumer
 from logctl.client.deadline import Deadline
 from logctl.client.positions import Range, TopicPartition, ranges
 from logctl.client.routing import Cluster
-from logctl.errors import DeadlineExceeded, UsageError
+from logctl.common.errors import DeadlineExceeded, UsageError
 from logctl.security.exposure import is_loopback
 from logctl.sql.flink.connection import FlinkConnection
 from logctl.sql.flink.sources import TopicReading

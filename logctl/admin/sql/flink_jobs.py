@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from logctl.admin.sql.flink_gateway import LEAST_STATEMENT_S, FlinkSession, gateway_of
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied, DeadlineExceeded, OperationFailed
+from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
 from logctl.sql.continuous.plan import QueryPlan
 from logctl.sql.definitions import QUERY_PREFIX, QueryDefinition, plan_of
 

@@ -26,7 +26,7 @@ from logctl.admin.sql.registry_schemas import registry_schemas
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.producer import ProduceOptions, Producer
 from logctl.client.routing import Cluster
-from logctl.errors import DeadlineExceeded, OperationFailed, UsageError
+from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError
 from logctl.sql.continuous.plan import SqlRelation
 from logctl.sql.database import open_database
 from logctl.sql.definitions import relation_document, relation_from

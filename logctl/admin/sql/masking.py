@@ -98,7 +98,7 @@ class ChunkMasker:
         self, payload: bytes, document: bytes, rule: Callable[[bytes | None], bytes | None]
     ) -> tuple[bytes, list[FieldPath]]:
         """`document`: SQL's JSON of the payload. Returns the masked payload and its masked places."""
-        from logctl.files import exact_json
+        from logctl.common.files import exact_json
 
         try:
             decoded = self._codecs.decode(payload)

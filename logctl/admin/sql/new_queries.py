@@ -19,7 +19,7 @@ from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import now_ms
 from logctl.client.names import unknown_topics
 from logctl.client.positions import ranges
-from logctl.errors import AccessDenied, Declined, UsageError
+from logctl.common.errors import AccessDenied, Declined, UsageError
 from logctl.sql.continuous.plan import SqlRelation
 from logctl.sql.definitions import DEFINITIONS_TOPIC, QueryDefinition
 from logctl.sql.status import ELECTION_GROUP, STATUS_TOPIC

@@ -30,7 +30,7 @@ from logctl.client.chunk_reader import ChunkReader
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, ranges
 from logctl.client.routing import METADATA_MAX_AGE_S
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.sql.continuous.event_time import NO_TIME, SettledTime
 from logctl.sql.continuous.pipeline import QueryPipeline, StepResult
 from logctl.sql.continuous.plan import QueryPlan

@@ -17,7 +17,7 @@ from logctl.admin.sql.query_positions import QueryPosition, query_positions
 from logctl.client.deadline import Deadline
 from logctl.client.names import is_pattern
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied, Cancelled, LogctlError, OperationFailed
+from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed
 from logctl.sql.definitions import QUERY_PREFIX, QueryDefinition, SqlDefinitions
 from logctl.sql.status import WATERMARK_AHEAD, QueryStatus, skip_advice
 

@@ -34,7 +34,7 @@ from logctl.admin.wording import listed
 from logctl.client.deadline import Deadline
 from logctl.client.names import legal
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied, OperationFailed
+from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.sql.definitions import DEFINITIONS_TOPIC, QUERY_PREFIX, QueryDefinition, SqlDefinitions
 from logctl.sql.status import STATUS_TOPIC
 from logctl.wire import errors

@@ -22,7 +22,7 @@ from logctl.admin.sql.answer import SqlAnswer, SqlOptions, SqlRow
 from logctl.admin.sql.question_reads import QuestionReads
 from logctl.admin.sql.topic_source import ColumnsChanged, QuestionSource, TopicSource
 from logctl.client.chunk_reader import OffsetsGone
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 from logctl.sql.continuous.plan import SqlColumn, SqlRelation
 from logctl.sql.database import open_database, quote_name, quote_text
 from logctl.sql.questions.failures import names_unknown_column, question_failure

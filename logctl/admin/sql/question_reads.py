@@ -18,7 +18,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.names import check_name, near_names, unknown_topics
 from logctl.client.positions import Position, PositionKind, Range, TopicPartition, list_offsets, ranges, resolve
 from logctl.client.routing import refusal
-from logctl.errors import Cancelled, OperationFailed
+from logctl.common.errors import Cancelled, OperationFailed
 from logctl.sql.questions.pushdown import ReadBounds
 from logctl.wire import errors
 from logctl.wire.record_chunk import BinaryColumn, RecordChunk

@@ -18,7 +18,7 @@ from logctl.admin.sql.schema_columns import (
     with_text_at,
     with_types,
 )
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.sql.continuous.plan import DataFormat, SqlColumn
 from logctl.sql.formats.column_types import ColumnType, row_type
 from logctl.sql.formats.rules import ANONYMOUS_KEY, ANONYMOUS_VALUE, is_unwrapped

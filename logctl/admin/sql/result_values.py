@@ -9,7 +9,7 @@ from datetime import date, datetime, time, timedelta
 from decimal import Decimal
 from typing import Any, Final
 
-from logctl.files import exact_json
+from logctl.common.files import exact_json
 
 NULL: Final = "NULL"
 

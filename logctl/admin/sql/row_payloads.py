@@ -11,7 +11,7 @@ from typing import Any, Final
 from logctl.admin.records.codec import DataMisfit, shortened
 from logctl.admin.records.schemas import RegisteredCodec
 from logctl.admin.sql.row_schemas import avro_writer
-from logctl.files import exact_json
+from logctl.common.files import exact_json
 from logctl.sql.formats.column_types import ColumnType
 
 _MAY_BE_SLOW_OR_INEXACT: Final = re.compile(r"pattern|multipleOf|[rR]ef\"")

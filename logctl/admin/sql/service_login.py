@@ -26,7 +26,7 @@ from logctl.admin.sql.query_rights import (
     service_rules,
 )
 from logctl.client.deadline import Backoff, Deadline
-from logctl.errors import AccessDenied
+from logctl.common.errors import AccessDenied
 from logctl.local import start_options
 from logctl.security.secrets import Secret
 from logctl.sql.definitions import DEFINITIONS_TOPIC

@@ -13,7 +13,7 @@ from logctl.admin.sql.definition_store import read_definitions
 from logctl.admin.sql.new_queries import find_topic
 from logctl.admin.sql.query_reads import described_queries, select_queries
 from logctl.client.names import legal
-from logctl.errors import AccessDenied, OperationFailed
+from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.sql.continuous.plan import SqlColumn, SqlRelation
 from logctl.sql.definitions import QUERY_PREFIX, RELATION_PREFIX, SqlDefinitions
 from logctl.sql.ksql.statements import DescribeStatement, ShowStatement

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.sql.ksql.script import lexemes, split_statements
 
 _WRITING_WORDS: Final = frozenset({"CREATE", "INSERT", "DROP", "TERMINATE", "PAUSE", "RESUME"})

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from logctl.admin.sql.answer import SqlAnswer, SqlOptions
 from logctl.admin.sql.definition_rules import find_relation, refuse_unreadable
 from logctl.admin.sql.definition_store import read_definitions
-from logctl.errors import AccessDenied, UsageError
+from logctl.common.errors import AccessDenied, UsageError
 from logctl.sql.continuous.plan import SqlRelation
 from logctl.sql.definitions import RELATION_PREFIX, SqlDefinitions
 from logctl.sql.ksql.script import is_question, split_statements

@@ -10,7 +10,7 @@ import duckdb
 from logctl.admin.sql.masking import MASKED_WHOLE, MASKED_WHOLE_REASON
 from logctl.admin.sql.question_reads import MaskedChunk, QuestionReads, RecordParts, TopicSpans
 from logctl.client.positions import Range
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.sql.questions.pushdown import ReadBounds, read_bounds
 from logctl.sql.questions.streamed_query import ArrayScan, TableFeed
 from logctl.sql.questions.syntax import TableReference

@@ -18,7 +18,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.link import NotOffered
 from logctl.client.names import is_pattern, unknown_topics
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError, OperationFailed
+from logctl.common.errors import LogctlError, OperationFailed
 
 
 class Exported(NamedTuple):

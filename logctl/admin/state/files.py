@@ -38,8 +38,8 @@ from logctl.admin.changes.documents import Value, files_of, read_documents
 from logctl.admin.state import service_files
 from logctl.admin.state.service_files import DeclaredConnector, DeclaredRegistry, DeclaredSubject
 from logctl.admin.topics.changes import CreateTopic
-from logctl.amounts import plain_setting
-from logctl.errors import UsageError
+from logctl.common.amounts import plain_setting
+from logctl.common.errors import UsageError
 from logctl.security.acl import CLUSTER_NAME
 
 SERVICE_KINDS: Final = ("schemas", "connectors")

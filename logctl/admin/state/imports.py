@@ -10,7 +10,7 @@ from logctl.admin.access.users import refuse_unreadable
 from logctl.admin.state.files import SERVICE_KINDS, load_state, read_acls, read_quotas
 from logctl.admin.state.plan import ApplyState
 from logctl.admin.topics.service_topics import local_service_topics
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

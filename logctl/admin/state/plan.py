@@ -34,7 +34,7 @@ from logctl.admin.topics.service_topics import service_content
 from logctl.admin.wording import counted
 from logctl.client.configs import OF_A_MOVE, Config, Entity, Layer
 from logctl.client.names import near_names
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 
 
 class KindPlan(NamedTuple):

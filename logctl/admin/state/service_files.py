@@ -19,7 +19,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.changes.documents import Value
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.connectors.definitions import ConnectorDefinition

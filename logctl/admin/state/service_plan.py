@@ -25,7 +25,7 @@ from logctl.admin.schemas.settings import COMPATIBILITY, SetRegistrySetting
 from logctl.admin.state.files import Declared
 from logctl.admin.state.plan import KindPlan, ServiceOperations, is_undeclared
 from logctl.admin.state.service_files import DeclaredConnector, DeclaredRegistry, DeclaredSubject
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

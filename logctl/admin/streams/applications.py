@@ -27,7 +27,7 @@ from logctl.admin.streams.instances import has_stream_threads
 from logctl.admin.streams.ownership import GroupEvidence, Ownership, TopicOwner, generated_by, possible_ids, role_of
 from logctl.client.coordinators import Coordinators
 from logctl.client.names import is_pattern, legal, near_names
-from logctl.errors import AccessDenied, LogctlError, OperationFailed
+from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
 
 if TYPE_CHECKING:
     from logctl.client.deadline import Deadline

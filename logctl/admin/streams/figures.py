@@ -11,7 +11,7 @@ from logctl.admin.streams.applications import StreamsApplication, find_applicati
 from logctl.admin.streams.instances import StreamsInstance, instances_of
 from logctl.admin.topics.sizes import topic_sizes
 from logctl.admin.topics.topics import TopicSelection
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
     from logctl.admin.streams.listing import ApplicationInstance, ApplicationTopic, DescribedApplication

@@ -25,7 +25,7 @@ from logctl.admin.groups.reset_request import read_offsets_file
 from logctl.admin.streams.applications import StreamsApplication, find_applications, hidden_topics
 from logctl.admin.topics.changes import DeleteTopics
 from logctl.client.names import check_name, is_pattern
-from logctl.errors import AccessDenied, LogctlError, OperationFailed, UsageError
+from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

@@ -21,7 +21,7 @@ from logctl.admin.topics.tier_status import described_tiers
 from logctl.admin.wording import counted, listed
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster, refusal
-from logctl.errors import AccessDenied, Cancelled, LogctlError, OperationFailed, PartialFailure
+from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed, PartialFailure
 from logctl.tier.location import url_of
 from logctl.tier.segment import RemotePartition, RemoteSegment
 from logctl.wire.messages.repair_remote_segment import RepairRemoteSegmentRequest

@@ -19,7 +19,7 @@ from logctl.admin.topics.changes import CreateTopic, create
 from logctl.admin.wording import counted, listed
 from logctl.client.names import check_name, near_names
 from logctl.client.positions import ranges
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 from logctl.tier.location import url_of
 from logctl.tier.objects import topic_folder, topic_of_folder
 from logctl.wire.primitives import uuid_text

@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.tier import store_contents as contents
 from logctl.admin.tier.restore_selection import PartitionSelection, SelectedRange
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.tier import objects
 from logctl.tier.objects import Manifest
 from logctl.tier.store import ObjectDamaged, ObjectStore

@@ -17,7 +17,7 @@ from logctl.admin.wording import counted
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import ranges
 from logctl.client.routing import Cluster
-from logctl.errors import Cancelled, Declined, LogctlError, OperationFailed, StalePlan
+from logctl.common.errors import Cancelled, Declined, LogctlError, OperationFailed, StalePlan
 from logctl.tier.objects import topic_folder, topic_of_folder
 
 KEPT_SETTINGS: Final = {

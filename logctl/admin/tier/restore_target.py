@@ -18,8 +18,8 @@ from logctl.client.batch_reader import Batches, BatchReader, PartitionUnreadable
 from logctl.client.consumer import ConsumeOptions
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import Declined, OperationFailed
-from logctl.folders import state_home
+from logctl.common.errors import Declined, OperationFailed
+from logctl.common.folders import state_home
 from logctl.wire import records
 from logctl.wire.errors import WireError
 from logctl.wire.primitives import uuid_text

@@ -9,7 +9,7 @@ from logctl.admin.listings.listing import View
 from logctl.admin.tier.restore_listing import STORED_TOPICS, TopicInStore
 from logctl.admin.tier.store_access import open_named_store
 from logctl.admin.tier.store_contents import in_parallel, segment_name
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.tier import objects
 from logctl.tier.store import ObjectStore
 from logctl.wire.primitives import uuid_text

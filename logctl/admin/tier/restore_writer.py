@@ -16,7 +16,7 @@ from logctl.client.deadline import Backoff, Deadline, request_timeout_ms
 from logctl.client.lanes import record_bytes
 from logctl.client.link import Call
 from logctl.client.routing import Cluster, leaderless, refusal
-from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
+from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 from logctl.wire import errors, records
 from logctl.wire.checksum import crc32c
 from logctl.wire.messages.init_producer_id import InitProducerIdRequest

@@ -18,7 +18,7 @@ from logctl.admin.topics.tier_status import COPY_DISABLE, described_tiers, is_tr
 from logctl.client.configs import Entity, describe_each, topic_configs
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.tier.names import SWITCH_SETTING, TOPIC_SWITCH
 
 STORES: Final = Resource("tier-stores", "brokers")

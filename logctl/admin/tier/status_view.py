@@ -19,7 +19,7 @@ from logctl.admin.tier.listing import (
 )
 from logctl.admin.topics.tier_status import TierProblem, tier_status
 from logctl.admin.topics.topics import TopicSelection, list_topics
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 
 _WARNINGS_SHOWN: Final = 10
 

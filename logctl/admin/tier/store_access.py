@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.listings import shell_words
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.security.secret_sources import is_reference
 from logctl.tier import names
 from logctl.tier.location import open_store, url_of

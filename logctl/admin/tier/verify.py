@@ -37,7 +37,7 @@ from logctl.admin.topics.tier_metadata import MetadataFollower
 from logctl.admin.wording import counted, listed
 from logctl.client.names import unknown_topics
 from logctl.client.positions import list_offsets
-from logctl.errors import AccessDenied, Cancelled, LogctlError, OperationFailed
+from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed
 from logctl.tier import objects
 from logctl.tier.catalogue import PartitionSegments
 from logctl.tier.names import EARLIEST_LOCAL

@@ -12,7 +12,7 @@ from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.topics.changes import AddPartitions, merged
 from logctl.client.configs import Entity
 from logctl.client.names import check_name
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 
 class AlterTopic(NamedTuple):

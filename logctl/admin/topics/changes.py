@@ -18,7 +18,7 @@ from logctl.client.deadline import Backoff, Deadline
 from logctl.client.names import check_name, refuse_patterns, unknown_topics
 from logctl.client.pending_deletion import PENDING_HINT, pending_deletions
 from logctl.client.routing import Cluster, refusal
-from logctl.errors import Declined, LogctlError, OperationFailed, UsageError
+from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageError
 from logctl.tier.names import METADATA_TOPIC, TOPIC_SWITCH
 from logctl.wire import errors
 

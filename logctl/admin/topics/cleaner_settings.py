@@ -33,7 +33,7 @@ from logctl.client.configs import Entity, describe_each, describe_settings
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
-from logctl.errors import Declined, LogctlError, OperationFailed
+from logctl.common.errors import Declined, LogctlError, OperationFailed
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

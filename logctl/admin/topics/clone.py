@@ -17,7 +17,7 @@ from logctl.client.configs import OF_A_MOVE
 from logctl.client.deadline import Deadline
 from logctl.client.names import unknown_topics
 from logctl.client.routing import Cluster
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import ClusterTarget, Session

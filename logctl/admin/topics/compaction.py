@@ -39,7 +39,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.names import unknown_topics
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, refusal
-from logctl.errors import LogctlError, OperationFailed, UsageError
+from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
 
 if TYPE_CHECKING:

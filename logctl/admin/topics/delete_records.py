@@ -39,8 +39,8 @@ from logctl.client.positions import (
     resolve,
 )
 from logctl.client.routing import Cluster, refusal
-from logctl.durations import span_ms
-from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, UsageError
+from logctl.common.durations import span_ms
+from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
 from logctl.wire.schema import Message
 

@@ -14,7 +14,7 @@ from logctl.admin.topics.logdirs import describe_log_dirs
 from logctl.admin.wording import counted
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.wire import errors
 from logctl.wire.messages.metadata import MetadataRequest, MetadataRequestTopic
 

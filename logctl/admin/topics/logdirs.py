@@ -13,7 +13,7 @@ from logctl.client.connections import Gathered
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, refusal
-from logctl.errors import LogctlError, OperationFailed, Unreachable
+from logctl.common.errors import LogctlError, OperationFailed, Unreachable
 from logctl.wire import errors
 from logctl.wire.schema import Message
 

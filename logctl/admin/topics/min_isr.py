@@ -8,7 +8,7 @@ from typing import Final
 from logctl.client.configs import Entity, describe_each
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied, DeadlineExceeded, Unreachable
+from logctl.common.errors import AccessDenied, DeadlineExceeded, Unreachable
 
 UNREADABLE: Final = -1
 """Stands for the value of a topic whose settings the user may not describe."""

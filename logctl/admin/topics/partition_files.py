@@ -8,8 +8,8 @@ from collections.abc import Mapping
 from typing import Any, NamedTuple
 
 from logctl.client.positions import TopicPartition
-from logctl.errors import UsageError
-from logctl.files.json_text import parse
+from logctl.common.errors import UsageError
+from logctl.common.files.json_text import parse
 
 
 class Entry(NamedTuple):

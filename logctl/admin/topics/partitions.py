@@ -19,7 +19,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.link import NotOffered
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, refusal
-from logctl.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable, UsageError
+from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable, UsageError
 from logctl.wire import errors
 
 

@@ -21,7 +21,7 @@ from logctl.admin.topics.tier_status import TopicTier, tier_status
 from logctl.admin.topics.topics import TopicSelection, list_topics
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError, Unreachable
+from logctl.common.errors import LogctlError, Unreachable
 from logctl.tier.names import METADATA_TOPIC
 
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 
 
 def spread(partitions: int, factor: int, racks: Mapping[int, str | None]) -> list[tuple[int, ...]]:

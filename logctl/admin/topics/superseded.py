@@ -9,7 +9,7 @@ from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.deadline import Deadline
 from logctl.client.positions import ranges
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 _PARTITIONS: Final = 10
 _OFFSETS: Final = 1000

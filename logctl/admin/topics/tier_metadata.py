@@ -10,7 +10,7 @@ from logctl.client.consumer import ConsumeOptions
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, refusal
-from logctl.errors import Declined, OperationFailed
+from logctl.common.errors import Declined, OperationFailed
 from logctl.tier.catalogue import SegmentCatalogue
 from logctl.tier.events import decode_event, stored_values
 from logctl.tier.names import METADATA_TOPIC

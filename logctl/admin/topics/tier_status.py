@@ -19,7 +19,7 @@ from logctl.client.configs import topic_configs
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, offsets_request
 from logctl.client.routing import Cluster, leaderless, refusal
-from logctl.errors import LogctlError, UsageError
+from logctl.common.errors import LogctlError, UsageError
 from logctl.tier.names import TOPIC_SWITCH, VERIFY_COMMAND, TierTask
 from logctl.tier.store_url import parse_url
 from logctl.wire import errors

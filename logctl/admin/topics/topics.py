@@ -20,7 +20,7 @@ from logctl.admin.changes.snapshot import Snapshot, Topic, Wants, observe, topic
 from logctl.client.deadline import Deadline
 from logctl.client.names import is_pattern, legal, unknown_topics
 from logctl.client.routing import Cluster
-from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
+from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.wire import errors
 
 if TYPE_CHECKING:

@@ -22,7 +22,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.partition_offsets import Wanted, edges
 from logctl.client.positions import Range, TopicPartition
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied, LogctlError
+from logctl.common.errors import AccessDenied, LogctlError
 
 _SHOWN: Final = 3
 _CLOCK_SKEW_MS: Final = 60_000

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 
 class OpenTransaction(NamedTuple):

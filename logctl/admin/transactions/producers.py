@@ -16,7 +16,7 @@ from logctl.client.capabilities import need
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, leaderless, refusal
-from logctl.errors import AccessDenied, LogctlError
+from logctl.common.errors import AccessDenied, LogctlError
 from logctl.wire import errors
 
 _PATIENCE_S: Final = 5.0

@@ -21,7 +21,7 @@ from logctl.client.deadline import Backoff, Deadline
 from logctl.client.link import Address
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, ClusterBroker, refusal
-from logctl.errors import LogctlError, OperationFailed, UsageError
+from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
 
 STATES: Final = (

@@ -26,7 +26,7 @@ from logctl.client.deadline import Backoff, Deadline
 from logctl.client.names import check_name
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, refusal
-from logctl.errors import AccessDenied, LogctlError, OperationFailed, UsageError
+from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
 
 _OPEN_NAME: Final = re.compile(r"(.+)-(\d+)@(\d+)")

@@ -20,7 +20,7 @@ from logctl.cli.apache.failures import ScriptFailure, java_class, log_failure, s
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import carry_out, connected
 from logctl.cli.shell.prompts import ask_line
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping
 from logctl.cli.apache.failures import sentence
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import connected
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 PURPOSE = "This tool helps to retrieve broker version information."
 OPTIONS = """

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from logctl.cli.apache.failures import ScriptFailure, java_class, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import change, connected
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

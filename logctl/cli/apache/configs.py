@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from logctl.cli.apache.failures import ScriptFailure, java_class, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import carry_out, change, connected, topic_exists, warn
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
     from logctl.admin.access.users import Credential
@@ -220,7 +220,7 @@ def _added(given: GivenOptions) -> dict[str, str]:
 
     path, text = given.text("add-config-file"), given.text("add-config")
     if path is not None:
-        from logctl.files.properties import read
+        from logctl.common.files.properties import read
 
         return {pair.name: pair.value for pair in read(path)}
     found: dict[str, str] = {}

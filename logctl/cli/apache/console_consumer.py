@@ -13,7 +13,7 @@ from logctl.cli.apache.failures import ScriptFailure, java_class, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import client_properties, connected
 from logctl.cli.apache.topic_patterns import topic_pattern
-from logctl.errors import LogctlError, OperationFailed
+from logctl.common.errors import LogctlError, OperationFailed
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -255,7 +255,7 @@ def _writer(given: GivenOptions) -> Writer:
     properties = given.texts("property") + given.texts("formatter-property")
     path = given.text("formatter-config")
     if path is not None:
-        from logctl.files.properties import read
+        from logctl.common.files.properties import read
 
         properties = [f"{pair.name}={pair.value}" for pair in read(path)] + properties
     kinds = {part: given.text(f"{part}-deserializer") for part in ("key", "value")}

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 from logctl.cli.apache.failures import ScriptFailure, java_class, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import client_properties, connected
-from logctl.errors import LogctlError, UsageError
+from logctl.common.errors import LogctlError, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -85,7 +85,7 @@ def _reader(given: GivenOptions) -> ConsoleReader:
     properties = given.texts("property") + given.texts("reader-property")
     path = given.text("reader-config")
     if path is not None:
-        from logctl.files.properties import read
+        from logctl.common.files.properties import read
 
         properties = [f"{pair.name}={pair.value}" for pair in read(path)] + properties
     return console_reader(properties)

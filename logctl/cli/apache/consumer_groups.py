@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 from logctl.cli.apache.failures import ScriptFailure, java_class, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import PATIENCE_S, connected
-from logctl.errors import LogctlError, OperationFailed
+from logctl.common.errors import LogctlError, OperationFailed
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

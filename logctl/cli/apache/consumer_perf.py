@@ -10,7 +10,7 @@ from typing import Final
 from logctl.cli.apache.failures import sentence
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import connected
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 PURPOSE = "This tool is used to verify the consumer performance."
 OPTIONS = """

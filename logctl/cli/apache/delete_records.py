@@ -8,7 +8,7 @@ import sys
 from logctl.cli.apache.failures import ScriptFailure, java_class, sentence
 from logctl.cli.apache.options import GivenOptions
 from logctl.cli.apache.session import carry_out, connected
-from logctl.errors import LogctlError, UsageError
+from logctl.common.errors import LogctlError, UsageError
 
 PURPOSE = "This tool helps to delete records of the given partitions down to the specified offset."
 OPTIONS = """
@@ -57,7 +57,7 @@ def failed(error: LogctlError) -> int:
 
 def text_of(path: str) -> str:
     """A file's text. Raises ScriptFailure."""
-    from logctl.files.text import read_text
+    from logctl.common.files.text import read_text
 
     try:
         return read_text(path)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.cli.apache.configs import QUOTA_KINDS, ConfiguredEntity
 from logctl.cli.apache.session import topic_exists
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

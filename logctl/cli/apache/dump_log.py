@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 from logctl.cli.apache import dumped_indexes
 from logctl.cli.apache.failures import ScriptFailure, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
-from logctl.errors import LogctlError, UsageError
+from logctl.common.errors import LogctlError, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.records.log_files import StoredBatch, StoredRecord
@@ -203,7 +203,7 @@ def _decoder(given: GivenOptions) -> Decoder | None:
 
 
 def _json(document: Mapping[str, Any]) -> str:
-    from logctl.files.exact_json import compact
+    from logctl.common.files.exact_json import compact
 
     return compact(_java_numbers(document))
 
@@ -211,7 +211,7 @@ def _json(document: Mapping[str, Any]) -> str:
 def _java_numbers(value: Any) -> Any:
     """The same with fractions as Java writes them: 1.048576E7."""
     from logctl.cli.apache.described_configs import java_double
-    from logctl.files.exact_json import Number
+    from logctl.common.files.exact_json import Number
 
     if isinstance(value, Mapping):
         return {name: _java_numbers(one) for name, one in value.items()}

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final, TypeVar
 
 from logctl.cli.apache.failures import ScriptFailure
 from logctl.cli.apache.options import GivenOptions
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.records.log_files import IndexEntry, TimeEntry

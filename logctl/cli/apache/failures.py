@@ -7,7 +7,7 @@ import sys
 from datetime import datetime
 from typing import Final
 
-from logctl.errors import DeadlineExceeded, LogctlError, Unreachable
+from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable
 
 _PACKAGE: Final = "org.apache.kafka.common.errors."
 _CLASSES: Final = {

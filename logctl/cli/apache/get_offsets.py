@@ -11,7 +11,7 @@ from logctl.cli.apache.failures import ScriptFailure, sentence
 from logctl.cli.apache.options import GivenOptions
 from logctl.cli.apache.session import connected
 from logctl.cli.apache.topic_patterns import topic_pattern
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 PURPOSE = "An interactive shell for getting topic-partition offsets."
 OPTIONS = """

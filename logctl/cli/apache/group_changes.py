@@ -10,7 +10,7 @@ from logctl.cli.apache.consumer_groups import RESET_TARGETS, consumer_groups, ro
 from logctl.cli.apache.failures import ScriptFailure, java_class, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import carry_out, change
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.snapshot import State

@@ -8,7 +8,7 @@ from typing import Final
 from logctl.cli.apache.failures import ScriptFailure, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import connected
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 PURPOSE = "This tool helps to list groups of all types."
 OPTIONS = """

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 from logctl.cli.apache.failures import ScriptFailure, sentence
 from logctl.cli.apache.options import GivenOptions
 from logctl.cli.apache.session import carry_out, connected
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -91,7 +91,7 @@ def _places(given: GivenOptions) -> Mapping[str, tuple[int, ...] | None] | None:
     if "topic" in given:
         return {given.text("topic") or "": (given.number("partition") or 0,)}
     from logctl.admin.topics.elections import read_places
-    from logctl.files.text import read_text
+    from logctl.common.files.text import read_text
 
     path = given.text("path-to-json-file") or ""
     return read_places(read_text(path), path)

@@ -13,7 +13,7 @@ import typer
 
 from logctl.cli.apache.start import SCRIPTS, run_script
 from logctl.cli.shell import output
-from logctl.errors import Declined, UsageError
+from logctl.common.errors import Declined, UsageError
 
 _MARK: Final = "# Written by `logctl apache link`."
 _HELP = """Run Apache Kafka's kafka-*.sh scripts without a JVM, with the same options, output and exit codes.

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from logctl.cli.apache.failures import ScriptFailure, java_class, sentence
 from logctl.cli.apache.options import GivenOptions
 from logctl.cli.apache.session import connected
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
     from logctl.admin.topics.logdirs import BrokerLogDir

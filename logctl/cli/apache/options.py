@@ -21,7 +21,7 @@ from collections import deque
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 _LINE: Final = re.compile(r"(--[^\s,]+(?:, [^\s,]+)*)(?: ([<\[])(\w+)[>\]])?(?:  +(.*))?")
 _LATER_NAMES: Final = {

@@ -12,7 +12,7 @@ from logctl.cli.apache.failures import ScriptFailure, sentence
 from logctl.cli.apache.options import Commands, GivenOptions, Misused
 from logctl.cli.apache.session import client_properties, connected
 from logctl.client.deadline import now_ms
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

@@ -11,7 +11,7 @@ from logctl.cli.apache.delete_records import text_of
 from logctl.cli.apache.failures import ScriptFailure, java_class, log_failure, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import carry_out, connected
-from logctl.errors import LogctlError, UsageError
+from logctl.common.errors import LogctlError, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -124,7 +124,7 @@ def _generate(session: Session, given: GivenOptions) -> None:
 
 def _topics_in(path: str) -> list[str]:
     """The names in {"topics": [{"topic": "orders"}], "version": 1}. Raises ScriptFailure."""
-    from logctl.files.json_text import parse
+    from logctl.common.files.json_text import parse
 
     form = '{"topics": [{"topic": "orders"}], "version": 1}'
     document = parse(text_of(path), path, form)

@@ -6,7 +6,7 @@ import sys
 
 from logctl.cli.apache.failures import sentence
 from logctl.cli.apache.options import GivenOptions, Misused
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 PURPOSE = "USAGE: kafka-server-start.sh [-daemon] server.properties [--override property=value]*"
 OPTIONS = """

@@ -13,7 +13,7 @@ from logctl.admin.contexts.session import ClusterTarget, FrontEnd, Session, open
 from logctl.cli.apache.failures import ScriptFailure
 from logctl.cli.apache.options import GivenOptions
 from logctl.client.deadline import Backoff
-from logctl.errors import Unreachable
+from logctl.common.errors import Unreachable
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
@@ -43,7 +43,7 @@ def connected(
 
 def client_properties(given: GivenOptions) -> dict[str, str]:
     """The properties of --command-config, and over them those of --command-property."""
-    from logctl.files.properties import read
+    from logctl.common.files.properties import read
 
     path = given.text("command-config")
     # A pipe can be read only once, and the connection needs it.

@@ -10,7 +10,7 @@ from typing import Final, Protocol
 
 from logctl.cli.apache.options import GivenOptions, Misused, Table, parse, table_of
 from logctl.cli.shell.streams import OutputLost, ReaderGone, sentence
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 KAFKA_VERSION: Final = "4.4.0"
 """The release whose scripts these are."""

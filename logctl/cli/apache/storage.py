@@ -9,7 +9,7 @@ from pathlib import Path
 from logctl.cli.apache.failures import ScriptFailure, sentence
 from logctl.cli.apache.features import newest_release
 from logctl.cli.apache.options import GivenOptions, Misused, table_of
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 PURPOSE = "usage: kafka-storage {format,random-uuid} ..."
 OPTIONS = """
@@ -62,7 +62,7 @@ def _random_id() -> str:
 
 def _format(given: GivenOptions) -> int:
     from logctl.cli.main import main
-    from logctl.files.properties import read
+    from logctl.common.files.properties import read
 
     config = given.text("config") or ""
     settings = {pair.name: pair.value for pair in read(config)}

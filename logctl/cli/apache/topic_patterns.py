@@ -9,7 +9,7 @@ from logctl.cli.apache.failures import ScriptFailure
 
 def topic_pattern(text: str) -> re.Pattern[str]:
     """Of Java's expressions joined by commas; blanks and outer quotes do not count. Raises ScriptFailure."""
-    from logctl.files.java_patterns import compile_java
+    from logctl.common.files.java_patterns import compile_java
 
     try:
         return compile_java(text.strip().replace(",", "|").replace(" ", "").strip("\"'"))

@@ -10,7 +10,7 @@ from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import change, connected, topic_exists
 from logctl.cli.apache.topic_patterns import topic_pattern
 from logctl.client.names import legal
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.snapshot import Partition, Topic

@@ -11,7 +11,7 @@ from logctl.cli.apache.failures import ScriptFailure, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import change, connected
 from logctl.cli.apache.tables import print_tabbed
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

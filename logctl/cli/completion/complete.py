@@ -22,7 +22,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from logctl.folders import NoHome, cache_home, config_home
+from logctl.common.folders import NoHome, cache_home, config_home
 
 TREE: Final = Path(__file__).with_name("tree.json")
 _FRESH_S: Final = 30.0
@@ -176,7 +176,7 @@ def _key(target: dict[str, str]) -> str:
 
 def _ask(kind: str, target: dict[str, str]) -> list[str]:
     from logctl.admin.contexts.session import ClusterTarget, open_session
-    from logctl.errors import LogctlError
+    from logctl.common.errors import LogctlError
 
     flags: dict[str, Any] = {**target, "broker_optional": True}
     try:
@@ -294,7 +294,7 @@ _LISTS: Final = ("SETTING", "TITLES")
 
 def _contexts() -> list[str]:
     from logctl.admin.contexts.contexts import load
-    from logctl.errors import LogctlError
+    from logctl.common.errors import LogctlError
 
     try:
         return sorted(load().contexts)
@@ -321,7 +321,7 @@ def _nodes_here() -> list[str]:
 def _plans() -> list[str]:
     from logctl.admin.changes.history import read_history
     from logctl.admin.changes.journal import Journal
-    from logctl.errors import LogctlError
+    from logctl.common.errors import LogctlError
 
     try:
         return [record.plan_id for record in reversed(read_history(Journal()).records)]

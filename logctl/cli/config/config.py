@@ -8,7 +8,7 @@ import typer
 
 from logctl.admin.catalogue.config import apache_kind
 from logctl.cli.shell.registered import ShellFlags, add_noun
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 EntityType = Annotated[str | None, typer.Option("--entity-type", hidden=True)]
 EntityNames = Annotated[list[str] | None, typer.Option("--entity-name", hidden=True)]

@@ -12,7 +12,7 @@ from logctl.cli.connect import plugin
 from logctl.cli.connect.plugin import PluginFolder
 from logctl.cli.service.run_command import Insecure, ServiceCall, service_command
 from logctl.cli.shell.output import warn
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.services.connect import KAFKA_VERSION
 
 if TYPE_CHECKING:

@@ -12,7 +12,7 @@ from logctl.admin.listings.columns import USEFUL, plain, size
 from logctl.admin.listings.listing import Listing, View
 from logctl.cli.shell.command import telling
 from logctl.cli.shell.output import Progress, note, warn
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 
 if TYPE_CHECKING:
     from logctl.services.connect.plugins import InstalledPlugin, PluginSource

@@ -11,7 +11,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.local import start_options
 from logctl.local.node_identity import is_protected
 

@@ -29,7 +29,7 @@ from logctl.cli.local.starting import (
     no_such_node,
 )
 from logctl.cli.local.tiered_nodes import checked_for_tier, reported_choice, with_tier
-from logctl.errors import Declined, OperationFailed, UsageError
+from logctl.common.errors import Declined, OperationFailed, UsageError
 from logctl.local import local_nodes
 from logctl.local.node_engines import ENGINES, NodeEngines, is_switched, load_engines, save_engines
 from logctl.local.start_options import StartOptions, remembered_if_started, save
@@ -420,7 +420,7 @@ def format_by_config(
 ) -> None:
     """Let Apache's own tool prepare the directories of a config file. `options`: more arguments of that tool."""
     from logctl.cli.shell.output import note, warn
-    from logctl.local.private_folders import close_all_if_unused
+    from logctl.common.private_folders import close_all_if_unused
 
     laid = _by_config(config, settings, flags)
     log_dir = laid.log_dirs[0]
@@ -483,7 +483,7 @@ def _by_config(
 
 
 def _log_to_stderr(form: str) -> LogEvent:
-    from logctl.local.process_log import ProcessLog
+    from logctl.common.process_log import ProcessLog
 
     node_log = ProcessLog(sys.stderr, form)
 
@@ -495,8 +495,8 @@ def _log_to_stderr(form: str) -> LogEvent:
 
 def log_to_files(folder: Path, node_ids: Sequence[int], form: str) -> LogEvent:
     """Each node's entries go to its own file; what concerns all of them to every file."""
+    from logctl.common.process_log import ProcessLog
     from logctl.engine.apache.cluster import log_file_of
-    from logctl.local.process_log import ProcessLog
 
     def write_entry(kind: str, sentence: str, node_id: int) -> None:
         for one in [node_id] if node_id else node_ids:
@@ -529,7 +529,7 @@ def stop_nodes(nodes: Sequence[LocalNode], timeout_s: float) -> None:
 
 
 def _write_down(node: LocalNode, sentence: str) -> None:
-    from logctl.local.process_log import ProcessLog
+    from logctl.common.process_log import ProcessLog
 
     if node.diary:
         try:

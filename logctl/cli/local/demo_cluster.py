@@ -20,7 +20,7 @@ from queue import SimpleQueue
 from typing import TYPE_CHECKING, Final
 
 from logctl.cli.local.demo import COMPLETE, FEATURES, READY, VIEW, WAREHOUSE, stop_nodes
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.local import known_folders, local_nodes, start_options
 from logctl.tier.names import URL_SETTING
 

@@ -17,7 +17,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.group_member import ConsumerMembership, GroupMember
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 _TIMEOUT_S: Final = 10.0
 _COMMIT_EVERY_S: Final = 1.0

@@ -24,7 +24,7 @@ from typing import IO, TYPE_CHECKING, Final
 
 from logctl.cli.local import demo_records
 from logctl.cli.local.demo_consumer import DemoGroup
-from logctl.errors import Cancelled, LogctlError, OperationFailed
+from logctl.common.errors import Cancelled, LogctlError, OperationFailed
 from logctl.local import services
 
 if TYPE_CHECKING:
@@ -164,7 +164,7 @@ class DemoFeatures:
 
     def _registry(self) -> None:
         from logctl.cli.registry import PACKAGES
-        from logctl.extras import require_packages
+        from logctl.common.extras import require_packages
 
         require_packages("the schema registry", PACKAGES)
         self._commands.serve("registry run --port 0")

@@ -34,7 +34,7 @@ from logctl.cli.local.demo_records import ARCHIVE, PAYMENTS, TOPICS, DemoTopic, 
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.producer import ProduceOptions, Producer
 from logctl.client.transactions import TransactionalProducer
-from logctl.errors import LogctlError, OperationFailed
+from logctl.common.errors import LogctlError, OperationFailed
 
 _TIMEOUT_S: Final = 30.0
 _PRODUCE_TIMEOUT_S: Final = 10.0

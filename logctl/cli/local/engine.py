@@ -14,7 +14,7 @@ from logctl.admin.listings.listing import Listing, View
 from logctl.admin.listings.units import size_text
 from logctl.cli.shell.command import telling
 from logctl.cli.shell.output import Progress, note
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.jvm.kafka_jars import Installed

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Final
 from logctl.cli.local.metrics_option import stored_metrics_address
 from logctl.cli.local.starting import FOREGROUND_PATIENCE_S, SERVICES_FILE
 from logctl.cli.shell.output import note, warn
-from logctl.errors import LogctlError, UsageError
+from logctl.common.errors import LogctlError, UsageError
 from logctl.local import local_nodes
 
 if TYPE_CHECKING:
@@ -113,7 +113,7 @@ def _prepare(wanted: Wanted) -> None:
     """Missing packages and programs are reported before a node starts, and downloads have no time limit."""
     if "registry" in wanted:
         from logctl.cli.registry import PACKAGES
-        from logctl.extras import require_packages
+        from logctl.common.extras import require_packages
 
         require_packages("the schema registry", PACKAGES)
     if "connect" in wanted:

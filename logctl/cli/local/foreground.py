@@ -24,8 +24,8 @@ from logctl.cli.local.starting import (
     refuse_other_port,
 )
 from logctl.cli.local.tiered_nodes import check_config_for_logctl
-from logctl.errors import LogctlError, UsageError
-from logctl.folders import NoHome
+from logctl.common.errors import LogctlError, UsageError
+from logctl.common.folders import NoHome
 from logctl.local import local_nodes
 from logctl.local.start_options import StartOptions, save
 
@@ -46,8 +46,8 @@ def run_up(folder: Path, asked: StartFlags) -> None:
     chosen = choose(folder, asked)
     if runs_already(folder, asked.port):
         return
+    from logctl.common.process_log import ProcessLog
     from logctl.engine.node import run
-    from logctl.local.process_log import ProcessLog
 
     entries = entries_of_one(folder, asked, chosen)
     prepare_secured(folder, entries)

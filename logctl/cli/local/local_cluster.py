@@ -32,16 +32,16 @@ from logctl.cli.local.starting import (
     refuse_other_port,
 )
 from logctl.cli.shell.output import note
-from logctl.errors import DeadlineExceeded, UsageError
+from logctl.common.errors import DeadlineExceeded, UsageError
 from logctl.local import local_nodes
 from logctl.local.node_engines import is_switched, load_engines
 from logctl.local.start_options import remembered_if_started
 
 if TYPE_CHECKING:
     from logctl.admin.access.users import Secret
+    from logctl.common.detached import Detached
     from logctl.engine.apache.cluster import ApacheNodes
     from logctl.engine.config.config_file import ConfigFileEntry
-    from logctl.local.detached import Detached
     from logctl.local.local_cluster import ClusterLayout, LayoutMember
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from logctl.cli.local.starting import StartChoice, StartFlags, given_settings
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.local import start_options
 from logctl.local.metrics_listener import SETTING, exposure_remarks, parse_address
 from logctl.local.node_engines import load_engines

@@ -39,7 +39,7 @@ from logctl.cli.local.rehearsed_machines import RehearsedMachines, known_hosts_o
 from logctl.cli.shell.output import Format, note
 from logctl.cli.shell.playbook_run import PlaybookAccount
 from logctl.client.deadline import Backoff, Deadline
-from logctl.errors import DeadlineExceeded, Declined, LogctlError, Unreachable, UsageError
+from logctl.common.errors import DeadlineExceeded, Declined, LogctlError, Unreachable, UsageError
 from logctl.local import local_nodes
 
 LARGEST: Final = 9

@@ -12,7 +12,7 @@ from logctl.admin.nodes.start import start_node
 from logctl.admin.playbooks.remote_nodes import HostAnswer, RemoteWork
 from logctl.admin.playbooks.this_machine import THIS_MACHINE
 from logctl.cli.shell.output import note
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.local import local_nodes
 
 _START_TIMEOUT_S: Final = 120.0

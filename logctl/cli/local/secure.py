@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final
 from logctl.admin.access.secured_folder import admin_properties, is_secured, make_files, save_context, secured_settings
 from logctl.cli.local.starting import StartFlags, given_settings
 from logctl.cli.shell.output import note, warn
-from logctl.errors import Declined, UsageError
+from logctl.common.errors import Declined, UsageError
 from logctl.local import local_nodes
 from logctl.local.start_options import load
 
@@ -44,7 +44,7 @@ def close_outer_folders(folder: Path, asked: StartFlags) -> None:
     of them. Only directories that this command names are created: a volume may be not mounted."""
     if not admin_properties(folder).exists():
         return
-    from logctl.local.private_folders import close_if_unused
+    from logctl.common.private_folders import close_if_unused
     from logctl.tier.names import URL_SETTING
     from logctl.tier.store_url import parse_url
 

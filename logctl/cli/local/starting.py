@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 from logctl.local import local_nodes, metrics_listener, start_options
 from logctl.local.start_options import StartOptions
 
@@ -156,7 +156,7 @@ def check_format(log_format: str | None) -> None:
 
 def given_settings(settings: Sequence[str]) -> list[ConfigFileEntry]:
     """`-c name=value` as entries; 7d or 10GiB as plain numbers."""
-    from logctl.amounts import plain_setting
+    from logctl.common.amounts import plain_setting
     from logctl.engine.config.config_file import ConfigFileEntry
 
     entries = []

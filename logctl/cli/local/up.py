@@ -35,8 +35,8 @@ from logctl.cli.local.starting import (
 )
 from logctl.cli.local.tier_option import prepare_store, warn_of_missing_folder, with_store
 from logctl.cli.shell.output import note, write
-from logctl.durations import parse_timeout_s
-from logctl.errors import Declined, OperationFailed, UsageError
+from logctl.common.durations import parse_timeout_s
+from logctl.common.errors import Declined, OperationFailed, UsageError
 from logctl.local import local_nodes
 from logctl.local.start_options import remembered_if_started
 

@@ -10,8 +10,8 @@ from logctl.admin.metrics.scope import DEFAULT_FETCH_LIMIT, ExportScope, name_fi
 from logctl.cli.service.run_command import Port, ServiceCall, service_command
 from logctl.cli.shell.command import talking
 from logctl.cli.shell.output import write_bytes
-from logctl.durations import parse_timeout_s
-from logctl.errors import PartialFailure, UsageError
+from logctl.common.durations import parse_timeout_s
+from logctl.common.errors import PartialFailure, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -131,7 +131,7 @@ def show_command(
     """
     from logctl.admin.metrics.exporter import ClusterExporter
     from logctl.admin.metrics.reading import ClusterReader
-    from logctl.metrics.exposition import render
+    from logctl.common.metrics.exposition import render
 
     scope = _scope((topic_filter, topic_exclude), (group_filter, group_exclude), skip, time_lag_fetches)
     with ClusterReader(session.approach, session.target, scope) as reader:

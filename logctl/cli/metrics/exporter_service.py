@@ -13,10 +13,10 @@ from logctl.admin.metrics.reading import ClusterReader, ClusterReading, checked_
 from logctl.admin.metrics.scope import METADATA, ExportScope
 from logctl.cli.service.run_command import ServiceCall
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied, Declined, LogctlError, UsageError
-from logctl.metrics.endpoint import MetricsEndpoint
-from logctl.metrics.exposition import Family
-from logctl.metrics.process import process_families
+from logctl.common.errors import AccessDenied, Declined, LogctlError, UsageError
+from logctl.common.metrics.endpoint import MetricsEndpoint
+from logctl.common.metrics.exposition import Family
+from logctl.common.metrics.process import process_families
 from logctl.services.listening import local_url
 from logctl.services.runtime import Problem, Service
 

@@ -9,8 +9,8 @@ from typing import Annotated, Final
 import typer
 
 from logctl.cli.shell.output import note, warn, write
-from logctl.durations import parse_duration_s
-from logctl.errors import UsageError
+from logctl.common.durations import parse_duration_s
+from logctl.common.errors import UsageError
 
 _DEFAULT_INTERVAL_S: Final = 15
 _MAX_INTERVAL_S: Final = 120

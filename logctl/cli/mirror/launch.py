@@ -23,7 +23,7 @@ from logctl.cli.service.run_command import PreparedService, ServiceCall, Service
 from logctl.cli.shell import output
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import Declined, OperationFailed, PartialFailure, UsageError
+from logctl.common.errors import Declined, OperationFailed, PartialFailure, UsageError
 from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.group_rules import GroupVerdict
 from logctl.mirror.instance_status import MirrorProblem

@@ -8,7 +8,7 @@ import typer
 
 from logctl.cli.service.run_command import PreparedService, ServiceLaunch, service_command_with_own_clusters
 from logctl.cli.shell.output import Format
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 
 def _option(flag: str, metavar: str, text: str) -> Any:

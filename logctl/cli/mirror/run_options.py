@@ -7,11 +7,11 @@ from collections.abc import Mapping
 from numbers import Number
 from typing import Any, Final
 
-from logctl.amounts import size_bytes
-from logctl.durations import parse_timeout_s
-from logctl.errors import UsageError
-from logctl.files import yaml_text
-from logctl.files.text import read_text
+from logctl.common.amounts import size_bytes
+from logctl.common.durations import parse_timeout_s
+from logctl.common.errors import UsageError
+from logctl.common.files import yaml_text
+from logctl.common.files.text import read_text
 from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.names import check_mirror_name
 

@@ -31,10 +31,10 @@ from logctl.cli.local.starting import StartChoice, check_format, given_settings
 from logctl.cli.local.up import Data, LogFormat, Settings
 from logctl.cli.shell.command import talking
 from logctl.cli.shell.output import note, warn
-from logctl.errors import AccessDenied, Declined, OperationFailed, UsageError
-from logctl.files.properties import escaped
+from logctl.common.errors import AccessDenied, Declined, OperationFailed, UsageError
+from logctl.common.files.properties import escaped
+from logctl.common.private_folders import close_if_unused
 from logctl.local import local_cluster, local_nodes, start_options
-from logctl.local.private_folders import close_if_unused
 from logctl.tier.names import SECRET_SETTINGS, URL_SETTING
 
 if TYPE_CHECKING:

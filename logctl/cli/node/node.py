@@ -32,8 +32,8 @@ from logctl.cli.node.start import start_local
 from logctl.cli.shell.command import StartingOptions, starting, telling
 from logctl.cli.shell.output import note
 from logctl.cli.shell.registered import add_changes, add_reads
-from logctl.durations import parse_timeout_s
-from logctl.errors import Declined, UsageError
+from logctl.common.durations import parse_timeout_s
+from logctl.common.errors import Declined, UsageError
 from logctl.local import local_nodes
 from logctl.local.node_engines import is_switched, load_engines
 from logctl.local.start_options import StartOptions, load, save

@@ -14,8 +14,8 @@ from logctl.cli.shell import output
 from logctl.cli.shell.command import telling
 from logctl.cli.shell.exits import Exit, exit_code_for
 from logctl.cli.shell.options import ContextName, Yes
-from logctl.durations import parse_duration_s, parse_timeout_s
-from logctl.errors import Declined, LogctlError, OperationFailed, UsageError
+from logctl.common.durations import parse_duration_s, parse_timeout_s
+from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.contexts import Context

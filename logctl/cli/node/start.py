@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Final
 from logctl.cli.local.foreground import run_up
 from logctl.cli.local.starting import StartFlags, no_such_node
 from logctl.cli.local.up import several, start_one_detached
-from logctl.durations import parse_timeout_s
-from logctl.errors import UsageError
+from logctl.common.durations import parse_timeout_s
+from logctl.common.errors import UsageError
 from logctl.local import known_folders, local_nodes
 
 if TYPE_CHECKING:

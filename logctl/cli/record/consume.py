@@ -13,8 +13,8 @@ import typer
 
 from logctl.cli.record.options import Isolation, NullValue, Partitions, Start, Stop, as_bytes, topics_of
 from logctl.cli.shell.command import streaming
-from logctl.durations import parse_duration_s
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.durations import parse_duration_s
+from logctl.common.errors import OperationFailed, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

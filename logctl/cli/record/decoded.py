@@ -17,7 +17,7 @@ from logctl.admin.records.masks import MASK
 from logctl.admin.records.record_view import record_view
 from logctl.admin.records.schemas import SchemaUnavailable
 from logctl.admin.records.text import DecodedJson, Undecodable
-from logctl.errors import PartialFailure
+from logctl.common.errors import PartialFailure
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

@@ -18,9 +18,9 @@ from typing import Final
 
 from logctl.cli.shell.output import warn
 from logctl.cli.shell.signals import SIGNAL_CHECK_S
-from logctl.errors import UsageError
-from logctl.files.lines import Documents, Payloads
-from logctl.files.sizes import ARTIFACT_MAX_BYTES, check_size
+from logctl.common.errors import UsageError
+from logctl.common.files.lines import Documents, Payloads
+from logctl.common.files.sizes import ARTIFACT_MAX_BYTES, check_size
 
 _CHUNK_BYTES: Final = 1 << 20
 LINE_LIMIT_BYTES: Final = 64 << 20

@@ -7,7 +7,7 @@ from typing import Annotated
 
 import typer
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 
 class Compression(str, Enum):  # noqa: UP042 - Typer shows the values of a str enum as the choices

@@ -22,8 +22,8 @@ from logctl.cli.shell import output
 from logctl.cli.shell.command import reading
 from logctl.cli.shell.exits import Exit
 from logctl.cli.shell.options import Yes
-from logctl.durations import parse_duration_s
-from logctl.errors import UsageError
+from logctl.common.durations import parse_duration_s
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

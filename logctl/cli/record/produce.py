@@ -22,7 +22,7 @@ from logctl.cli.record.options import (
     one_topic,
 )
 from logctl.cli.shell.command import streaming
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -225,7 +225,7 @@ def _transaction_timeout_ms(name: str | None, timeout: str | None, acks: Acks, i
         return None
     if name is None:
         raise UsageError("--transaction-timeout needs --transactional-id")
-    from logctl.durations import parse_duration_s
+    from logctl.common.durations import parse_duration_s
 
     if timeout.strip().replace(".", "", 1).isdecimal():
         hint = f"write --transaction-timeout {timeout.strip()}ms or --transaction-timeout {timeout.strip()}s"

@@ -15,8 +15,8 @@ from logctl.cli.shell.confirm import check_allowed
 from logctl.cli.shell.exits import Exit
 from logctl.cli.shell.throttling import announcer
 from logctl.client.producer import ProduceOptions, Producer, Tally
-from logctl.errors import LogctlError, OperationFailed, PartialFailure, UsageError
-from logctl.files.text import STDIN, source_name
+from logctl.common.errors import LogctlError, OperationFailed, PartialFailure, UsageError
+from logctl.common.files.text import STDIN, source_name
 
 
 class InputStopped(Exception):

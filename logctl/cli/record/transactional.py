@@ -21,7 +21,7 @@ from logctl.client.transaction_errors import (
     TransactionTimedOut,
 )
 from logctl.client.transactions import TransactionalProducer, TransactionPhase
-from logctl.errors import DeadlineExceeded, LogctlError
+from logctl.common.errors import DeadlineExceeded, LogctlError
 
 DEFAULT_TIMEOUT_MS: Final = 900_000
 """The default of transaction.max.timeout.ms."""

@@ -17,7 +17,7 @@ from logctl.cli.record.options import Partitions, Start, Stop, topics_of
 from logctl.cli.shell import output
 from logctl.cli.shell.command import reading
 from logctl.cli.shell.exits import Exit
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -231,7 +231,7 @@ def _compare(session: Session, topics: list[str], options: ConsumeOptions, name:
 
 def _lines(name: str) -> Iterator[bytes]:
     from logctl.cli.record import input as intake
-    from logctl.files.text import source_name
+    from logctl.common.files.text import source_name
 
     with intake.Interrupts() as interrupts, intake.opened(name) as descriptor:
         for lines in intake.lines(descriptor, interrupts, name=source_name(name)):

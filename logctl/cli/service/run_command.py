@@ -21,8 +21,8 @@ import typer
 
 from logctl.cli.shell.command import CONNECTION_FLAGS, Command, Flags, target_of, with_flags
 from logctl.cli.shell.output import note, warn, write
-from logctl.durations import parse_timeout_s
-from logctl.errors import Declined, LogctlError, UsageError
+from logctl.common.durations import parse_timeout_s
+from logctl.common.errors import Declined, LogctlError, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.target import Approach, ClusterTarget
@@ -261,7 +261,7 @@ def _run_detached(kind: str, common: dict[str, Any], prepare: _Prepare) -> None:
     import sys
 
     from logctl.admin.contexts.target import refuse_to_ask
-    from logctl.local.detached import Announcer
+    from logctl.common.detached import Announcer
     from logctl.services.runtime import run_service
 
     os.set_inheritable(common["announce"], False)

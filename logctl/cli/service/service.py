@@ -12,8 +12,8 @@ from logctl.admin.listings.columns import DETAIL, USEFUL, moment, plain
 from logctl.admin.listings.listing import Listing, View
 from logctl.cli.shell.command import telling
 from logctl.cli.shell.output import flush, note, warn, write_remote
-from logctl.durations import parse_duration_s, parse_timeout_s
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.durations import parse_duration_s, parse_timeout_s
+from logctl.common.errors import OperationFailed, UsageError
 from logctl.local import services
 
 _POLL_S: Final = 0.2

@@ -23,8 +23,8 @@ from logctl.cli.shell.output import Format
 from logctl.cli.shell.plan_commands import refuse_other_plan
 from logctl.cli.shell.progress import Account
 from logctl.cli.shell.signals import termination_as_interrupt
-from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, StalePlan, Unreachable, UsageError
-from logctl.files.sizes import ARTIFACT_MAX_BYTES
+from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, StalePlan, Unreachable, UsageError
+from logctl.common.files.sizes import ARTIFACT_MAX_BYTES
 
 
 @runtime_checkable
@@ -99,7 +99,7 @@ def carry_out_file(session: Session, path: str, flags: ChangeFlags) -> int:
     it was when it was planned nor as the plan wants it.
     """
     from logctl.admin.changes.plan_files import read_plan
-    from logctl.files.text import read_text, source_name
+    from logctl.common.files.text import read_text, source_name
 
     plan = read_plan(read_text(path, "--plan", max_bytes=ARTIFACT_MAX_BYTES), source_name(path))
     refuse_other_plan(plan, flags.command, path)

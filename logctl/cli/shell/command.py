@@ -34,7 +34,7 @@ import typer
 from logctl.admin.listings.listing import Listing, View
 from logctl.cli.shell import options, output
 from logctl.cli.shell.output import Format, Layout
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from pathlib import Path

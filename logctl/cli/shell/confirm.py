@@ -13,7 +13,7 @@ from logctl.admin.listings.text import neutral
 from logctl.admin.runner import Answer, ChangeRun, facts, refuse, ruling
 from logctl.cli.shell.output import note
 from logctl.cli.shell.prompts import ask_line
-from logctl.errors import Declined, UsageError
+from logctl.common.errors import Declined, UsageError
 
 _STEPS_SHOWN = 20
 

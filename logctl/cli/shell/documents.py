@@ -9,7 +9,7 @@ import typer
 
 from logctl.cli.shell import output
 from logctl.cli.shell.output import Format
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 DocumentForm = Annotated[Format, typer.Option("-o", "--output", metavar="yaml|json", help="Output format.")]
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from enum import IntEnum
 from typing import Final
 
-from logctl import errors
+from logctl.common import errors
 
 
 class Exit(IntEnum):

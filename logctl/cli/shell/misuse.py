@@ -6,7 +6,7 @@ import re
 from typing import Any, Final
 
 from logctl.cli.completion.complete import tree
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 _BROKERS: Final = "--bootstrap-server HOST:PORT"
 _REPLACED: Final = {

@@ -19,7 +19,7 @@ from logctl.admin.listings.columns import Column
 from logctl.admin.listings.listing import Nested, View
 from logctl.admin.listings.text import neutral, neutral_json, neutral_text
 from logctl.admin.listings.units import UNKNOWN
-from logctl.errors import LogctlError, PartialFailure, UsageError
+from logctl.common.errors import LogctlError, PartialFailure, UsageError
 
 
 class Format(str, Enum):  # noqa: UP042 - Typer shows the values of a str enum as the choices
@@ -215,7 +215,7 @@ def as_csv(columns: Sequence[Column], items: Iterable[Mapping[str, Any]], header
     import csv
     import io
 
-    from logctl.files.spreadsheets import marked
+    from logctl.common.files.spreadsheets import marked
 
     out = io.StringIO()
     writer = csv.writer(out, lineterminator="\n")

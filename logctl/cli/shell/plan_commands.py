@@ -9,7 +9,7 @@ import shlex
 from typing import Final
 
 from logctl.admin.changes.operation import Plan
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 _LEAVING: Final = "replicas.move voter.add voter.remove node.stop broker.forget node.set-aside"
 

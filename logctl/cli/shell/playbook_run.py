@@ -30,7 +30,7 @@ from logctl.cli.shell.output import Format
 from logctl.cli.shell.progress import Pulse
 from logctl.cli.shell.prompts import ask_line, ask_unseen
 from logctl.cli.shell.signals import termination_as_interrupt
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 Answer = TypeVar("Answer")
 _SHOWN: Final = 30

@@ -31,7 +31,7 @@ from logctl.admin.listings.columns import Column, plain
 from logctl.admin.listings.text import neutral, neutral_text
 from logctl.cli.shell import output
 from logctl.cli.shell.output import Format, Progress
-from logctl.errors import DeadlineExceeded, LogctlError
+from logctl.common.errors import DeadlineExceeded, LogctlError
 
 _EVERY_S: Final = 1.0
 _CHANGES: Final = (

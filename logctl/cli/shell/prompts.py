@@ -8,8 +8,8 @@ from functools import cache
 from typing import Final
 
 from logctl.cli.shell.signals import interruptible_reads, termination_as_interrupt
-from logctl.errors import UsageError
-from logctl.files.input_clock import waiting_for_input
+from logctl.common.errors import UsageError
+from logctl.common.files.input_clock import waiting_for_input
 
 _NOT_TEXT: Final = "is not valid text in the terminal's encoding"
 

@@ -26,7 +26,7 @@ from logctl.admin.changes.registry import CatalogueEntry, RegisteredChange, entr
 from logctl.admin.listings.listing import Listing, View
 from logctl.cli.shell.command import Command, changing, polling
 from logctl.cli.shell.exits import Exit
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.arguments import ChangeArgument

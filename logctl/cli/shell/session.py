@@ -9,7 +9,7 @@ from logctl.admin.contexts.session import ClusterTarget, FrontEnd, Session, open
 from logctl.cli.shell.output import Progress, note, warn
 from logctl.cli.shell.prompts import ask_unseen, choose_unseen
 from logctl.cli.shell.throttling import announcer
-from logctl.durations import parse_timeout_s
+from logctl.common.durations import parse_timeout_s
 
 
 @contextmanager

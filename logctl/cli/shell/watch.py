@@ -18,8 +18,8 @@ from logctl.admin.listings.units import time_text
 from logctl.cli.shell import output
 from logctl.cli.shell.exits import Exit
 from logctl.cli.shell.output import Format, Layout
-from logctl.durations import parse_duration_s
-from logctl.errors import LogctlError
+from logctl.common.durations import parse_duration_s
+from logctl.common.errors import LogctlError
 
 _HOME_AND_CLEAR: Final = "\x1b[H\x1b[J"
 

@@ -9,7 +9,7 @@ from typing import Any, Final, TypeVar, cast
 from logctl.admin.contexts.session import Session, session_with
 from logctl.admin.sql.answer import SqlOptions
 from logctl.admin.sql.definition_store import read_definitions
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.sql.continuous.plan import SqlRelation
 
 _TIMEOUT_S: Final = 3.0

@@ -12,8 +12,8 @@ from typing import Final
 from prompt_toolkit.history import History
 
 from logctl.cli.shell.output import warn
-from logctl.files.text import reason
-from logctl.folders import NoHome, state_home
+from logctl.common.files.text import reason
+from logctl.common.folders import NoHome, state_home
 
 KEPT_STATEMENTS: Final = 1000
 _READ_BYTES_MAX: Final = 4 << 20

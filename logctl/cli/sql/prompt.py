@@ -18,7 +18,7 @@ from logctl.admin.listings.text import neutral
 from logctl.cli.shell import output
 from logctl.cli.sql.completion import SqlNames, completions
 from logctl.cli.sql.history import PrivateHistory
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.sql.ksql.script import is_complete
 
 _EXIT_WORDS: Final = ("exit", "quit", "\\q")

@@ -21,8 +21,8 @@ from logctl.admin.sql.result_values import (
 )
 from logctl.cli.shell import output
 from logctl.cli.shell.output import Format, Layout
-from logctl.errors import LogctlError, UsageError
-from logctl.files.spreadsheets import marked
+from logctl.common.errors import LogctlError, UsageError
+from logctl.common.files.spreadsheets import marked
 
 if TYPE_CHECKING:
     from logctl.sql.continuous.plan import SqlColumn

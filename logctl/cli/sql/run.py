@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
-from logctl.amounts import size_bytes
 from logctl.cli.service.run_command import ServiceCall, service_command
-from logctl.durations import parse_timeout_s
-from logctl.errors import Declined, UsageError
+from logctl.common.amounts import size_bytes
+from logctl.common.durations import parse_timeout_s
+from logctl.common.errors import Declined, UsageError
 
 if TYPE_CHECKING:
     from logctl.services.runtime import Service, ServiceMain
@@ -68,9 +68,9 @@ def run_command(
       logctl sql run --detach
       logctl sql run -C prod --state-dir /var/lib/logctl-sql --memory 2GiB
     """
-    from logctl import folders
     from logctl.admin.contexts.service_kinds import REGISTRY
     from logctl.admin.contexts.services import service_settings
+    from logctl.common import folders
     from logctl.sql.packages import require_sql_packages
 
     require_sql_packages()

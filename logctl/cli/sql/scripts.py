@@ -6,8 +6,8 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from typing import Final, NamedTuple
 
-from logctl.errors import LogctlError, UsageError
-from logctl.files.text import STDIN, read_text, source_name
+from logctl.common.errors import LogctlError, UsageError
+from logctl.common.files.text import STDIN, read_text, source_name
 from logctl.sql.ksql.script import split_statements
 
 SCRIPT_MAX_BYTES: Final = 4 << 20

@@ -12,7 +12,7 @@ from typer.core import TyperGroup
 
 from logctl.cli.shell.command import StatementOptions, answering
 from logctl.cli.sql.run import run_command
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -140,7 +140,7 @@ def _carry_out_plan(common: StatementOptions, path: str, has_other_input: bool) 
 
 
 def _prompt(common: StatementOptions, options: SqlOptions) -> int:
-    from logctl.extras import require_packages
+    from logctl.common.extras import require_packages
 
     if options.parquet_file is not None or common.flags.exit_code:
         flag = "--exit-code" if common.flags.exit_code else "--parquet"
@@ -176,7 +176,7 @@ def _checked_masks(rules: Sequence[str]) -> tuple[str, ...]:
 
 
 def _memory_bytes(text: str) -> int:
-    from logctl.amounts import size_bytes
+    from logctl.common.amounts import size_bytes
 
     size = size_bytes(text)
     if size is None or not _MEMORY_BYTES_RANGE.start <= size < _MEMORY_BYTES_RANGE.stop:

@@ -20,7 +20,7 @@ from logctl.cli.shell.session import connected
 from logctl.cli.shell.signals import termination_as_interrupt
 from logctl.cli.sql.result_output import result_writer
 from logctl.cli.sql.scripts import ScriptStatement
-from logctl.errors import Cancelled, LogctlError, UsageError
+from logctl.common.errors import Cancelled, LogctlError, UsageError
 from logctl.sql.ksql.script import is_question
 
 if TYPE_CHECKING:

@@ -7,7 +7,7 @@ from typing import Annotated, Any
 import typer
 
 from logctl.cli.shell.registered import add_noun
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 
 def register(app: typer.Typer) -> None:

@@ -19,11 +19,11 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
+from logctl.common.errors import OperationFailed, UsageError
 from logctl.engine.apache.layout import HEAP, ApacheMember, files_of
 from logctl.engine.apache.node import BOTH, ApacheNode, NodeFiles, flags_of_environment, why_failed
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.config.config_providers import is_provider, resolved
-from logctl.errors import OperationFailed, UsageError
 from logctl.jvm.kafka_jars import VERSION
 from logctl.jvm.reasons import decisive_line
 from logctl.jvm.relay import OutputRelay

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from logctl.errors import DeadlineExceeded, UsageError
+from logctl.common.errors import DeadlineExceeded, UsageError
 from logctl.jvm.jdk import java_command, java_environment, performance_flags
 from logctl.jvm.kafka_jars import VERSION, artifacts
 from logctl.security.secrets import Secret

@@ -16,10 +16,10 @@ from pathlib import Path
 from types import TracebackType
 from typing import Final
 
+from logctl.common.errors import UsageError
+from logctl.common.files import properties
 from logctl.engine.apache.layout import files_of
 from logctl.engine.apache.node import MAIN_CLASS, ending_with_parent
-from logctl.errors import UsageError
-from logctl.files import properties
 from logctl.jvm.jdk import java_environment
 from logctl.local.local_nodes import LocalNode
 

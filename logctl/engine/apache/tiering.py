@@ -10,11 +10,11 @@ from collections.abc import Callable, Collection, Mapping
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from logctl.common.errors import LogctlError, UsageError
 from logctl.engine.config import catalogue
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.config.config_providers import is_provider, resolved
 from logctl.engine.listeners.prefixes import LISTENER_PREFIX
-from logctl.errors import LogctlError, UsageError
 from logctl.jvm.tier_plugin import fetch_plugin, has_plugin
 from logctl.security.exposure import protocols_of
 from logctl.tier.engines import (

@@ -10,7 +10,7 @@ from collections import deque
 from collections.abc import Callable
 from typing import Any, Final, Generic, Protocol, TypeVar
 
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 UNLIMITED: Final = (1 << 63) - 1
 Result = TypeVar("Result")

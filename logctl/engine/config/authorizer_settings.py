@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Final
 
+from logctl.common.errors import UsageError
 from logctl.engine.broker.configs.described import BrokerSettingDescription
 from logctl.engine.controller.config_types import ConfigType
-from logctl.errors import UsageError
 from logctl.security.acl_index import AclIndex
 
 if TYPE_CHECKING:

@@ -15,8 +15,8 @@ import re
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from logctl.errors import UsageError
-from logctl.files.sizes import SETTINGS_MAX_BYTES
+from logctl.common.errors import UsageError
+from logctl.common.files.sizes import SETTINGS_MAX_BYTES
 
 if TYPE_CHECKING:
     import yaml
@@ -38,7 +38,7 @@ class ConfigFileEntry(NamedTuple):
 
 def read_config(path: str) -> list[ConfigFileEntry]:
     """The entries of the file at `path`. Raises UsageError that names the file and the line."""
-    from logctl.files.text import read_text
+    from logctl.common.files.text import read_text
 
     text = read_text(path, legacy="iso-8859-1" if _named(path, ".properties") else "", max_bytes=SETTINGS_MAX_BYTES)
     entries = list(_properties(text, path) if _is_properties(text, path) else _yaml(text, path))
@@ -57,7 +57,7 @@ def _is_properties(text: str, path: str) -> bool:
 
 
 def _properties(text: str, path: str) -> Iterator[ConfigFileEntry]:
-    from logctl.files.properties import parse_settings
+    from logctl.common.files.properties import parse_settings
 
     return (ConfigFileEntry(pair.name, pair.value, f"{path}:{pair.line}") for pair in parse_settings(text, path))
 
@@ -65,7 +65,7 @@ def _properties(text: str, path: str) -> Iterator[ConfigFileEntry]:
 def _yaml(text: str, path: str) -> Iterator[ConfigFileEntry]:
     import yaml
 
-    from logctl.files.yaml_text import compose
+    from logctl.common.files.yaml_text import compose
 
     for root in compose(text, path, "write the config file in YAML, or give it a name that ends in .properties"):
         if not isinstance(root, yaml.MappingNode):

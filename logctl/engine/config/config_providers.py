@@ -20,9 +20,9 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
+from logctl.common.errors import UsageError
+from logctl.common.files.sizes import SETTINGS_MAX_BYTES
 from logctl.engine.config.config_file import ConfigFileEntry
-from logctl.errors import UsageError
-from logctl.files.sizes import SETTINGS_MAX_BYTES
 
 _REFERENCE: Final = re.compile(r"\$\{([^}]*?):(?:([^}]*?):)?([^}]*?)\}")
 _PROVIDERS: Final = "config.providers"
@@ -90,7 +90,7 @@ def _from_environment(parameters: Parameters, path: str, key: str) -> str:
 
 
 def _from_file(parameters: Parameters, path: str, key: str) -> str:
-    from logctl.files.properties import read
+    from logctl.common.files.properties import read
 
     _check_allowed(parameters, path)
     values = {pair.name: pair.value for pair in read(path)}
@@ -101,7 +101,7 @@ def _from_file(parameters: Parameters, path: str, key: str) -> str:
 
 def _from_directory(parameters: Parameters, path: str, key: str) -> str:
     """The content of a file, as secrets are mounted into containers."""
-    from logctl.files.text import read_text
+    from logctl.common.files.text import read_text
 
     _check_allowed(parameters, path)
     return read_text(str(Path(path, key)), max_bytes=SETTINGS_MAX_BYTES)

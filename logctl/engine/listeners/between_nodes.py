@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from logctl.common.errors import UsageError
 from logctl.engine.broker.authorization import ANONYMOUS
 from logctl.engine.broker.metadata.node_addresses import InterBrokerListener
 from logctl.engine.listeners.settings import PROTOCOLS, ListenerSettings
-from logctl.errors import UsageError
 from logctl.security.exposure import is_loopback
 from logctl.security.sasl import jaas
 

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 
 from cryptography import x509
 
+from logctl.common.errors import UsageError
 from logctl.engine.listeners.settings import ListenerSettings
-from logctl.errors import UsageError
 from logctl.security.authority import host_names
 from logctl.security.distinguished_name import subject
 from logctl.security.tls import client_contexts

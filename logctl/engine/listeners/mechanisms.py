@@ -14,9 +14,9 @@ from collections.abc import Callable
 from functools import lru_cache, partial
 from typing import TYPE_CHECKING
 
+from logctl.common.errors import UsageError
 from logctl.engine.controller import delegation_tokens, scram_credentials
 from logctl.engine.listeners.settings import ListenerSettings
-from logctl.errors import UsageError
 from logctl.security.node_principal import NODE_PRINCIPAL, NODE_USER
 from logctl.security.sasl.login_session import Authenticated, LoginRules, PlainServer, ServerExchange
 from logctl.security.sasl.scram import FEWEST_ITERATIONS, fresh_nonce

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection
 from typing import TYPE_CHECKING
 
+from logctl.common.errors import UsageError
 from logctl.engine.broker.authorization import ANONYMOUS
 from logctl.engine.broker.metadata.node_addresses import Addresses, replicates_at_controller
 from logctl.engine.broker.replication.fetcher import LANE as REPLICATION
@@ -12,7 +13,6 @@ from logctl.engine.broker.request import BROKER_LANES
 from logctl.engine.listeners.between_nodes import check_super_user, login_lines
 from logctl.engine.listeners.settings import ListenerSettings
 from logctl.engine.network.peers import PLAIN, PROBE, PeerEndpoint
-from logctl.errors import UsageError
 from logctl.security.acl import CLUSTER_NAME, AclOperation, AclResource
 from logctl.security.channel import Access
 from logctl.security.sasl.client import Login, SaslLogin

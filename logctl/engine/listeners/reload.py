@@ -11,10 +11,10 @@ import os
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING
 
+from logctl.common.errors import UsageError
 from logctl.engine.listeners import settings as listener_settings
 from logctl.engine.listeners.secured_listener import SecuredListener
 from logctl.engine.listeners.settings import ListenerSettings
-from logctl.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.engine.config.settings import Settings

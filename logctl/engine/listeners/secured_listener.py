@@ -5,10 +5,10 @@ from __future__ import annotations
 import socket
 from typing import TYPE_CHECKING
 
+from logctl.common.errors import UsageError
 from logctl.engine.listeners.mechanisms import ListenerMechanisms
 from logctl.engine.listeners.secured_connection import SecuredConnection
 from logctl.engine.listeners.settings import ListenerSettings
-from logctl.errors import UsageError
 from logctl.security.cipher_suites import excluded_in_tls_1_3
 from logctl.security.principal_rules import PrincipalRules
 from logctl.security.tls import own_certificates, server_context

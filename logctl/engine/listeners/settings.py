@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from logctl.common.errors import UsageError
 from logctl.engine.config import catalogue
 from logctl.engine.config.catalogue import Value
-from logctl.errors import UsageError
 from logctl.security.exposure import requires_login
 from logctl.security.sasl import jaas
 from logctl.security.secrets import Secret

@@ -21,8 +21,8 @@ from contextlib import suppress
 from functools import cache
 from typing import Any, Protocol
 
-from logctl.errors import LogctlError
-from logctl.fsync import fsync
+from logctl.common.errors import LogctlError
+from logctl.common.fsync import fsync
 
 Buffer = bytes | bytearray | memoryview
 

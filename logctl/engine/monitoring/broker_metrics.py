@@ -8,7 +8,7 @@ from heapq import heappush, heappushpop
 from itertools import pairwise
 from typing import TYPE_CHECKING, Final
 
-from logctl.metrics.exposition import Family
+from logctl.common.metrics.exposition import Family
 from logctl.security.quotas import CLIENT_ID, IP, USER
 from logctl.wire.errors import WireError
 

@@ -19,6 +19,10 @@ from pathlib import Path
 from time import perf_counter
 from typing import TYPE_CHECKING, Final
 
+from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, UsageError
+from logctl.common.metrics.endpoint import MetricsEndpoint
+from logctl.common.metrics.exposition import Buckets, Family
+from logctl.common.metrics.process import process_families
 from logctl.engine.broker.metadata.broker_lifecycle import Stage
 from logctl.engine.broker.partitions.traffic import TrafficByTopic
 from logctl.engine.monitoring import broker_metrics, partition_metrics, server_metrics
@@ -26,11 +30,7 @@ from logctl.engine.monitoring.quorum_metrics import QuorumMetrics
 from logctl.engine.monitoring.request_times import RequestTimes
 from logctl.engine.monitoring.window import SAMPLE_S, RecentGrowth
 from logctl.engine.network.port_owner import port_owner
-from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, UsageError
 from logctl.local.metrics_listener import PORT_FILE, SETTING, last_port, parse_address
-from logctl.metrics.endpoint import MetricsEndpoint
-from logctl.metrics.exposition import Buckets, Family
-from logctl.metrics.process import process_families
 
 if TYPE_CHECKING:
     from logctl.engine.components import NodeComponents

@@ -9,9 +9,9 @@ from collections.abc import Iterator, Sequence
 from operator import attrgetter
 from typing import TYPE_CHECKING, Final, TypeVar
 
+from logctl.common.metrics.exposition import Family
 from logctl.engine.broker.partitions.traffic import TopicTraffic, TrafficByTopic
 from logctl.engine.log.disk import DiskFault
-from logctl.metrics.exposition import Family
 
 if TYPE_CHECKING:
     from logctl.engine.broker.partitions.replica import Replica

@@ -8,11 +8,11 @@ from math import nan
 from time import perf_counter
 from typing import TYPE_CHECKING, Any, Final
 
+from logctl.common.metrics.exposition import Family
 from logctl.engine.controller.image import NO_LEADER, Image
 from logctl.engine.monitoring.window import RecentGrowth
 from logctl.engine.quorum.messages import NO_NODE
 from logctl.engine.quorum.roles import FollowerState
-from logctl.metrics.exposition import Family
 from logctl.wire.stored.partition_change_record import PartitionChangeRecord
 
 if TYPE_CHECKING:

@@ -13,7 +13,7 @@ from collections.abc import Iterable
 from time import perf_counter
 from typing import TYPE_CHECKING, Final
 
-from logctl.metrics.exposition import Buckets
+from logctl.common.metrics.exposition import Buckets
 from logctl.wire.api import API
 
 if TYPE_CHECKING:

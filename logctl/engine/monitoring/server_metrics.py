@@ -6,10 +6,10 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING
 
+from logctl.common.metrics.exposition import Family
+from logctl.common.metrics.process import disk_bytes
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.monitoring.broker_metrics import counter
-from logctl.metrics.exposition import Family
-from logctl.metrics.process import disk_bytes
 from logctl.wire.api import API
 
 if TYPE_CHECKING:

@@ -7,9 +7,9 @@ import socket
 from collections.abc import Callable, Iterable, Sequence
 from typing import TYPE_CHECKING, Final
 
+from logctl.common.errors import UsageError
 from logctl.engine.network.event_loop import asyncio
 from logctl.engine.network.listening import listening_sockets
-from logctl.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.engine.config.settings import ListenerAddress

@@ -35,9 +35,9 @@ from threading import Thread
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl import __version__
+from logctl.common.errors import LogctlError
 from logctl.engine.network.host_names import resolve
 from logctl.engine.network.keepalive import PROBE_KEEPALIVE
-from logctl.errors import LogctlError
 from logctl.security.channel import Access, Channel
 from logctl.wire.connection import ClientConversation, NotOffered
 

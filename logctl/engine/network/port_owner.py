@@ -10,7 +10,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 
 _LISTEN: Final = "0A"
 _RESERVE_TIMEOUT_S: Final = 1.0

@@ -26,6 +26,7 @@ from contextlib import suppress
 from time import thread_time_ns
 from typing import TYPE_CHECKING, Any, Final
 
+from logctl.common.errors import UsageError
 from logctl.engine.broker.request import Peer, Request
 from logctl.engine.broker.request_codec import said, server_error
 from logctl.engine.log.disk import DiskFault
@@ -40,7 +41,6 @@ from logctl.engine.network.poller import TickLoop
 from logctl.engine.network.throttling import RefusedConnections, count_time
 from logctl.engine.process.log_rate_limit import LogRateLimit
 from logctl.engine.storage.flusher import Flushed, Flusher
-from logctl.errors import UsageError
 from logctl.wire.schema import Message
 
 if TYPE_CHECKING:

@@ -22,9 +22,9 @@ import tempfile
 from pathlib import Path
 from typing import Final
 
+from logctl.common.errors import OperationFailed
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.process.lifecycle import local_entries
-from logctl.errors import OperationFailed
 from logctl.local.local_nodes import lock_holder, log_dir_of
 
 PREFIX: Final = "logctl-ephemeral-"

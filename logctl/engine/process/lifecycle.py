@@ -1,7 +1,7 @@
 """Starting a node in the background, seen from outside its process.
 
 A node in the background is `python -m logctl.engine` in a session of its own, with its log in a file.
-`local/detached.py` follows its start.
+`common/detached.py` follows its start.
 
 `local` stops nodes.
 """
@@ -19,9 +19,9 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
+from logctl.common.detached import Detached
+from logctl.common.errors import OperationFailed
 from logctl.engine.config.config_file import ConfigFileEntry
-from logctl.errors import OperationFailed
-from logctl.local.detached import Detached
 from logctl.local.local_nodes import data_flag
 
 if TYPE_CHECKING:

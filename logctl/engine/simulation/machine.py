@@ -11,6 +11,7 @@ from functools import partial
 from random import Random
 from typing import Any, Final, Protocol
 
+from logctl.common.errors import LogctlError
 from logctl.engine.broker.metadata.broker_lifecycle import Stage
 from logctl.engine.broker.partitions.directory_watch import Reopenings
 from logctl.engine.config.config_file import ConfigFileEntry
@@ -25,7 +26,6 @@ from logctl.engine.simulation.remote_storage import SimulatedBucket
 from logctl.engine.simulation.simulated_peers import Dial
 from logctl.engine.simulation.trace import Trace
 from logctl.engine.storage.meta_properties import DEFAULT_FEATURES, format_directories
-from logctl.errors import LogctlError
 
 CLUSTER: Final = "aaaaaaaaaaaaaaaaaaaaaa"
 _FLUSH_S: Final = 0.003

@@ -13,8 +13,8 @@ from functools import partial
 from random import Random
 from typing import TYPE_CHECKING, Any, Final
 
+from logctl.common.errors import LogctlError
 from logctl.engine.broker.jobs import JobCancelled, PooledJob
-from logctl.errors import LogctlError
 from logctl.tier.store import ObjectMissing, StoredObject, StoreFault
 
 if TYPE_CHECKING:

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
+from logctl.common.errors import OperationFailed
 from logctl.engine.simulation.client_ledger import InvariantViolation
-from logctl.errors import OperationFailed
 from logctl.wire.connection import ClientConversation
 from logctl.wire.schema import Message
 

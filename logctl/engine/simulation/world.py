@@ -18,6 +18,7 @@ from functools import partial
 from random import Random
 from typing import Any, Final
 
+from logctl.common.errors import LogctlError
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.config.settings import Settings
 from logctl.engine.log.disk import DiskFault
@@ -39,7 +40,6 @@ from logctl.engine.simulation.node import SimulatedNode, describe_change
 from logctl.engine.simulation.session import SimulatedSession
 from logctl.engine.simulation.trace import Trace
 from logctl.engine.storage.meta_properties import format_directories
-from logctl.errors import LogctlError
 
 NODE: Final = 1
 CLUSTER: Final = "aaaaaaaaaaaaaaaaaaaaaa"

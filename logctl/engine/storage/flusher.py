@@ -20,8 +20,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from logctl.engine.log.disk import DiskFault, RealDisk, Volume
 
 if TYPE_CHECKING:
+    from logctl.common.metrics.exposition import Buckets
     from logctl.engine.log.log import Flush, Log
-    from logctl.metrics.exposition import Buckets
 
     Work = list[tuple[Log, Flush]]
 

@@ -8,6 +8,7 @@ from pathlib import Path
 from socket import gethostname
 from typing import Any, Final
 
+from logctl.common.errors import Declined, OperationFailed, UsageError
 from logctl.engine.config.settings import Settings
 from logctl.engine.log.disk import Disk
 from logctl.engine.quorum.voters import VoterEndpoint, VoterNode, VoterSet
@@ -20,7 +21,6 @@ from logctl.engine.storage.meta_properties import (
     parse_controllers,
     read_identity,
 )
-from logctl.errors import Declined, OperationFailed, UsageError
 from logctl.local import local_nodes
 from logctl.tier.names import PLUGIN_METADATA_LEVEL
 from logctl.wire.primitives import uuid_text

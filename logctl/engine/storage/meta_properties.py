@@ -16,13 +16,13 @@ import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
+from logctl.common.errors import UsageError
 from logctl.engine.broker.metadata.loader import DIRECTORY
 from logctl.engine.broker.metadata.snapshots import BOOTSTRAP, OffsetAndEpoch, encode_snapshot
 from logctl.engine.broker.metadata.voter_records import NEWEST_KRAFT_VERSION, controls_of
 from logctl.engine.controller.versions import NEWEST_METADATA_LEVEL, record_version
 from logctl.engine.log.disk import Disk
 from logctl.engine.quorum.voters import VoterEndpoint, VoterNode, VotersAtOffset, VoterSet
-from logctl.errors import UsageError
 from logctl.wire.primitives import uuid_from_text, uuid_text
 
 META_PROPERTIES: Final = "meta.properties"

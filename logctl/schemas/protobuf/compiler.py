@@ -20,7 +20,7 @@ from google.protobuf.descriptor_pb2 import FileDescriptorProto
 from google.protobuf.message import DecodeError
 from grpc_tools import _protoc_compiler
 
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.schemas.protobuf.built_in import BUILT_IN_FILES, OPTIONS_FILE, built_in_source
 from logctl.schemas.protobuf.scanner import scan
 from logctl.schemas.schema import InvalidSchema, ignoring, shortened

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from logctl.errors import AccessDenied, LogctlError, UsageError
+from logctl.common.errors import AccessDenied, LogctlError, UsageError
 from logctl.wire import errors
 from logctl.wire.messages.sasl_authenticate import SaslAuthenticateRequest
 from logctl.wire.messages.sasl_handshake import SaslHandshakeRequest

@@ -15,8 +15,8 @@ from typing import Any, Final
 from joserfc import jwk
 from joserfc.errors import JoseError
 
-from logctl.errors import UsageError
-from logctl.files.text import read_text
+from logctl.common.errors import UsageError
+from logctl.common.files.text import read_text
 from logctl.security.http_json import provider_location
 
 _SETTING: Final = "sasl.oauthbearer.jwks.endpoint.url"

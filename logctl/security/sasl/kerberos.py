@@ -14,8 +14,8 @@ import os
 from collections.abc import Mapping
 from typing import Final
 
-from logctl.errors import AccessDenied, UsageError
-from logctl.extras import install_command
+from logctl.common.errors import AccessDenied, UsageError
+from logctl.common.extras import install_command
 from logctl.security.sasl.kerberos_rules import KerberosRules
 from logctl.security.sasl.login_session import Authenticated, LoginFailed
 

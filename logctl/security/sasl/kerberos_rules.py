@@ -11,7 +11,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.security.principal_rules import compiled, expanded, in_case
 
 _SETTING: Final = "sasl.kerberos.principal.to.local.rules"

@@ -11,8 +11,8 @@ import re
 from typing import Any, Final
 from urllib.parse import parse_qsl, urlsplit
 
-from logctl.errors import AccessDenied, UsageError
-from logctl.extras import install_command
+from logctl.common.errors import AccessDenied, UsageError
+from logctl.common.extras import install_command
 from logctl.security.aws_chain import find_credentials
 from logctl.security.sasl.client import SingleMessage
 

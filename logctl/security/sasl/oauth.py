@@ -17,9 +17,9 @@ from collections.abc import Callable, Mapping
 from typing import Any, Final
 from urllib.parse import urlencode
 
-from logctl.errors import AccessDenied, Unreachable, UsageError
-from logctl.files.sizes import SETTINGS_MAX_BYTES
-from logctl.files.text import read_text, reason
+from logctl.common.errors import AccessDenied, Unreachable, UsageError
+from logctl.common.files.sizes import SETTINGS_MAX_BYTES
+from logctl.common.files.text import read_text, reason
 from logctl.security.http_json import HttpRefusal, basic_authorization, provider_location
 from logctl.security.sasl.client import SingleMessage
 from logctl.security.secrets import Secret

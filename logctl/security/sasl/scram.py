@@ -23,7 +23,7 @@ from collections.abc import Callable
 from functools import lru_cache
 from typing import Final
 
-from logctl.errors import AccessDenied
+from logctl.common.errors import AccessDenied
 from logctl.security.secrets import Secret
 
 HASHES: Final = {"SCRAM-SHA-256": "sha256", "SCRAM-SHA-512": "sha512"}

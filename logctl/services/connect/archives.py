@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from pathlib import Path, PurePosixPath
 from typing import IO, Final
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 MAX_BYTES: Final = 2 << 30
 MAX_FILES: Final = 20_000

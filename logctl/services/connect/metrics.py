@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from logctl.metrics.exposition import Family
+from logctl.common.metrics.exposition import Family
 from logctl.services.jvm_metrics import JvmMetrics
 
 

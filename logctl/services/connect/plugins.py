@@ -23,8 +23,8 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from logctl import folders
-from logctl.errors import OperationFailed, UsageError
+from logctl.common import folders
+from logctl.common.errors import OperationFailed, UsageError
 from logctl.jvm.maven import Coordinates, MavenRequest, Progress, copy_artifacts
 from logctl.services.connect import KAFKA_VERSION
 from logctl.services.connect.archives import unpack

@@ -6,8 +6,8 @@ import shlex
 from collections.abc import Callable, Collection, Sequence
 from pathlib import Path
 
-from logctl.errors import UsageError
-from logctl.files.properties import read
+from logctl.common.errors import UsageError
+from logctl.common.files.properties import read
 from logctl.security.secret_sources import WAYS, Ask, is_reference, others_may_enter, resolve_nonempty
 from logctl.services.connect.settings import is_secret_setting
 

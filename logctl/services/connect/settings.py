@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.local.services import DEFAULT_IDENTITIES
 from logctl.security.secrets import looks_secret
 from logctl.services.connect.plugins import InstalledPlugin

@@ -13,13 +13,13 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from logctl.client.routing import Cluster
-from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
-from logctl.files.properties import escaped
+from logctl.common.detached import describe_exit
+from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
+from logctl.common.files.properties import escaped
 from logctl.jvm.jdk import java_command, performance_flags
 from logctl.jvm.reasons import failure_line
 from logctl.jvm.relay import OutputRelay
 from logctl.jvm.watchdog import start_watched
-from logctl.local.detached import describe_exit
 from logctl.local.local_nodes import write_private
 from logctl.security.secrets import HIDDEN
 from logctl.services.connect.plugins import installed_plugins

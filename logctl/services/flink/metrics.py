@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import Any, Final
 
-from logctl.metrics.exposition import Family
+from logctl.common.metrics.exposition import Family
 from logctl.services.jvm_metrics import JvmMetrics
 
 _USUAL_STATES: Final = ("running", "restarting", "failed", "finished", "canceled")

@@ -32,7 +32,7 @@ from logctl.client.deadline import Deadline, now_ms
 from logctl.client.partition_offsets import edges
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster
-from logctl.errors import DeadlineExceeded, LogctlError, Unreachable
+from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable
 from logctl.mirror.definition import MirroredTopic
 from logctl.mirror.positions import PositionLog
 from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause

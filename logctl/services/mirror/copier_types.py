@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from logctl.client.positions import TopicPartition
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.mirror.progress import CopyPosition, PartitionStop
 
 

@@ -10,7 +10,7 @@ from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.mirror.definition import MirroredTopic
 from logctl.mirror.names import transactional_id
 from logctl.mirror.progress import CopyPosition

@@ -8,7 +8,7 @@ from typing import Final
 
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.group_rules import unmoved_groups
 from logctl.mirror.group_sync import GroupActiveOnTarget, GroupsPlan, GroupSync

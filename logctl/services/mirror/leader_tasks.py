@@ -9,7 +9,7 @@ from typing import Final
 
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.mirror.control import ControlWriter
 from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.group_rules import GroupVerdict

@@ -25,7 +25,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.group_member import ask_coordinator
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError, OperationFailed
+from logctl.common.errors import LogctlError, OperationFailed
 from logctl.local.local_nodes import write_private
 from logctl.mirror.control import ControlWriter, fence_slots
 from logctl.mirror.names import MAX_SLOTS, mirror_group

@@ -15,8 +15,8 @@ from logctl.client.deadline import Deadline, now_ms
 from logctl.client.partition_offsets import edges
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError
-from logctl.metrics.exposition import Family, MetricKind
+from logctl.common.errors import LogctlError
+from logctl.common.metrics.exposition import Family, MetricKind
 from logctl.mirror.instance_status import MirrorProblem
 from logctl.mirror.progress import CopyPosition, StopCause
 from logctl.services.mirror.copier_types import CopiedProgress, CopierProgress

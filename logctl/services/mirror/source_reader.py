@@ -25,7 +25,7 @@ from logctl.client.deadline import Deadline, now_ms
 from logctl.client.link import Call, Link, NotOffered
 from logctl.client.positions import TopicPartition, offsets_request
 from logctl.client.routing import METADATA_MAX_AGE_S, Cluster, Leader, leaderless, refusal
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.mirror.definition import MirroredTopic
 from logctl.mirror.progress import CopyPosition, PartitionStop
 from logctl.services.mirror import source_stops

@@ -7,7 +7,7 @@ from typing import Final
 from logctl.client.deadline import Deadline
 from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied, Declined, LogctlError, OperationFailed, UsageError
+from logctl.common.errors import AccessDenied, Declined, LogctlError, OperationFailed, UsageError
 from logctl.mirror import names
 from logctl.mirror.control import MirrorControl
 from logctl.mirror.control_json import UnreadableControl

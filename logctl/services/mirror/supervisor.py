@@ -19,7 +19,7 @@ from logctl.client.connections import keeping_to
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.client.topic_table import RecordsLost
-from logctl.errors import Cancelled, Declined, LogctlError, OperationFailed
+from logctl.common.errors import Cancelled, Declined, LogctlError, OperationFailed
 from logctl.mirror.acls import read_acls
 from logctl.mirror.control import ControlWriter, create_state_topics
 from logctl.mirror.definition import MirrorDefinition

@@ -9,7 +9,7 @@ from logctl.client.connections import await_response
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, refusal
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.mirror.names import offsets_topic, positions_topic
 from logctl.mirror.positions import PositionLog
 from logctl.mirror.progress import CopyPosition, OffsetRun

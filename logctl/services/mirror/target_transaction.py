@@ -14,7 +14,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.client.transaction_requests import NO_IDENTITY, VERSION_2, Identity, TransactionRequests, protocol_of
-from logctl.errors import DeadlineExceeded, LogctlError, Unreachable
+from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable
 from logctl.services.mirror.copier_types import CopierLimits, CopierLost
 from logctl.wire import errors
 

@@ -29,7 +29,7 @@ from logctl.client.link import Call
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, leaderless, refusal
 from logctl.client.transaction_requests import NO_IDENTITY
-from logctl.errors import DeadlineExceeded, LogctlError, Unreachable
+from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable
 from logctl.services.mirror.batches import OutgoingBatch
 from logctl.services.mirror.copier_types import CopierLimits, CopierLost
 from logctl.services.mirror.rate_limit import RateLimit

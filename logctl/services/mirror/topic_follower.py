@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.mirror import topic_stops
 from logctl.mirror.acls import apply_acls, plan_acls
 from logctl.mirror.control import ControlReader

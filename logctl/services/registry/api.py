@@ -11,7 +11,7 @@ from typing import Any, Final, NamedTuple
 from aiohttp import web
 
 from logctl import __version__
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.schemas.formats import PROTOBUF, SCHEMA_TYPES
 from logctl.services.registry import arguments, decisions
 from logctl.services.registry.arguments import flag, id_of, optional_subject, page, subject_of, version_of

@@ -8,7 +8,7 @@ from concurrent.futures import Future
 
 from aiohttp import web
 
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.services.registry.api import application
 from logctl.services.registry.registry import Registry
 from logctl.services.registry.state import RegistryState

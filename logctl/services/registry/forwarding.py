@@ -13,7 +13,7 @@ from aiohttp import web
 from yarl import URL
 
 from logctl.client.deadline import Deadline
-from logctl.errors import LogctlError, OperationFailed
+from logctl.common.errors import LogctlError, OperationFailed
 from logctl.services.registry.api import FORWARDED_BY, MEDIA_TYPE, Handler, error_response
 from logctl.services.registry.errors import Code, RegistryError, Retriable
 from logctl.services.registry.topic_store import TopicStore

@@ -16,7 +16,7 @@ from logctl.client.connections import Client
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.client.topic_table import table_end
-from logctl.metrics.exposition import Buckets, Family
+from logctl.common.metrics.exposition import Buckets, Family
 from logctl.services.monitoring import ServiceMetrics
 from logctl.services.registry.topic_store import TopicStore
 

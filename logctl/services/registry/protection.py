@@ -6,7 +6,7 @@ from collections.abc import Callable
 from ssl import SSLContext
 from typing import NamedTuple
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.security.secret_sources import WAYS, is_reference, resolve
 from logctl.security.secrets import Secret
 from logctl.security.tls import Store, TlsSettings, client_contexts, server_context

@@ -13,7 +13,7 @@ from typing import Any, Final, NamedTuple
 from aiohttp import web
 from aiohttp.typedefs import Middleware
 
-from logctl.errors import AccessDenied
+from logctl.common.errors import AccessDenied
 from logctl.security.secrets import Secret
 from logctl.services.listening import listening_socket, local_url
 from logctl.services.registry.api import application

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any, Final, TypeVar
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.schemas.compatibility import LEVELS
 from logctl.services.registry import records
 from logctl.services.registry.errors import Code, RegistryError

@@ -6,7 +6,7 @@ from typing import Final
 
 from logctl.client.topic_table import UnsuitableTopic
 from logctl.client.transaction_errors import TransactionAbortable
-from logctl.errors import AccessDenied, LogctlError
+from logctl.common.errors import AccessDenied, LogctlError
 from logctl.services.registry.state import RegistryState
 
 EXPORT_HINT: Final = (

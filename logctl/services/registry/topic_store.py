@@ -38,7 +38,7 @@ from logctl.client.topic_table import (
     table_end,
 )
 from logctl.client.transaction_errors import CommitUnknown, ProducerFenced, TransactionAbortable
-from logctl.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable
+from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 from logctl.services.registry import decisions
 from logctl.services.registry.errors import Code, RegistryError, Retriable
 from logctl.services.registry.records import BARRIER, Entry, UnusableRecord

@@ -11,7 +11,7 @@ from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.producer import ProduceOptions
 from logctl.client.routing import Cluster, refusal
 from logctl.client.transactions import DEFAULT_TIMEOUT_MS, TransactionalProducer
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.services.sql.checkpoint import (
     CommittedOffset,
     NewerCheckpoint,

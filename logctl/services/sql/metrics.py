@@ -9,7 +9,7 @@ from logctl.client.connections import Client
 from logctl.client.deadline import Deadline
 from logctl.client.partition_offsets import edges
 from logctl.client.routing import Cluster
-from logctl.metrics.exposition import Family
+from logctl.common.metrics.exposition import Family
 from logctl.services.monitoring import ServiceMetrics
 from logctl.sql.status import QueryState
 

@@ -11,7 +11,7 @@ import duckdb
 
 from logctl.client.chunk_reader import OffsetsGone, TopicCreatedAgain
 from logctl.client.transaction_errors import ProducerFenced, TransactionAbortable
-from logctl.errors import AccessDenied, LogctlError, OperationFailed
+from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
 from logctl.sql.definitions import QueryDefinition
 from logctl.sql.status import skip_advice
 

@@ -19,7 +19,7 @@ import duckdb
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, ranges
 from logctl.client.routing import Cluster
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.services.sql.chains import QueryChains
 from logctl.services.sql.checkpoint import (
     PartitionProgress,

@@ -12,7 +12,7 @@ from logctl.client.chunk_reader import ChunkReader
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, ranges
 from logctl.client.routing import Cluster
-from logctl.errors import Cancelled
+from logctl.common.errors import Cancelled
 from logctl.services.sql.checkpoint import QueryCheckpoint
 from logctl.services.sql.commits import TIMEOUT_S
 from logctl.services.sql.inputs import count_records, gather, joined_table_topic

@@ -24,8 +24,8 @@ from urllib.parse import quote
 
 import duckdb
 
-from logctl.errors import OperationFailed
-from logctl.fsync import fsync
+from logctl.common.errors import OperationFailed
+from logctl.common.fsync import fsync
 from logctl.local.local_nodes import take_lock, write_private
 from logctl.services.sql.checkpoint import (
     CommittedOffset,

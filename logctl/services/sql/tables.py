@@ -10,7 +10,7 @@ from logctl.client.deadline import Deadline, now_ms
 from logctl.client.producer import ProduceOptions, Producer
 from logctl.client.routing import Cluster
 from logctl.client.topic_table import TIMEOUT_S, RecordsLost, TableOutdated, TableReader, create_table, table_end
-from logctl.errors import LogctlError, OperationFailed
+from logctl.common.errors import LogctlError, OperationFailed
 from logctl.sql.definitions import DEFINITIONS_TOPIC, QUERY_PREFIX, QueryDefinition, SqlDefinitions
 from logctl.sql.status import HEARTBEAT_INTERVAL_MS, STATUS_TOPIC, QueryStatus, parse_status, status_record
 from logctl.wire.records import NewRecord, Record

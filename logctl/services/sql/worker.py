@@ -13,7 +13,7 @@ from logctl.client.connections import Client
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.services.sql.chains import QueryChains
 from logctl.services.sql.checkpoint import QueryCheckpoint
 from logctl.services.sql.commits import RENEWAL_INTERVAL_S, TIMEOUT_S, QueryCommitter, input_partitions

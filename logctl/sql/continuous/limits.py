@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.sql.continuous.plan import QueryPlan
 
 # A ROWTIME plus a few durations fits into BIGINT.

@@ -17,7 +17,7 @@ from sqlglot.optimizer.qualify import qualify
 from sqlglot.optimizer.scope import traverse_scope
 from sqlglot.schema import MappingSchema
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.sql.continuous.plan import SqlColumn, SqlRelation
 from logctl.sql.database import open_database, quote_name
 from logctl.sql.flink.connection import FlinkConnection

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.sql.ksql import type_rules
 
 _SIMPLE_TYPES: Final = {

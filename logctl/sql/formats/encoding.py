@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any
 
 from logctl.client.partitioner import partition_for
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.sql.continuous.plan import DataFormat, SqlColumn, SqlRelation
 from logctl.sql.database import quote_name, quote_text
 from logctl.sql.formats.column_types import TEMPORAL, ColumnType, row_type

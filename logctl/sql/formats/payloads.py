@@ -10,7 +10,7 @@ from typing import Final
 import numpy as np
 from numpy.typing import NDArray
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.sql.continuous.plan import DataFormat, SqlColumn
 from logctl.sql.formats.json_rewriting import is_json
 from logctl.sql.formats.rules import SCHEMA_FORMATS, is_unwrapped

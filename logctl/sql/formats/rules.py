@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.sql.continuous.plan import DataFormat, SqlColumn, SqlRelation
 from logctl.sql.formats.column_types import ColumnType, row_type
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 _PAIRS: Final = (
     "yyyy:%Y uuuu:%Y yy:%y MMMM:%B MMM:%b MM:%m M:%-m dd:%d d:%-d EEEE:%A EEE:%a HH:%H H:%-H hh:%I h:%-I a:%p mm:%M "

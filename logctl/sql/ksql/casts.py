@@ -7,7 +7,7 @@ from typing import Final
 
 from sqlglot import exp
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.sql.continuous.plan import SqlExpression
 from logctl.sql.database import quote_name, quote_text
 from logctl.sql.ksql.refusals import refusal

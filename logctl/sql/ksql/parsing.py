@@ -7,7 +7,7 @@ from typing import Any, Final, cast
 
 from sqlglot.tokenizer_core import TokenType
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.sql.continuous.plan import RelationKind, SqlColumn
 from logctl.sql.ksql.properties import take_properties
 from logctl.sql.ksql.refusals import refusal

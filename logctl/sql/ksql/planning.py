@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 
 from sqlglot import exp
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.sql.continuous.plan import QueryPlan, SqlExpression, SqlRelation, TimeWindow
 from logctl.sql.ksql.expressions import compile_condition, compile_expression
 from logctl.sql.ksql.joins import DAY_MS, join_keys, plan_join

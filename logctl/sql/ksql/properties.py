@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final, NamedTuple, cast, get_args
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.sql.continuous.plan import DataFormat
 from logctl.sql.ksql.refusals import name_hint, refusal
 from logctl.sql.ksql.statements import TextPosition, WithProperties

@@ -6,7 +6,7 @@ import difflib
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.sql.ksql.statements import TextPosition
 
 if TYPE_CHECKING:

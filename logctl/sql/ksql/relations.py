@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.sql.continuous.plan import DataFormat, SqlColumn, SqlRelation
 from logctl.sql.formats.payloads import required_schemas
 from logctl.sql.formats.rules import SCHEMA_FORMATS, check_formats

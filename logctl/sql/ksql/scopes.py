@@ -9,7 +9,7 @@ from typing import Final, cast
 
 from sqlglot import exp
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.sql.continuous.plan import AggregateCall, AggregateFunction, SqlExpression, SqlRelation
 from logctl.sql.database import quote_name
 from logctl.sql.ksql import type_rules as types

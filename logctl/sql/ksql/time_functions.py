@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable
 from typing import Final
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.sql.continuous.plan import SqlExpression
 from logctl.sql.database import quote_text
 from logctl.sql.formats.time_patterns import strptime_pattern

@@ -7,7 +7,7 @@ from decimal import Decimal
 
 from sqlglot import exp
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.sql.continuous.plan import SqlExpression, SqlRelation
 from logctl.sql.database import quote_name
 from logctl.sql.ksql import type_rules as types

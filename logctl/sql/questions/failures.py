@@ -8,7 +8,7 @@ from typing import Final
 
 import duckdb
 
-from logctl.errors import LogctlError, OperationFailed, UsageError
+from logctl.common.errors import LogctlError, OperationFailed, UsageError
 
 _UNKNOWN_COLUMN: Final = re.compile(
     r"Referenced (column|table) .* (was )?not found|Could not find key|does not have a column|"

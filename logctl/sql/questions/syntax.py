@@ -9,7 +9,7 @@ from typing import Any, Final, NamedTuple
 
 import duckdb
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.sql.database import quote_name, quote_text
 
 SyntaxNode = dict[str, Any]

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from typing import Any, Final, NamedTuple
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.sql.continuous.plan import SqlColumn
 from logctl.sql.database import quote_text
 from logctl.sql.questions.shapes import FieldShape, NumberText, is_plain_name

@@ -10,7 +10,7 @@ from functools import cache
 from itertools import islice
 from typing import Final, NamedTuple
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.tui.control.actions import NOTHING, Action, changes, registered
 from logctl.tui.data.store import ReadingStore
 from logctl.tui.view import ResourceView, named, view_class

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.listings.units import count_text, size_text
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.tui.widgets.columns import ACCENT, ALERT, GOOD, MUTED, WARNING
 from logctl.tui.widgets.styled import Line, Span, bar, width_of
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from logctl.errors import LogctlError, PartialFailure
+from logctl.common.errors import LogctlError, PartialFailure
 
 _NOT_AUTHORIZED: Final = re.compile(r"\b([A-Z_]+)_AUTHORIZATION_FAILED\b")
 

@@ -34,7 +34,7 @@ from logctl.admin.changes.state_check import ended_sentence
 from logctl.admin.changes.undo import has_way_back
 from logctl.admin.contexts.session import FrontEnd, Session
 from logctl.admin.runner import Answer, ChangeRun
-from logctl.errors import Cancelled, DeadlineExceeded, LogctlError, OperationFailed, PartialFailure, Unreachable
+from logctl.common.errors import Cancelled, DeadlineExceeded, LogctlError, OperationFailed, PartialFailure, Unreachable
 from logctl.tui.control.checklist import Checklist, ChecklistRun
 from logctl.tui.control.effects import MoveEffect, PlanEffect, amount, effect_of
 from logctl.tui.control.error_hints import hint_of

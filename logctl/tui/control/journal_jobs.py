@@ -8,7 +8,7 @@ from logctl.admin.changes.history import read_history
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.undo import TakeBack, has_way_back
 from logctl.admin.runner import ChangeRun, Origin, plan_change, resumed_run
-from logctl.errors import Declined
+from logctl.common.errors import Declined
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

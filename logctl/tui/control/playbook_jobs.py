@@ -26,7 +26,7 @@ from logctl.admin.playbooks.run import (
 )
 from logctl.admin.remote.events import RemoteOutput
 from logctl.admin.runner import Answer, ruling
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.tui.control.checklist import Checklist, ChecklistRun, ChecklistStep, StepState
 
 if TYPE_CHECKING:

@@ -17,7 +17,7 @@ from textual.widgets import Input, Static
 from logctl.admin.contexts.session import FrontEnd
 from logctl.admin.contexts.target import ClusterTarget, approach
 from logctl.admin.listings.text import neutral
-from logctl.errors import Cancelled, LogctlError, OperationFailed
+from logctl.common.errors import Cancelled, LogctlError, OperationFailed
 from logctl.tui.data.cluster import ShownCluster
 from logctl.tui.dialogs.dialog import Dialog
 

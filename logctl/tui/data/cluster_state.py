@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from logctl.admin.listings.cells import counted
-from logctl.errors import AccessDenied
+from logctl.common.errors import AccessDenied
 from logctl.tui.data.collect import Item
 from logctl.tui.data.sources import HEALTH
 from logctl.tui.data.store import ReadingStore

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from heapq import nlargest
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.tui.data.broker_figures import broker_figures
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 

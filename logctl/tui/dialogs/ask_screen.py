@@ -11,7 +11,7 @@ from textual.containers import Vertical
 from textual.widgets import Input, Static
 
 from logctl.admin.listings.text import neutral
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.tui.dialogs.dialog import Dialog
 from logctl.tui.dialogs.panel import InertInput, error_text
 from logctl.tui.widgets.styled import content, key_hints

@@ -20,7 +20,7 @@ from textual.widgets import Button, Input
 from logctl.admin.changes.guard import GuardVerdict
 from logctl.admin.changes.registry import find
 from logctl.admin.listings.text import neutral
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.tui.control import journal_jobs
 from logctl.tui.control.checklist import StepState
 from logctl.tui.control.jobs import Job, JobState

@@ -11,7 +11,7 @@ from rich.text import Text
 from textual.widgets import Button, Input
 
 from logctl.admin.listings.text import neutral
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.tui.control.error_hints import hint_of
 from logctl.tui.dialogs.dialog import Dialog
 from logctl.tui.widgets.columns import MUTED

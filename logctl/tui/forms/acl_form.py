@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.access.acl_rules import OPERATIONS, Rule
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.tui.control.effects import amount
 from logctl.tui.forms.fields import (
     ANY_COMMA,

@@ -14,7 +14,7 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.arguments import named_values
 from logctl.admin.listings import shell_words
 from logctl.admin.listings.text import neutral
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.security.secret_sources import is_reference
 from logctl.security.secrets import Secret, looks_secret
 from logctl.tui.widgets.styled import Line

@@ -13,7 +13,7 @@ from textual.message import Message
 from textual.widget import Widget
 from textual.widgets import Button
 
-from logctl.errors import LogctlError, UsageError
+from logctl.common.errors import LogctlError, UsageError
 from logctl.tui.control.error_hints import hint_of
 from logctl.tui.dialogs.panel import (
     FRAME_LINES,

@@ -9,7 +9,7 @@ from contextlib import ExitStack
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from logctl.admin.changes.guard import READ_ONLY
-from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
+from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

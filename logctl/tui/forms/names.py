@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

@@ -5,7 +5,7 @@ from __future__ import annotations
 from importlib import import_module
 from typing import TYPE_CHECKING, Final
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.tui.forms.form import FormModel, HandMadeForm
 from logctl.tui.forms.generic_form import GenericForm
 from logctl.tui.forms.tasks import Arguments, ChangeTask, FormRequest, FormTask, PlaybookTask

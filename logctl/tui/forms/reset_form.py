@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.listings.units import time_text
-from logctl.durations import span_ms
-from logctl.errors import UsageError
+from logctl.common.durations import span_ms
+from logctl.common.errors import UsageError
 from logctl.tui.control.effects import amount, offset_effect
 from logctl.tui.forms.fields import COMMA_BEFORE_TOPIC, FieldKind, FieldValues, FormField, text_or_none, texts_of
 from logctl.tui.forms.form import HandMadeForm, first_empty, require

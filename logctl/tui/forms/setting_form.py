@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.changes.risk import Risk
 from logctl.admin.configs.readable import readable_value
-from logctl.amounts import plain_setting
-from logctl.errors import UsageError
+from logctl.common.amounts import plain_setting
+from logctl.common.errors import UsageError
 from logctl.security.secrets import looks_secret
 from logctl.tui.forms.fields import FieldValues, FormField, pairs_of, texts_of
 from logctl.tui.forms.form import HandMadeForm

@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.listings.units import duration_text, size_text
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.tui.control.effects import amount
 from logctl.tui.forms.fields import (
     ANY_COMMA,
@@ -119,7 +119,7 @@ class CreateTopicForm(HandMadeForm):
             raise FieldProblem("retention", f"add a unit to the retention: {retention}d, {retention}h or {retention}ms")
 
     def effect(self, session: Session, request: FormRequest, width: int) -> list[Line]:
-        from logctl.amounts import plain_setting
+        from logctl.common.amounts import plain_setting
 
         warnings = [line for line in super().effect(session, request, width) if line[0][1] == WARNING]
         given, defaults = request.arguments, dict[str, str]()

@@ -10,7 +10,7 @@ from typing import Final
 from logctl.admin.listings.cells import counted
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import size_text, time_text
-from logctl.errors import LogctlError, UsageError
+from logctl.common.errors import LogctlError, UsageError
 from logctl.tui.data.cluster import ShownCluster
 from logctl.tui.data.collect import Collector, PolledSource, Reading
 from logctl.tui.data.sources import HEALTH

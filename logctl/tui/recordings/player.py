@@ -12,7 +12,7 @@ from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.listings.units import time_text
-from logctl.errors import OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.tui.data.collect import Collector, Item, PolledSource, Reading, ReadItems
 from logctl.tui.data.sources import HEALTH
 from logctl.tui.data.trends import SPAN_S, TREND_FIELDS

@@ -16,7 +16,7 @@ from queue import Empty, SimpleQueue
 from typing import Final
 
 from logctl.admin.listings.units import duration_text, size_text
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 from logctl.tui.data.collect import Reading
 from logctl.tui.recordings.recording import GZIP, ReadingEncoder, header
 

@@ -24,7 +24,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.listings.units import time_text
-from logctl.errors import OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 from logctl.tui.data.collect import Item, Reading, ReadItems
 
 FORMAT: Final = "logctl recording"

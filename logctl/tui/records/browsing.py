@@ -40,7 +40,7 @@ from logctl.admin.records.record_view import record_view
 from logctl.admin.records.search import parse_search
 from logctl.client.names import check_name
 from logctl.client.positions import END, Position, PositionKind, parse_position
-from logctl.errors import Cancelled, LogctlError, OperationFailed
+from logctl.common.errors import Cancelled, LogctlError, OperationFailed
 from logctl.tui.records.record_rows import add_fields, row
 
 if TYPE_CHECKING:

@@ -14,7 +14,7 @@ from textual.widgets import Input, OptionList, Static
 from logctl.admin.records.decoding import PayloadDecoder
 from logctl.admin.records.json_layout import OPENING, is_json, json_lines, paths_of
 from logctl.admin.records.record_fields import parse_field
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.tui.dialogs.dialog import Dialog
 from logctl.tui.records.record_rows import cell_text
 from logctl.tui.records.workbench_keys import WorkbenchKeys

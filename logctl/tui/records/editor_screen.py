@@ -13,7 +13,7 @@ from textual.widgets import Input, Label, Select, Static, TextArea
 
 from logctl.admin.listings.units import size_text
 from logctl.admin.records.drafts import HEADER_FORMS, HEX, JSON, NULL, SCHEMA, TEXT
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.tui.dialogs.dialog import Dialog
 from logctl.tui.records.record_draft import COMPACTED, DraftField, DraftSource, RecordDraft, converted
 from logctl.tui.records.workbench_keys import WorkbenchKeys

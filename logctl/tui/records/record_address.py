@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final, NamedTuple
 
 from logctl.client.names import check_name
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 _FORMS: Final = "use the form TOPIC, TOPIC:PARTITION or TOPIC:PARTITION@OFFSET"
 

@@ -24,7 +24,7 @@ from logctl.admin.records.drafts import (
 )
 from logctl.admin.records.schemas import RecordSchemas
 from logctl.admin.records.text import DecodedJson
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.tui.records.record_address import RecordAddress, parse_address
 
 COMPACTED: Final = "sent as compact JSON"

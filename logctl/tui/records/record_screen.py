@@ -16,7 +16,7 @@ from textual.widgets import Input, Static
 
 from logctl.admin.listings.units import size_text
 from logctl.admin.records.decoding import AUTO, PAYLOAD_FORMS, PayloadDecoder
-from logctl.errors import Cancelled, LogctlError
+from logctl.common.errors import Cancelled, LogctlError
 from logctl.tui.dialogs.dialog import Dialog
 from logctl.tui.records.document_view import DocumentView
 from logctl.tui.records.record_copies import COPIED_BYTES_MAX

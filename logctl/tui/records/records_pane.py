@@ -14,7 +14,7 @@ from textual.widgets import Static
 from logctl.admin.listings.cells import counted
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import rate_count_text
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.tui.records.browsing import TopicBrowsing
 from logctl.tui.widgets.table import ItemTable, PaintedLine
 

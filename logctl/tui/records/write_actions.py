@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from logctl.admin.records.browse import BrowsedRecord, Record
 from logctl.admin.records.drafts import JSON, SCHEMA, TEXT
 from logctl.admin.records.json_layout import OPENING
-from logctl.errors import Declined, LogctlError, UsageError
+from logctl.common.errors import Declined, LogctlError, UsageError
 from logctl.tui.dialogs.ask_screen import AskScreen
 from logctl.tui.records.editor_screen import EditorScreen
 from logctl.tui.records.record_address import RecordAddress, parse_address

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from logctl.admin.access.acl_listing import LISTED
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.tui.control.actions import ONE, SOME, Action, Dashboard, changes
 from logctl.tui.data.collect import Item
 from logctl.tui.optional import OptionalView, optional_source

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from logctl.admin.listings.columns import plain
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.security.secrets import HIDDEN
 from logctl.tui.control.actions import ONE, Action, Dashboard, changes
 from logctl.tui.data.collect import Item, PolledSource, ReadItems

@@ -10,7 +10,7 @@ from logctl.admin.groups.listing import LISTED
 from logctl.admin.listings.cells import counted
 from logctl.admin.listings.columns import Column, count, plain
 from logctl.admin.listings.units import duration_text, rate_count_text
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.tui.control.actions import ONE, Action, Dashboard, changes, names, opens
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import LAG, kept, read_rows

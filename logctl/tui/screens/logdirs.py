@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from logctl.admin.topics.logdir_listing import LISTED
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.tui.control.actions import ONE, Action, Dashboard
 from logctl.tui.data.collect import Item
 from logctl.tui.data.sources import read_source

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final, cast
 
 from logctl.admin.listings.cells import counted
 from logctl.client.positions import parse_position
-from logctl.errors import LogctlError, UsageError
+from logctl.common.errors import LogctlError, UsageError
 from logctl.tui.control.actions import NOTHING, ONE, SOME, Action, Dashboard
 from logctl.tui.data.collect import Item, PolledSource, Reading, ReadItems
 from logctl.tui.records.record_address import parse_address

@@ -12,7 +12,7 @@ from logctl.admin.listings.cells import counted
 from logctl.admin.listings.columns import Column, count, duration, frequency, plain, size
 from logctl.admin.listings.units import count_text, rate_count_text
 from logctl.admin.topics.listing import SIZED
-from logctl.errors import AccessDenied
+from logctl.common.errors import AccessDenied
 from logctl.tui.control.actions import ONE, Action, opens_row
 from logctl.tui.data.cluster_state import INFO, plain_cause, shown_causes
 from logctl.tui.data.collect import Item, PolledSource, ReadItems

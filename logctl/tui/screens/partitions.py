@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 from logctl.admin.listings.columns import count, size
 from logctl.admin.listings.units import UNKNOWN, size_text
 from logctl.admin.topics.partition_listing import LISTED, MOVING, items_of
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.tui.control.actions import changes, opens
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import of_metadata, reasons

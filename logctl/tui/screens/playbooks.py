@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final, cast
 
 from logctl.admin.playbooks.listings import PLAYBOOKS
-from logctl.errors import Declined, LogctlError
+from logctl.common.errors import Declined, LogctlError
 from logctl.tui.control.actions import ONE, Action, Dashboard
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import reasons

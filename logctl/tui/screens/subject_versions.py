@@ -7,7 +7,7 @@ from functools import cached_property
 from typing import Any, Final
 
 from logctl.admin.schemas.listing import SCHEMAS
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 from logctl.tui.control.actions import ONE, SOME, Action, Dashboard, changes
 from logctl.tui.data.collect import Item, PolledSource
 from logctl.tui.read_view import ReadView

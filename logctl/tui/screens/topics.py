@@ -11,7 +11,7 @@ from logctl.admin.listings.cells import counted
 from logctl.admin.listings.columns import Column, frequency, plain
 from logctl.admin.listings.units import UNKNOWN
 from logctl.admin.topics.listing import LISTED, REMOTE_SIZES, SIZED
-from logctl.errors import AccessDenied
+from logctl.common.errors import AccessDenied
 from logctl.tui.control.actions import ONE, changes, names, opens, opens_row
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import HEALTH, TOPICS, read_rows, reasons

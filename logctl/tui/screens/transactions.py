@@ -8,7 +8,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.transactions.listing import DESCRIBED, LISTED
-from logctl.errors import LogctlError, UsageError
+from logctl.common.errors import LogctlError, UsageError
 from logctl.tui.control.actions import ONE, changes
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import read_rows, reasons

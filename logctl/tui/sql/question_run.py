@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 from logctl.admin.listings.text import neutral
 from logctl.admin.sql.answer import SqlAnswer, SqlOptions
 from logctl.admin.sql.result_values import is_number_type, unique_names, value_text
-from logctl.errors import LogctlError, OperationFailed, UsageError
+from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.tui.data.collect import Item
 from logctl.tui.widgets.columns import MUTED, TableColumn
 

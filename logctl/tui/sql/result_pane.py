@@ -8,7 +8,7 @@ from textual.app import ComposeResult
 from textual.containers import Vertical
 from textual.message import Message
 
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 from logctl.tui.sql.question_run import QuestionRun
 from logctl.tui.widgets.table import ItemTable
 

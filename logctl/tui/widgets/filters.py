@@ -13,8 +13,8 @@ import re
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from logctl.durations import span_ms
-from logctl.errors import UsageError
+from logctl.common.durations import span_ms
+from logctl.common.errors import UsageError
 from logctl.tui.data.collect import Item
 from logctl.tui.widgets.columns import TableColumn
 

@@ -24,7 +24,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.producer import ProduceOptions
 from logctl.client.producer import Producer as OwnProducer
 from logctl.client.routing import Cluster
-from logctl.metrics.exposition import render
+from logctl.common.metrics.exposition import render
 from logctl.wire.records import NewRecord
 
 Logctl = Callable[..., CommandResult]

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final
 
+from logctl.common.errors import UsageError
 from logctl.engine.broker.controller_requests import answer_decided
 from logctl.engine.broker.request import Answer, Request
 from logctl.engine.controller.configs import AlterRequest, AlterResponse, alter_configs, response_to, wanted_by
 from logctl.engine.controller.image import ResourceType
-from logctl.errors import UsageError
 from logctl.security.acl import CLUSTER_NAME, AclOperation, AclResource
 from logctl.wire import errors
 from logctl.wire.errors import WireError

@@ -18,6 +18,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any, Final
 
+from logctl.common.errors import OperationFailed
 from logctl.engine.broker.metadata.batches import (
     ControlRecord,
     DamagedBatch,
@@ -46,7 +47,6 @@ from logctl.engine.log.segment import OpenFiles
 from logctl.engine.quorum.election_state import FILE_NAME as STATE_FILE
 from logctl.engine.quorum.election_state import DamagedState, ElectionState, decode_state
 from logctl.engine.quorum.voters import VoterHistory, VoterSet
-from logctl.errors import OperationFailed
 from logctl.wire.stored.framing import UnknownRecord
 
 TOPIC: Final = "__cluster_metadata"

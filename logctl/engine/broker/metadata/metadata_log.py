@@ -30,6 +30,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any, Final, NamedTuple
 
+from logctl.common.errors import OperationFailed
 from logctl.engine.broker.metadata.batches import (
     ControlRecord,
     MetadataBatch,
@@ -70,7 +71,6 @@ from logctl.engine.quorum.election_state import ElectionState, encode_state
 from logctl.engine.quorum.messages import NO_NODE, Envelope
 from logctl.engine.quorum.raft import LeaderChange, RaftNode, Ready, Timing
 from logctl.engine.quorum.voters import ANY_DIRECTORY, VoterHistory, VoterSet
-from logctl.errors import OperationFailed
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 

@@ -25,10 +25,10 @@ from logctl.engine.log.scrub import Scrub, ScrubPlan, SegmentFindings
 from logctl.wire.errors import WireError
 
 if TYPE_CHECKING:
+    from logctl.common.errors import LogctlError
     from logctl.engine.broker.broker import Broker
     from logctl.engine.broker.partitions.replica import Replica
     from logctl.engine.log.log import Log
-    from logctl.errors import LogctlError
 
 _FIRST_PASS_MS: Final = 1000
 _RETRY_MS: Final = 1000

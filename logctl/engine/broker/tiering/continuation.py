@@ -33,11 +33,11 @@ from logctl.wire import records
 from logctl.wire.errors import WireError
 
 if TYPE_CHECKING:
+    from logctl.common.errors import LogctlError
     from logctl.engine.broker.jobs import Rest
     from logctl.engine.broker.tiering.partition import TieredPartition
     from logctl.engine.log.disk import File
     from logctl.engine.log.scan import Header
-    from logctl.errors import LogctlError
     from logctl.tier.catalogue import PartitionSegments
     from logctl.tier.segment import RemoteSegment
     from logctl.tier.store import ObjectStore

@@ -22,8 +22,8 @@ from logctl.tier.objects import delete_segments
 from logctl.wire.messages.allocate_producer_ids import AllocateProducerIdsRequest
 
 if TYPE_CHECKING:
+    from logctl.common.errors import LogctlError
     from logctl.engine.broker.tiering.tiered_storage import TieredStorage
-    from logctl.errors import LogctlError
     from logctl.tier.catalogue import PartitionSegments
     from logctl.tier.segment import RemotePartition, RemoteSegment
 

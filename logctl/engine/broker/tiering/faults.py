@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 _FIRST_BACKOFF_MS: Final = 500
 _LONGEST_BACKOFF_MS: Final = 30_000

@@ -17,13 +17,13 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
+from logctl.common.errors import LogctlError
 from logctl.engine.broker.request import TIER_WRITE_LANE
 from logctl.engine.broker.tiering.segment_check import OtherRecords
 from logctl.engine.log import producer_snapshot
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.log.epochs import LeaderEpochs
 from logctl.engine.log.remote_part import RemotePart
-from logctl.errors import LogctlError
 from logctl.tier import objects
 from logctl.tier.names import EARLIEST_LOCAL
 from logctl.tier.objects import IndexKind

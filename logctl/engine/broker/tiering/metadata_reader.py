@@ -14,11 +14,11 @@ from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
+from logctl.common.errors import LogctlError
 from logctl.engine.broker.partitions.purgatory import DelayedOperationPurgatory, Watcher
 from logctl.engine.broker.request import TIER_READ_LANE
 from logctl.engine.broker.tiering.faults import TaskFault
 from logctl.engine.log.disk import DiskFault
-from logctl.errors import LogctlError
 from logctl.tier.catalogue import PartitionSegments, SegmentCatalogue
 from logctl.tier.events import decode_event, metadata_partition, stored_values
 from logctl.tier.names import METADATA_TOPIC

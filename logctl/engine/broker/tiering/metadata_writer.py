@@ -11,8 +11,8 @@ from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING, Any, Final
 
+from logctl.common.errors import LogctlError
 from logctl.engine.broker.request import TIER_WRITE_LANE
-from logctl.errors import LogctlError
 from logctl.tier.events import SegmentState, encode_event
 from logctl.tier.names import METADATA_TOPIC
 from logctl.wire import errors

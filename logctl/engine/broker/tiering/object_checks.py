@@ -12,8 +12,8 @@ from logctl.engine.broker.tiering.segment_check import OtherRecords, SegmentChec
 from logctl.engine.log.disk import DiskFault
 
 if TYPE_CHECKING:
+    from logctl.common.errors import LogctlError
     from logctl.engine.broker.tiering.partition import TieredPartition
-    from logctl.errors import LogctlError
     from logctl.tier.segment import RemoteSegment
 
 Checked = Callable[["LogctlError | None"], None]

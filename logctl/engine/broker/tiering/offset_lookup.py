@@ -11,9 +11,9 @@ from logctl.engine.broker.tiering.remote_reader import as_wire_error
 from logctl.engine.log.segments import Stamp
 
 if TYPE_CHECKING:
+    from logctl.common.errors import LogctlError
     from logctl.engine.broker.tiering.partition import TieredPartition
     from logctl.engine.broker.tiering.remote_log import RemotePiece
-    from logctl.errors import LogctlError
 
 
 class OffsetLookup:

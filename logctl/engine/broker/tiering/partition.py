@@ -16,13 +16,13 @@ from functools import partial
 from itertools import islice, takewhile
 from typing import TYPE_CHECKING, Final
 
+from logctl.common.errors import LogctlError
 from logctl.engine.broker.tiering.continuation import LogContinuation
 from logctl.engine.broker.tiering.faults import TaskFault
 from logctl.engine.broker.tiering.object_checks import ObjectChecks
 from logctl.engine.broker.tiering.remote_log import RemoteLog
 from logctl.engine.broker.tiering.uploader import Uploader
 from logctl.engine.log.disk import DiskFault
-from logctl.errors import LogctlError
 from logctl.tier.events import SegmentState
 from logctl.tier.names import METADATA_TOPIC
 from logctl.tier.segment import RemotePartition

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable
 from typing import Final, Generic, TypeVar
 
-from logctl.errors import LogctlError
+from logctl.common.errors import LogctlError
 
 Value = TypeVar("Value")
 _PROTECTED_MS: Final = 1000

@@ -15,11 +15,11 @@ from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
 
+from logctl.common.errors import LogctlError
 from logctl.engine.broker.tiering import blocks
 from logctl.engine.broker.tiering.blocks import Block, SegmentLayout
 from logctl.engine.broker.tiering.faults import ReadPending
 from logctl.engine.broker.tiering.read_cache import ReadCache
-from logctl.errors import LogctlError
 from logctl.tier.store import ObjectDamaged
 from logctl.wire import errors
 from logctl.wire.errors import WireError

@@ -15,11 +15,11 @@ from collections.abc import Iterator
 from errno import EIO
 from typing import TYPE_CHECKING, Final
 
+from logctl.common.errors import OperationFailed
 from logctl.engine.broker.tiering.local_copy import JoinedBatches, LocalCopy, SoundBatches
 from logctl.engine.log import producer_snapshot, transaction_index
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.log.epochs import LeaderEpochs
-from logctl.errors import OperationFailed
 from logctl.tier import objects
 from logctl.tier.names import VERIFY_COMMAND
 from logctl.tier.objects import IndexKind, TransformedSegment

@@ -23,6 +23,7 @@ from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING, Final
 
+from logctl.common.errors import LogctlError
 from logctl.engine.broker.auto_creation import create_missing
 from logctl.engine.broker.jobs import JobPool, JobRunner
 from logctl.engine.broker.partitions.purgatory import WatchKey
@@ -36,7 +37,6 @@ from logctl.engine.broker.tiering.partition import TieredPartition
 from logctl.engine.broker.tiering.remote_reader import RemoteReader
 from logctl.engine.controller.image import Image, ResourceType
 from logctl.engine.log.disk import DiskFault
-from logctl.errors import LogctlError
 from logctl.tier.names import METADATA_TOPIC
 from logctl.wire.errors import WireError
 

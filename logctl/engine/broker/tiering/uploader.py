@@ -23,12 +23,12 @@ from logctl.tier.objects import IndexKind, put_segment
 from logctl.tier.segment import RemoteSegment
 
 if TYPE_CHECKING:
+    from logctl.common.errors import LogctlError
     from logctl.engine.broker.jobs import PooledJob, Rest
     from logctl.engine.broker.tiering.partition import TieredPartition
     from logctl.engine.broker.tiering.segment_check import OtherRecords
     from logctl.engine.log.log import Log
     from logctl.engine.log.segment import Segment
-    from logctl.errors import LogctlError
     from logctl.tier.catalogue import PartitionSegments
 
 _DAMAGE_BACKOFF_MS: Final = 600_000

@@ -14,8 +14,8 @@ import time
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any
 
-from logctl import errors
-from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed
+from logctl.common import errors
+from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed
 
 if TYPE_CHECKING:
     import subprocess

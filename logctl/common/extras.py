@@ -8,7 +8,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Mapping
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 
 def require_packages(purpose: str, packages: Mapping[str, str]) -> None:

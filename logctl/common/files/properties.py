@@ -19,9 +19,9 @@ import re
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
-from logctl.errors import UsageError
-from logctl.files.sizes import SETTINGS_MAX_BYTES
-from logctl.files.text import read_text
+from logctl.common.errors import UsageError
+from logctl.common.files.sizes import SETTINGS_MAX_BYTES
+from logctl.common.files.text import read_text
 
 _NAME_MAX: Final = 1000
 _BLANK: Final = " \t\f"

@@ -12,8 +12,8 @@ import re
 import sys
 from typing import Final
 
-from logctl.errors import UsageError
-from logctl.files.sizes import DOCUMENT_MAX_BYTES, read_file, read_stream
+from logctl.common.errors import UsageError
+from logctl.common.files.sizes import DOCUMENT_MAX_BYTES, read_file, read_stream
 
 STDIN: Final = "-"
 

@@ -6,8 +6,8 @@ import os
 from contextlib import suppress
 from typing import IO, Final
 
-from logctl.errors import UsageError
-from logctl.files.input_clock import waiting_for_input
+from logctl.common.errors import UsageError
+from logctl.common.files.input_clock import waiting_for_input
 
 SETTINGS_MAX_BYTES: Final = 1 << 20
 """Properties, server files, JAAS files, secrets and tokens."""

@@ -20,8 +20,8 @@ from concurrent.futures import Future
 from http import HTTPStatus
 from typing import Final
 
-from logctl.errors import LogctlError, UsageError
-from logctl.metrics.exposition import CONTENT_TYPE, Family, render_pieces
+from logctl.common.errors import LogctlError, UsageError
+from logctl.common.metrics.exposition import CONTENT_TYPE, Family, render_pieces
 
 MOST_CONNECTIONS: Final = 32
 MOST_REQUEST_BYTES: Final = 16 * 1024

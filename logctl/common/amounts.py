@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from logctl.durations import span_ms
-from logctl.errors import UsageError
+from logctl.common.durations import span_ms
+from logctl.common.errors import UsageError
 
 _SIZES: Final = {
     "": 1, "b": 1,

@@ -10,7 +10,7 @@ import json
 import math
 from typing import Any, NoReturn
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 
 class Unfit(ValueError):

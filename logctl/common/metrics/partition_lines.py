@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from logctl.metrics.exposition import Family, LabelValues, encoded, label_text
+from logctl.common.metrics.exposition import Family, LabelValues, encoded, label_text
 
 _KEPT_SCRAPES: Final = 8
 

@@ -10,7 +10,7 @@ from typing import Any, Final
 
 import simplejson
 
-from logctl.files.json_text import refuse_constant, without_doubles
+from logctl.common.files.json_text import refuse_constant, without_doubles
 
 Number: Final[Any] = simplejson.RawJSON
 """A number as it was written: `encoded_json`."""

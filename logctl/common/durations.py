@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 _TERM: Final = r"(\d+(?:\.\d*)?)\s*([A-Za-z]+)\s*"
 _UNITS_MS: Final = {

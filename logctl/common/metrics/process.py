@@ -7,7 +7,7 @@ import resource
 import time
 from pathlib import Path
 
-from logctl.metrics.exposition import Family
+from logctl.common.metrics.exposition import Family
 
 
 def process_families() -> list[Family]:

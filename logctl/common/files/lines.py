@@ -7,8 +7,8 @@ from __future__ import annotations
 import codecs
 from collections.abc import Callable
 
-from logctl.errors import UsageError
-from logctl.files.text import encoding_of
+from logctl.common.errors import UsageError
+from logctl.common.files.text import encoding_of
 
 
 class Payloads:

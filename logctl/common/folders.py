@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
-from logctl.errors import UsageError
+from logctl.common.errors import UsageError
 
 
 class NoHome(UsageError):

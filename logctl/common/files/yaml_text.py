@@ -9,8 +9,8 @@ import re
 from collections.abc import Iterable
 from typing import Any, Final
 
-from logctl.errors import UsageError
-from logctl.files.json_text import GivenFloat
+from logctl.common.errors import UsageError
+from logctl.common.files.json_text import GivenFloat
 
 _MERGE: Final = "tag:yaml.org,2002:merge"
 _DEPTH_MAX: Final = 100
