@@ -30,7 +30,7 @@ from logctl.client.connections import Client
 from logctl.client.deadline import Deadline
 from logctl.client.link import Address
 from logctl.common.errors import AccessDenied, LogctlError, Unreachable, UsageError
-from logctl.engine.apache import ApacheNode
+from logctl.local.apache import ApacheNode
 from logctl.wire.messages.metadata import MetadataRequest
 
 pytestmark = [pytest.mark.java, pytest.mark.xdist_group("link-apache")]

@@ -15,7 +15,7 @@ from logctl.client.connections import parse_addresses
 from logctl.client.link import Address
 from logctl.common.errors import UsageError
 from logctl.common.files.properties import parse
-from logctl.engine.apache import java
+from logctl.local.apache import java
 from logctl.security.secrets import Secret
 
 

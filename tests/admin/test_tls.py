@@ -23,7 +23,7 @@ from logctl.client.connections import Client
 from logctl.client.deadline import Deadline
 from logctl.client.link import Address
 from logctl.common.errors import AccessDenied, LogctlError, Unreachable, UsageError
-from logctl.engine.apache import java
+from logctl.local.apache import java
 from logctl.wire.messages.metadata import (
     MetadataRequest,
     MetadataRequestTopic,

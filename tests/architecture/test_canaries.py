@@ -23,7 +23,7 @@ from support.scripted import ScriptedCluster
 
 from logctl.cli.main import main
 from logctl.cli.shell.exits import Exit
-from logctl.jvm.flink_jars import FLINK_VERSION
+from logctl.local.jvm.flink_jars import FLINK_VERSION
 from logctl.services.connect import KAFKA_VERSION
 from logctl.wire import errors
 from logctl.wire.api import API, BY_NAME
@@ -229,7 +229,7 @@ def test_no_refused_login_shows_the_password(
     command: Command, home: Path, cluster: ScriptedCluster, capfd: pytest.CaptureFixture[str], monkeypatch
 ) -> None:
     monkeypatch.setattr("logctl.cli.local.engine.jars_of", lambda *arguments: [])  # `connect run` would start java
-    monkeypatch.setattr("logctl.jvm.jdk.jdk", lambda *arguments: None)  # and so would `flink run`
+    monkeypatch.setattr("logctl.local.jvm.jdk.jdk", lambda *arguments: None)  # and so would `flink run`
     refusal = SaslAuthenticateResponse(error_code=errors.SASL_AUTHENTICATION_FAILED, error_message="no")
     cluster.answer("SaslAuthenticate", lambda request, version: refusal)
     code, said = run(command.line(), capfd)

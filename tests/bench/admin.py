@@ -123,7 +123,7 @@ def rows(bootstrap: str) -> list[Row]:
 @cache
 def apache_class(name: str) -> tuple[str, ...]:
     """The command of one of Apache's scripts without its shell; nothing where there is no Apache Kafka."""
-    from logctl.jvm.kafka_jars import available, classpath
+    from logctl.local.jvm.kafka_jars import available, classpath
 
     if reason := available():
         print(f"without {name}: {reason}", file=sys.stderr)

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from support.ports import free_port
 
-from logctl.engine.apache import ApacheNode, answers
+from logctl.local.apache import ApacheNode, answers
 
 BROKERS = ("apache", "logctl")
 

@@ -46,9 +46,9 @@ from bench.wire import Conversation  # noqa: E402
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic  # noqa: E402
 from support.ports import free_port  # noqa: E402
 
-from logctl.engine.apache import ApacheNode  # noqa: E402
 from logctl.engine.log.checkpoints import COMPACTED, read_offsets  # noqa: E402
 from logctl.engine.log.disk import RealDisk  # noqa: E402
+from logctl.local.apache import ApacheNode  # noqa: E402
 from logctl.wire import errors  # noqa: E402
 from logctl.wire.checksum import crc32c  # noqa: E402
 from logctl.wire.compression import compress  # noqa: E402

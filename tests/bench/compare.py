@@ -39,7 +39,7 @@ from bench.brokers import BROKERS, Broker, broker, starting_s  # noqa: E402
 from bench.table import GOALS, Samples, in_turn, render  # noqa: E402
 from kafka.admin import KafkaAdminClient, NewTopic  # noqa: E402
 
-from logctl.engine.apache import VERSION  # noqa: E402
+from logctl.local.apache import VERSION  # noqa: E402
 
 
 @dataclass(frozen=True)

@@ -28,7 +28,7 @@ from confluent_kafka import Consumer, TopicPartition  # noqa: E402
 from support.apache import new_apache_node  # noqa: E402
 
 from logctl.embedded import MODES, Node  # noqa: E402
-from logctl.engine import apache  # noqa: E402
+from logctl.local import apache  # noqa: E402
 
 GOAL_S = 0.4
 Samples = dict[str, list[float]]

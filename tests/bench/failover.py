@@ -37,8 +37,8 @@ from bench.table import verdict  # noqa: E402
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition  # noqa: E402
 from confluent_kafka.admin import AdminClient, NewTopic  # noqa: E402
 
-from logctl.engine.apache import VERSION  # noqa: E402
 from logctl.local import local_nodes  # noqa: E402
+from logctl.local.apache import VERSION  # noqa: E402
 
 TOPIC: Final = "orders"
 PACE_S: Final = 0.005

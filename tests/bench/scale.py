@@ -40,7 +40,7 @@ from bench.table import Goal, Samples, render  # noqa: E402
 from bench.wire import Conversation  # noqa: E402
 from support.ports import free_port  # noqa: E402
 
-from logctl.engine.apache import ApacheNode  # noqa: E402
+from logctl.local.apache import ApacheNode  # noqa: E402
 from logctl.wire.frames import request_frame  # noqa: E402
 from logctl.wire.messages.create_topics import CreatableTopic, CreateTopicsRequest  # noqa: E402
 from logctl.wire.messages.find_coordinator import FindCoordinatorRequest  # noqa: E402

@@ -37,9 +37,9 @@ from support.certificates import Authority  # noqa: E402
 from support.command_runner import run_command  # noqa: E402
 from support.ports import free_port  # noqa: E402
 
-from logctl.engine.apache import run_tool  # noqa: E402
 from logctl.engine.broker.quotas.client_quotas import QuotaTable  # noqa: E402
 from logctl.engine.broker.quotas.usage import QuotaUsage  # noqa: E402
+from logctl.local.apache import run_tool  # noqa: E402
 from logctl.security.acl_index import AclIndex  # noqa: E402
 from logctl.wire.access_control import AccessControlEntry, AclOperation, AclPermission, AclResource  # noqa: E402
 from logctl.wire.frames import request_frame  # noqa: E402

@@ -34,7 +34,7 @@ from support.java import compile_java  # noqa: E402
 from support.transaction_requests import RawProducer, produce_error  # noqa: E402
 from support.waiting import wait_until  # noqa: E402
 
-from logctl.engine import apache  # noqa: E402
+from logctl.local import apache  # noqa: E402
 from logctl.wire.messages.create_topics import CreatableTopic, CreateTopicsRequest  # noqa: E402
 from logctl.wire.messages.init_producer_id import InitProducerIdRequest  # noqa: E402
 from logctl.wire.records import NewRecord, build_batch  # noqa: E402

@@ -17,8 +17,8 @@ from support.apache import classpath, quick_environment
 from support.ports import free_ports_in_a_row
 from support.waiting import wait_until
 
-from logctl.engine.apache import cluster
 from logctl.local import local_nodes
+from logctl.local.apache import cluster
 
 pytestmark = pytest.mark.integration
 

@@ -14,8 +14,8 @@ import pytest
 from support.command_runner import CommandResult, run_command
 
 from logctl.cli.main import main
-from logctl.engine.apache import run_tool
 from logctl.local import local_nodes
+from logctl.local.apache import run_tool
 
 Logctl = Callable[..., CommandResult]
 pytestmark = [

@@ -13,7 +13,7 @@ from support.apache import apache_node, classpath, new_apache_node
 from support.ports import free_port
 
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, UsageError
-from logctl.engine import apache
+from logctl.local import apache
 
 
 def script(path: Path, text: str) -> Path:

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from logctl.common.errors import OperationFailed
-from logctl.engine.apache.by_config import start_lock_of
-from logctl.engine.apache.layout import files_of
+from logctl.local.apache.by_config import start_lock_of
+from logctl.local.apache.layout import files_of
 
 
 def log_dir_beside(parent: Path, name: str) -> Path:

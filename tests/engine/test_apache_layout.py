@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 
 from logctl.common.errors import UsageError
-from logctl.engine.apache import layout
-from logctl.engine.apache.layout import ApacheFolderState, ApacheLayout, ApacheMember, ApacheOptions, decide
 from logctl.engine.config.config_file import ConfigFileEntry
+from logctl.local.apache import layout
+from logctl.local.apache.layout import ApacheFolderState, ApacheLayout, ApacheMember, ApacheOptions, decide
 
 
 def wanted(port: int) -> int:

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from logctl.common.errors import UsageError
-from logctl.engine.apache.translation import for_apache
 from logctl.engine.config.config_file import ConfigFileEntry
+from logctl.local.apache.translation import for_apache
 
 VOTER = {
     "node.id": "1",

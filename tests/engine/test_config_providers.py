@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from logctl.common.errors import UsageError
-from logctl.engine.apache.by_config import ByConfig
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.config.settings import Settings
+from logctl.local.apache.by_config import ByConfig
 
 CLASSES = "org.apache.kafka.common.config.provider"
 DECLARED = {

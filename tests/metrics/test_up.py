@@ -15,10 +15,10 @@ from support.waiting import wait_until
 from logctl.cli.local.metrics_option import with_metrics, without_kept_metrics
 from logctl.cli.local.starting import StartChoice, StartFlags
 from logctl.common.errors import UsageError
-from logctl.engine.apache.translation import for_apache
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.config.settings import Settings
 from logctl.local import local_nodes, start_options
+from logctl.local.apache.translation import for_apache
 from logctl.local.start_options import StartOptions
 from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
 

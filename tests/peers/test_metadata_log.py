@@ -14,7 +14,6 @@ from support.metadata import OneNode, running
 from support.tools import shared_tools
 from support.waiting import wait_until
 
-from logctl.engine import apache
 from logctl.engine.broker.metadata.batches import MetadataBatch, decode_batches
 from logctl.engine.broker.metadata.snapshot_policy import Options
 from logctl.engine.broker.metadata.snapshots import decode_snapshot, list_snapshots
@@ -24,6 +23,7 @@ from logctl.engine.controller.replay import apply
 from logctl.engine.log.disk import RealDisk
 from logctl.engine.quorum.election_state import decode_state
 from logctl.engine.storage.meta_properties import read_identity
+from logctl.local import apache
 from logctl.wire.messages.broker_registration import Feature
 from logctl.wire.primitives import uuid_text
 

@@ -51,12 +51,12 @@ from support.transaction_requests import produce_error
 from support.two_engines import Shared
 from support.watermarks import watermarks
 
-from logctl.engine.apache import ApacheNode
 from logctl.engine.broker.metadata.loader import DIRECTORY, load
 from logctl.engine.broker.metadata.snapshots import list_snapshots
 from logctl.engine.broker.partitions.replica_manager import MANY_OPEN_LOGS
 from logctl.engine.controller.image import Image
 from logctl.engine.log.disk import RealDisk
+from logctl.local.apache import ApacheNode
 from logctl.wire.errors import NOT_LEADER_OR_FOLLOWER
 from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
 from logctl.wire.records import NewRecord, build_batch

@@ -13,7 +13,7 @@ from support.clients.librdkafka import Librdkafka
 from support.node import running_node
 from support.tools import Shell, shared_tools
 
-from logctl.engine.apache import ToolResult, run_tool
+from logctl.local.apache import ToolResult, run_tool
 
 pytestmark = [pytest.mark.java, pytest.mark.xdist_group("scripts")]
 

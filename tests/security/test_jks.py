@@ -10,7 +10,7 @@ import pytest
 from support.certificates import Authority
 
 from logctl.common.errors import UsageError
-from logctl.engine.apache import java
+from logctl.local.apache import java
 from logctl.security.secrets import Secret
 from logctl.security.tls import Store, TlsSettings, client_contexts, server_context
 

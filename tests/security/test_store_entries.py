@@ -11,7 +11,7 @@ from support.command_runner import run_command
 from support.node import running_node
 from support.ports import free_port
 
-from logctl.engine.apache import java
+from logctl.local.apache import java
 
 PASSWORD = "s3cret"
 

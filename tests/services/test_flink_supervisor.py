@@ -15,7 +15,7 @@ from support.service_metrics import wait_for_readiness
 from support.services import PATIENCE_S, PATIENT, is_alive, jvm_pids, log_of, logctl, service_named, states
 from support.waiting import wait_until
 
-from logctl.jvm.flink_jars import FLINK_VERSION
+from logctl.local.jvm.flink_jars import FLINK_VERSION
 from logctl.local.services import service_folder
 
 pytestmark = pytest.mark.integration

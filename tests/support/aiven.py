@@ -11,8 +11,8 @@ from pathlib import Path
 from support.apache import HEAP, QUICK_FLAGS, skip_without
 from support.ports import free_port
 
-from logctl.engine import apache
-from logctl.jvm.tier_plugin import fetch_plugin
+from logctl.local import apache
+from logctl.local.jvm.tier_plugin import fetch_plugin
 from logctl.tier.engines import KAFKA_WITH_PLUGIN
 
 

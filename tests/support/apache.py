@@ -14,7 +14,7 @@ from support.ports import free_port
 from support.several import several_up
 
 from logctl.common.errors import LogctlError
-from logctl.engine import apache
+from logctl.local import apache
 
 HEAP = "512m"
 QUICK_FLAGS = (

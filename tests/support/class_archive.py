@@ -24,7 +24,7 @@ def archive_of(java: Path, classpath: str) -> Path:
 def main() -> None:
     from support.apache import classpath, new_apache_node
 
-    from logctl.engine import apache
+    from logctl.local import apache
 
     archive = archive_of(apache.java(), classpath())
     if archive.exists():

@@ -12,7 +12,7 @@ from typing import Final
 import pytest
 
 from logctl.common import folders
-from logctl.jvm import kafka_jars
+from logctl.local.jvm import kafka_jars
 from logctl.services.connect import KAFKA_VERSION
 from logctl.services.connect.plugins import install_plugin, is_installed, plugin_source
 

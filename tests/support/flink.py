@@ -27,7 +27,7 @@ import pytest
 from logctl.admin.sql.flink_gateway import FlinkSession
 from logctl.client.deadline import Deadline
 from logctl.common.errors import UsageError
-from logctl.jvm import flink_jars, jdk
+from logctl.local.jvm import flink_jars, jdk
 from logctl.security.http_json import JsonService
 
 QUICK_JVM = "-XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-UsePerfData"

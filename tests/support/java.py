@@ -25,7 +25,7 @@ from typing import Any
 import pytest
 from support.apache import QUICK_FLAGS, classpath, quick_jvm
 
-from logctl.engine import apache
+from logctl.local import apache
 
 
 def compile_java(sources: Sequence[Path], more_jars: Sequence[Path] = ()) -> Path:

@@ -18,7 +18,7 @@ from support.apache import QUICK_FLAGS
 from support.shop import DIES_WITH_PARENT
 from support.stream_libraries import mirror_maker_jars
 
-from logctl.engine import apache
+from logctl.local import apache
 
 SCRIPT_FLAGS: Final = (
     "-Xms256M", "-Xmx2G", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",

@@ -21,7 +21,7 @@ from support.java import compile_java
 from support.stream_libraries import streams_jars
 from support.waiting import wait_until
 
-from logctl.engine import apache
+from logctl.local import apache
 
 SOURCE: Final = Path(__file__).parents[1] / "streams" / "java" / "Shop.java"
 PATIENCE_S: Final = 150.0

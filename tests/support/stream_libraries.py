@@ -17,8 +17,8 @@ from typing import Final
 import pytest
 
 from logctl.common import folders
-from logctl.engine import apache
-from logctl.jvm.kafka_jars import LOG4J
+from logctl.local import apache
+from logctl.local.jvm.kafka_jars import LOG4J
 
 QUIXSTREAMS: Final = "quixstreams==3.28.1"
 """It needs an older confluent-kafka than the other tests, so it has an environment of its own."""

@@ -17,7 +17,7 @@ from typing import Final
 from support.engines import Node
 from support.java import JavaProgram, compile_java
 
-from logctl.engine.apache import ToolResult
+from logctl.local.apache import ToolResult
 
 SOURCE: Final = Path(__file__).parents[1] / "peers" / "java" / "ApacheTools.java"
 PACKAGE: Final = "org.apache.kafka.tools."

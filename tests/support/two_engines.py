@@ -19,7 +19,7 @@ from typing import Final
 from support.apache import new_apache_node
 from support.node import Node
 
-from logctl.engine.apache import ApacheNode
+from logctl.local.apache import ApacheNode
 
 SMALL: Final = {
     "offsets.topic.num.partitions": "3",

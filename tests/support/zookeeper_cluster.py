@@ -19,7 +19,7 @@ from support.waiting import wait_until
 
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.common import folders
-from logctl.engine import apache
+from logctl.local import apache
 
 RELEASE: Final = os.environ.get("ZOOKEEPER_KAFKA", "3.9.1")
 BROKERS: Final = (1, 2)

@@ -9,7 +9,7 @@ from support.controller import Cluster, new_topic
 
 from logctl.admin.nodes.tiered_switch import ClusterTiering
 from logctl.common.errors import Declined, UsageError
-from logctl.engine.apache.tiering import refuse_expiring_metadata, tier_choice
+from logctl.local.apache.tiering import refuse_expiring_metadata, tier_choice
 from logctl.tier.engines import PLUGIN_CLASS, PLUGIN_PATH, apache_obstacle, kafka_version_for, logctl_obstacle
 from logctl.tier.names import METADATA_TOPIC, SWITCH_SETTING, URL_SETTING
 

@@ -24,9 +24,9 @@ from logctl.admin.wording import ENGINE_NAMES
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageError
-from logctl.jvm.kafka_jars import VERSION
-from logctl.jvm.tier_plugin import fetch_plugin
 from logctl.local import local_nodes, metrics_listener, start_options
+from logctl.local.jvm.kafka_jars import VERSION
+from logctl.local.jvm.tier_plugin import fetch_plugin
 from logctl.local.node_engines import ENGINES, kafka_version_of, load_engines, save_engines
 from logctl.tier.engines import apache_obstacle, kafka_version_for, needs_fetched_plugin
 

@@ -39,7 +39,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import OperationFailed, StalePlan, UsageError
 from logctl.common.files.sizes import ARTIFACT_MAX_BYTES, read_file
-from logctl.jvm.kafka_jars import VERSION
+from logctl.local.jvm.kafka_jars import VERSION
 
 _KIND: Final = "program"
 _QUERY_S: Final = 60.0

@@ -35,10 +35,10 @@ from logctl.local.node_engines import ENGINES, NodeEngines, is_switched, load_en
 from logctl.local.start_options import StartOptions, remembered_if_started, save
 
 if TYPE_CHECKING:
-    from logctl.engine.apache.by_config import ByConfig
-    from logctl.engine.apache.cluster import ApacheNodes, LogEvent
-    from logctl.engine.apache.layout import ApacheLayout, ApacheMember, ApacheOptions
     from logctl.engine.config.config_file import ConfigFileEntry
+    from logctl.local.apache.by_config import ByConfig
+    from logctl.local.apache.cluster import ApacheNodes, LogEvent
+    from logctl.local.apache.layout import ApacheLayout, ApacheMember, ApacheOptions
     from logctl.local.local_nodes import LocalNode
 
 
@@ -89,7 +89,7 @@ def _has_several_nodes(folder: Path) -> bool:
     from logctl.local import local_cluster
 
     if local_nodes.engine_of(folder) == "apache":
-        from logctl.engine.apache import layout
+        from logctl.local.apache import layout
 
         laid = layout.load(folder)
         return is_switched(folder) or (laid is not None and len(laid.members) > 1)
@@ -122,7 +122,7 @@ def _switch_several(folder: Path, before: NodeEngines, named: str | None, flags:
 
 
 def _default_version() -> str:
-    from logctl.jvm.kafka_jars import VERSION
+    from logctl.local.jvm.kafka_jars import VERSION
 
     return VERSION
 
@@ -141,7 +141,7 @@ def _check_bundled(flags: ApacheFlags) -> None:
 def _back_to_bundled(folder: Path) -> None:
     """Run a single node's directory with the bundled engine from now on."""
     from logctl.cli.shell.output import note
-    from logctl.engine.apache import layout
+    from logctl.local.apache import layout
 
     before = layout.load(folder)
     assert before is not None
@@ -162,7 +162,7 @@ def run_nodes(folder: Path, asked: StartFlags, flags: ApacheFlags) -> None:
 
 
 def _run_members(folder: Path, wanted: _Wanted) -> None:
-    from logctl.engine.apache.cluster import ApacheNodes
+    from logctl.local.apache.cluster import ApacheNodes
 
     if _has_bundled_nodes(folder):
         _start_switched(folder, wanted, FOREGROUND_PATIENCE_S, detach=False)
@@ -203,7 +203,7 @@ def start_detached(folder: Path, asked: StartFlags, wait_s: float, flags: Apache
 def _start_in_background(folder: Path, wanted: _Wanted, wait_s: float) -> None:
     """Start these nodes, report the progress, and return when they answer."""
     from logctl.cli.shell.output import note
-    from logctl.engine.apache.cluster import ApacheNodes, log_file_of
+    from logctl.local.apache.cluster import ApacheNodes, log_file_of
 
     if _has_bundled_nodes(folder):
         _start_switched(folder, wanted, wait_s, detach=True)
@@ -245,8 +245,8 @@ def _start_switched(folder: Path, wanted: _Wanted, wait_s: float, *, detach: boo
     """Start nodes of Apache Kafka's layout, each with its own engine."""
     from logctl.cli.local.local_cluster import NodeStart, bring_up, parent_pipe, stay
     from logctl.cli.shell.output import note
-    from logctl.engine.apache.cluster import ApacheNodes, log_file_of
     from logctl.engine.config.config_file import ConfigFileEntry
+    from logctl.local.apache.cluster import ApacheNodes, log_file_of
 
     if wanted.taken_over:
         note(wanted.taken_over)
@@ -284,8 +284,8 @@ class _Wanted(NamedTuple):
 
 def _wanted(folder: Path, asked: StartFlags, flags: ApacheFlags, cluster_id: str | None = None) -> _Wanted:
     """The layout of the folder, and which of its nodes are to be started: those that do not run."""
-    from logctl.engine.apache import layout
     from logctl.engine.network.port_owner import distinct_ports
+    from logctl.local.apache import layout
 
     chosen = choose(folder, asked)
     before = layout.load(folder)
@@ -312,21 +312,21 @@ def _wanted(folder: Path, asked: StartFlags, flags: ApacheFlags, cluster_id: str
 
 def wish(port: int | None, settings: Sequence[ConfigFileEntry], flags: ApacheFlags) -> ApacheOptions:
     """The flags as the engine understands them."""
-    from logctl.engine.apache.layout import ApacheOptions
+    from logctl.local.apache.layout import ApacheOptions
 
     if flags.nodes is not None and flags.nodes < 1:
         raise UsageError(f"--nodes {flags.nodes}: a cluster has at least one node")
     home = str(flags.kafka_home.absolute()) if flags.kafka_home else None
     version = flags.kafka_version
     if home is not None and version is None:
-        from logctl.jvm.kafka_jars import distribution_version
+        from logctl.local.jvm.kafka_jars import distribution_version
 
         version = distribution_version(Path(home))
     return ApacheOptions(flags.nodes, flags.controllers, port, version, home, flags.heap, settings)
 
 
 def _new_id() -> str:
-    from logctl.engine.apache import new_cluster_id
+    from logctl.local.apache import new_cluster_id
 
     return new_cluster_id()
 
@@ -347,8 +347,8 @@ def _cluster_there(folder: Path, before: ApacheLayout | None) -> str | None:
 
 def have_artifacts(version: str, kafka_home: str | None) -> None:
     """Fetch that version if it is not on this machine, and report it. Raises LogctlError if it cannot run here."""
-    from logctl.engine.apache import installed, jdk
-    from logctl.jvm.kafka_jars import distribution_jars
+    from logctl.local.apache import installed, jdk
+    from logctl.local.jvm.kafka_jars import distribution_jars
 
     jdk()
     if kafka_home is not None:
@@ -392,9 +392,9 @@ def start_by_config(
     config: str, settings: Sequence[ConfigFileEntry], form: str, flags: ApacheFlags, *, translate: bool
 ) -> None:
     """Run the node of a config file with Apache Kafka, in the foreground. `translate`: the file is a logctl node's."""
-    from logctl.engine.apache.by_config import ConfiguredNode, start_lock_of
-    from logctl.engine.apache.cluster import ApacheNodes
-    from logctl.engine.apache.tiering import refuse_untranslated
+    from logctl.local.apache.by_config import ConfiguredNode, start_lock_of
+    from logctl.local.apache.cluster import ApacheNodes
+    from logctl.local.apache.tiering import refuse_untranslated
 
     laid = _by_config(config, settings, flags, translate=translate)
     refuse_untranslated(laid.settings)
@@ -442,7 +442,7 @@ def format_by_config(
 def format_folder(folder: Path, cluster_id: str | None, asked: StartFlags, flags: ApacheFlags) -> None:
     """Prepare the directories of all nodes of a folder that is new; `logctl up` then starts them as asked for here."""
     from logctl.cli.shell.output import note
-    from logctl.engine.apache.cluster import ApacheNodes
+    from logctl.local.apache.cluster import ApacheNodes
 
     log_dir = local_nodes.log_dir_of(folder, 1)
     _refuse_another(log_dir, local_nodes.read_properties(log_dir / "meta.properties"), cluster_id)
@@ -465,10 +465,10 @@ def _refuse_another(log_dir: Path, properties: Mapping[str, str], cluster_id: st
 def _by_config(
     config: str, settings: Sequence[ConfigFileEntry], flags: ApacheFlags, *, translate: bool = False
 ) -> ByConfig:
-    from logctl.engine.apache.by_config import ByConfig
-    from logctl.engine.apache.tiering import default_version
-    from logctl.engine.apache.translation import for_apache
     from logctl.engine.config.config_file import read_config
+    from logctl.local.apache.by_config import ByConfig
+    from logctl.local.apache.tiering import default_version
+    from logctl.local.apache.translation import for_apache
 
     asked = wish(None, (), flags)
     entries = [*read_config(config), *settings]
@@ -496,7 +496,7 @@ def _log_to_stderr(form: str) -> LogEvent:
 def log_to_files(folder: Path, node_ids: Sequence[int], form: str) -> LogEvent:
     """Each node's entries go to its own file; what concerns all of them to every file."""
     from logctl.common.process_log import ProcessLog
-    from logctl.engine.apache.cluster import log_file_of
+    from logctl.local.apache.cluster import log_file_of
 
     def write_entry(kind: str, sentence: str, node_id: int) -> None:
         for one in [node_id] if node_id else node_ids:
@@ -516,7 +516,7 @@ def log_to_files(folder: Path, node_ids: Sequence[int], form: str) -> LogEvent:
 def stop_nodes(nodes: Sequence[LocalNode], timeout_s: float) -> None:
     """Stop running nodes of Apache Kafka in order, whichever process started them, and report it."""
     from logctl.cli.shell.output import note
-    from logctl.engine.apache import cluster
+    from logctl.local.apache import cluster
 
     for node in nodes:
         _write_down(node, "Stopping cleanly (logctl)")

@@ -17,7 +17,7 @@ from logctl.cli.shell.output import Progress, note
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
-    from logctl.jvm.kafka_jars import Installed
+    from logctl.local.jvm.kafka_jars import Installed
 
 
 def register(app: typer.Typer) -> None:
@@ -79,8 +79,8 @@ def list_command(session: None) -> View:
       logctl engine list
     """
     from logctl import __version__
-    from logctl.engine import apache
-    from logctl.jvm.flink_jars import installed_flink
+    from logctl.local import apache
+    from logctl.local.jvm.flink_jars import installed_flink
 
     trouble = apache.available()
     jdk = None
@@ -158,7 +158,7 @@ def install_command(
             f"cannot install {engine!r}: only Apache Kafka and Apache Flink can be installed as engines",
             "name the engine to install: apache or flink",
         )
-    from logctl.engine import apache
+    from logctl.local import apache
 
     jdk = apache.jdk()
     if kafka_home is not None:
@@ -181,7 +181,7 @@ def install_command(
 
 
 def _install_flink(version: str | None, kafka_home: Path | None) -> None:
-    from logctl.jvm.flink_jars import FLINK_VERSION
+    from logctl.local.jvm.flink_jars import FLINK_VERSION
 
     if kafka_home is not None:
         raise UsageError("--kafka-home is for Apache Kafka, not for Flink", "leave out --kafka-home")
@@ -199,7 +199,7 @@ def _install_flink(version: str | None, kafka_home: Path | None) -> None:
 
 def flink_with_progress() -> Installed:
     """Apache Flink's jars, downloaded if any is missing. Raises UsageError without a Java runtime."""
-    from logctl.jvm import flink_jars, jdk
+    from logctl.local.jvm import flink_jars, jdk
 
     jdk.jdk("Apache Flink")
     found = flink_jars.installed_flink()
@@ -211,7 +211,7 @@ def flink_with_progress() -> Installed:
 
 
 def _registered(home: Path, version: str | None) -> Installed:
-    from logctl.jvm import kafka_jars
+    from logctl.local.jvm import kafka_jars
 
     found = kafka_jars.distribution_version(home)
     if version is not None and version != found:
@@ -221,7 +221,7 @@ def _registered(home: Path, version: str | None) -> Installed:
 
 def jars_of(version: str, kafka_home: Path | None = None) -> list[Path]:
     """Apache Kafka's jars, downloaded if they are missing. Raises UsageError without a Java runtime."""
-    from logctl.jvm import jdk, kafka_jars
+    from logctl.local.jvm import jdk, kafka_jars
 
     jdk.java()
     if kafka_home is None and kafka_jars.installed(version) is None:
@@ -231,7 +231,7 @@ def jars_of(version: str, kafka_home: Path | None = None) -> list[Path]:
 
 def fetch_with_progress(version: str) -> None:
     """Let Maven fetch that version, and report the progress."""
-    from logctl.engine import apache
+    from logctl.local import apache
 
     note(f"Apache Kafka {version} is not installed: downloading about 120 MB with Maven")
     with _download_progress("apache") as count_file:

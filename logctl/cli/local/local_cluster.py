@@ -40,8 +40,8 @@ from logctl.local.start_options import remembered_if_started
 if TYPE_CHECKING:
     from logctl.admin.access.users import Secret
     from logctl.common.detached import Detached
-    from logctl.engine.apache.cluster import ApacheNodes
     from logctl.engine.config.config_file import ConfigFileEntry
+    from logctl.local.apache.cluster import ApacheNodes
     from logctl.local.local_cluster import ClusterLayout, LayoutMember
 
 

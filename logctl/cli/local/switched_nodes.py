@@ -13,15 +13,15 @@ from logctl.local.node_engines import load_engines
 
 if TYPE_CHECKING:
     from logctl.cli.local.local_cluster import NodeStart
-    from logctl.engine.apache.cluster import ApacheNodes
+    from logctl.local.apache.cluster import ApacheNodes
 
 
 def apache_nodes_of(folder: Path, starts: Sequence[NodeStart], log_format: str, *, detach: bool) -> ApacheNodes:
     """Ready to be started. Raises LogctlError when Apache Kafka cannot run them."""
-    from logctl.engine.apache import layout
-    from logctl.engine.apache.by_config import ByConfig, NodeConfigs
-    from logctl.engine.apache.cluster import ApacheNodes
-    from logctl.engine.apache.translation import for_apache
+    from logctl.local.apache import layout
+    from logctl.local.apache.by_config import ByConfig, NodeConfigs
+    from logctl.local.apache.cluster import ApacheNodes
+    from logctl.local.apache.translation import for_apache
 
     engines, heap = load_engines(folder), start_options.load(folder).heap
     if local_nodes.engine_of(folder) == "apache" and (laid := layout.load(folder)) is not None:

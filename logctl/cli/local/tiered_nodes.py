@@ -1,4 +1,4 @@
-"""Tiered storage when nodes are started with Apache Kafka, or return from it (`engine/apache/tiering.py`)."""
+"""Tiered storage when nodes are started with Apache Kafka, or return from it (`local/apache/tiering.py`)."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ from logctl.local.node_engines import kafka_version_of, load_engines
 
 if TYPE_CHECKING:
     from logctl.cli.local.apache_nodes import ApacheFlags
-    from logctl.engine.apache.by_config import ByConfig
-    from logctl.engine.apache.tiering import TierChoice
     from logctl.engine.config.config_file import ConfigFileEntry
+    from logctl.local.apache.by_config import ByConfig
+    from logctl.local.apache.tiering import TierChoice
 
 
 def checked_for_tier(folder: Path, named: str | None, flags: ApacheFlags, asked: StartFlags) -> ApacheFlags:
@@ -26,7 +26,7 @@ def checked_for_tier(folder: Path, named: str | None, flags: ApacheFlags, asked:
         return flags
     from logctl.cli.local.apache_nodes import wish
     from logctl.cli.shell.output import note
-    from logctl.engine.apache import VERSION, tiering
+    from logctl.local.apache import VERSION, tiering
 
     chosen = choose(folder, asked)
     for node_id, log_dir in _nodes_to_start(folder, named).items():
@@ -57,7 +57,7 @@ def _nodes_to_start(folder: Path, named: str | None) -> dict[int, Path]:
 
 def with_tier(config: ByConfig) -> ByConfig:
     """The translated settings of a logctl node, with those of the plugin in the place of the store's URL."""
-    from logctl.engine.apache.tiering import refuse_expiring_metadata
+    from logctl.local.apache.tiering import refuse_expiring_metadata
 
     refuse_expiring_metadata(config.settings, config.metadata_dir)
     choice = reported_choice(config.settings, config.version, config.metadata_dir)
@@ -67,8 +67,8 @@ def with_tier(config: ByConfig) -> ByConfig:
 def check_config_for_logctl(entries: Sequence[ConfigFileEntry]) -> None:
     """Raises Declined if the file is that of an Apache Kafka whose remote segments logctl could not read."""
     if any(entry.name == "remote.log.storage.manager.class.name" for entry in entries):
-        from logctl.engine.apache.tiering import refuse_unreadable_by_logctl
         from logctl.engine.config.settings import Settings
+        from logctl.local.apache.tiering import refuse_unreadable_by_logctl
 
         log_dir = Path(Settings.of(entries).metadata_dir)
         refuse_unreadable_by_logctl({entry.name: entry.text for entry in entries}, log_dir)
@@ -77,7 +77,7 @@ def check_config_for_logctl(entries: Sequence[ConfigFileEntry]) -> None:
 def reported_choice(settings: Mapping[str, str], version: str, log_dir: Path) -> TierChoice:
     """The choice for a start, with a warning if tiered storage is off. Raises LogctlError."""
     from logctl.cli.shell.output import note
-    from logctl.engine.apache.tiering import tier_choice
+    from logctl.local.apache.tiering import tier_choice
 
     choice = tier_choice(settings, version, log_dir, note)
     if choice.obstacle is not None:

@@ -276,7 +276,7 @@ def _storage_options(standalone: bool, first: str | None, joining: bool, users: 
     """The same options for Apache's kafka-storage."""
     from logctl.admin.access.first_users import from_flags
     from logctl.cli.shell.prompts import ask_unseen
-    from logctl.engine.apache.scripts import scram_options
+    from logctl.local.apache.scripts import scram_options
 
     options = ["--standalone"] if standalone else ["--no-initial-controllers"] if joining else []
     options += [] if first is None else ["--initial-controllers", first]
@@ -387,7 +387,7 @@ def status(session: None, data: Data = None) -> View:
 def _kafka_version(folder: Path) -> str | None:
     if local_nodes.engine_of(folder) != "apache" and not is_switched(folder):
         return None
-    from logctl.engine.apache import VERSION, layout
+    from logctl.local.apache import VERSION, layout
 
     before = layout.load(folder) if local_nodes.engine_of(folder) == "apache" else None
     return before.version if before else load_engines(folder).kafka_version or VERSION
@@ -420,6 +420,6 @@ def _as_it_is(node: local_nodes.LocalNode) -> local_nodes.LocalNode:
 def _reason(node: local_nodes.LocalNode) -> str | None:
     if node.engine != "apache" or node.state != "died":
         return None
-    from logctl.engine.apache.cluster import failure_of
+    from logctl.local.apache.cluster import failure_of
 
     return failure_of(node)

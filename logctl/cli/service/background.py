@@ -18,8 +18,8 @@ from logctl.cli.shell.output import note, warn
 from logctl.cli.shell.session import waiting
 from logctl.common.detached import Detached
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed
-from logctl.jvm.reasons import failure_line
 from logctl.local import services
+from logctl.local.jvm.reasons import failure_line
 from logctl.local.services import LocalService
 
 _STOP_S: Final = 30.0

@@ -25,7 +25,7 @@ from typing import Final, NamedTuple
 
 from logctl.common import folders
 from logctl.common.errors import OperationFailed, UsageError
-from logctl.jvm.maven import Coordinates, MavenRequest, Progress, copy_artifacts
+from logctl.local.jvm.maven import Coordinates, MavenRequest, Progress, copy_artifacts
 from logctl.services.connect import KAFKA_VERSION
 from logctl.services.connect.archives import unpack
 

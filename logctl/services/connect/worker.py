@@ -16,10 +16,10 @@ from logctl.client.routing import Cluster
 from logctl.common.detached import describe_exit
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 from logctl.common.files.properties import escaped
-from logctl.jvm.jdk import java_command, performance_flags
-from logctl.jvm.reasons import failure_line
-from logctl.jvm.relay import OutputRelay
-from logctl.jvm.watchdog import start_watched
+from logctl.local.jvm.jdk import java_command, performance_flags
+from logctl.local.jvm.reasons import failure_line
+from logctl.local.jvm.relay import OutputRelay
+from logctl.local.jvm.watchdog import start_watched
 from logctl.local.local_nodes import write_private
 from logctl.security.secrets import HIDDEN
 from logctl.services.connect.plugins import installed_plugins

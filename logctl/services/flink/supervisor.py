@@ -19,10 +19,10 @@ from typing import Final, NamedTuple
 from logctl.common.detached import describe_exit
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files.properties import escaped
-from logctl.jvm.jdk import java_command, performance_flags
-from logctl.jvm.reasons import decisive_line, failure_line
-from logctl.jvm.relay import OutputRelay
-from logctl.jvm.watchdog import start_watched
+from logctl.local.jvm.jdk import java_command, performance_flags
+from logctl.local.jvm.reasons import decisive_line, failure_line
+from logctl.local.jvm.relay import OutputRelay
+from logctl.local.jvm.watchdog import start_watched
 from logctl.local.local_nodes import write_private
 from logctl.local.services import DEFAULT_IDENTITIES
 from logctl.security.secrets import HIDDEN

@@ -13,7 +13,7 @@ from support.engine_matrix import APACHE, APACHE3, OURS, OURS3, MatrixCluster, R
 from support.tools import shared_tools
 from support.waiting import wait_until
 
-from logctl.engine.apache import ApacheNode
+from logctl.local.apache import ApacheNode
 
 Logctl = Callable[..., CommandResult]
 

@@ -20,14 +20,14 @@ from pathlib import Path
 from typing import Final
 
 from logctl.common.errors import OperationFailed, UsageError
-from logctl.engine.apache.layout import HEAP, ApacheMember, files_of
-from logctl.engine.apache.node import BOTH, ApacheNode, NodeFiles, flags_of_environment, why_failed
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.config.config_providers import is_provider, resolved
-from logctl.jvm.kafka_jars import VERSION
-from logctl.jvm.reasons import decisive_line
-from logctl.jvm.relay import OutputRelay
 from logctl.local import local_cluster, local_nodes, start_options
+from logctl.local.apache.layout import HEAP, ApacheMember, files_of
+from logctl.local.apache.node import BOTH, ApacheNode, NodeFiles, flags_of_environment, why_failed
+from logctl.local.jvm.kafka_jars import VERSION
+from logctl.local.jvm.reasons import decisive_line
+from logctl.local.jvm.relay import OutputRelay
 from logctl.local.local_nodes import APACHE_FOLDER, APACHE_MEMORY, APACHE_PREFIX
 
 _LISTENER: Final = re.compile(r"(\w[\w.-]*)://(\[[^]]*\]|[^:]*):(\d+)")

@@ -11,13 +11,13 @@ from pathlib import Path
 from typing import Final
 
 from logctl.common.errors import UsageError
-from logctl.engine.apache.tiering import is_own_tier_setting
 from logctl.engine.config import catalogue
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.config.config_providers import resolved
 from logctl.engine.config.settings import Settings
 from logctl.engine.listeners.prefixes import LISTENER_PREFIX
 from logctl.engine.listeners.settings import ListenerSettings
+from logctl.local.apache.tiering import is_own_tier_setting
 from logctl.local.shorthands import SHORTHANDS
 from logctl.security.sasl.jaas import SCRAM_MODULE
 

@@ -7,9 +7,9 @@ from typing import Final
 
 from logctl.common import folders
 from logctl.common.errors import OperationFailed
-from logctl.jvm.jar_folder import fill_jar_folder, missing_jar
-from logctl.jvm.kafka_jars import LOG4J, Installed
-from logctl.jvm.maven import Coordinates, MavenRequest, Progress, find_maven
+from logctl.local.jvm.jar_folder import fill_jar_folder, missing_jar
+from logctl.local.jvm.kafka_jars import LOG4J, Installed
+from logctl.local.jvm.maven import Coordinates, MavenRequest, Progress, find_maven
 
 FLINK_VERSION: Final = "2.2.1"
 """The newest release for which there is a Kafka connector."""

@@ -12,11 +12,11 @@ Each can be used without those below it. `logctl.jvm` finds the JDK and the jars
 
 from __future__ import annotations
 
-from logctl.engine.apache.node import ApacheNode, NodeFiles, new_cluster_id
-from logctl.engine.apache.scripts import ToolResult, run_tool
 from logctl.engine.process.lifecycle import answers
-from logctl.jvm.jdk import JAVA_AT_LEAST, java, jdk
-from logctl.jvm.kafka_jars import (
+from logctl.local.apache.node import ApacheNode, NodeFiles, new_cluster_id
+from logctl.local.apache.scripts import ToolResult, run_tool
+from logctl.local.jvm.jdk import JAVA_AT_LEAST, java, jdk
+from logctl.local.jvm.kafka_jars import (
     VERSION,
     all_installed,
     artifacts,
@@ -27,7 +27,7 @@ from logctl.jvm.kafka_jars import (
     installed,
     register,
 )
-from logctl.jvm.reasons import decisive_line
+from logctl.local.jvm.reasons import decisive_line
 
 __all__ = [
     "JAVA_AT_LEAST", "VERSION", "ApacheNode", "NodeFiles", "ToolResult", "all_installed", "answers", "artifacts",

@@ -27,10 +27,10 @@ from pathlib import Path
 from typing import Final, Protocol
 
 from logctl.common.errors import DeadlineExceeded, Declined, OperationFailed, UsageError
-from logctl.engine.apache.layout import ApacheMember, files_of
-from logctl.engine.apache.node import ApacheNode, new_cluster_id, why_failed
-from logctl.engine.apache.temporary_controllers import TemporaryControllers
 from logctl.local import local_nodes
+from logctl.local.apache.layout import ApacheMember, files_of
+from logctl.local.apache.node import ApacheNode, new_cluster_id, why_failed
+from logctl.local.apache.temporary_controllers import TemporaryControllers
 from logctl.local.local_nodes import APACHE_FOLDER, LocalNode
 
 _POLL_S: Final = 0.05

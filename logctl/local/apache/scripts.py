@@ -12,8 +12,8 @@ from pathlib import Path
 from typing import Final
 
 from logctl.common.errors import DeadlineExceeded, UsageError
-from logctl.jvm.jdk import java_command, java_environment, performance_flags
-from logctl.jvm.kafka_jars import VERSION, artifacts
+from logctl.local.jvm.jdk import java_command, java_environment, performance_flags
+from logctl.local.jvm.kafka_jars import VERSION, artifacts
 from logctl.security.secrets import Secret
 
 _SCRAM_ITERATIONS: Final = 4096

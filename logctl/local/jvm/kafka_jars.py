@@ -20,9 +20,9 @@ from typing import Final, NamedTuple
 
 from logctl.common import folders
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
-from logctl.jvm.jar_folder import fill_jar_folder, missing_jar
-from logctl.jvm.jdk import java
-from logctl.jvm.maven import Coordinates, MavenRequest, Progress, find_maven
+from logctl.local.jvm.jar_folder import fill_jar_folder, missing_jar
+from logctl.local.jvm.jdk import java
+from logctl.local.jvm.maven import Coordinates, MavenRequest, Progress, find_maven
 
 VERSION: Final = "4.4.0"
 LOG4J: Final = "2.25.4"

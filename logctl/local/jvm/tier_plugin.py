@@ -10,8 +10,8 @@ from typing import Final
 
 from logctl.common import folders
 from logctl.common.errors import OperationFailed
-from logctl.jvm.jar_folder import fill_jar_folder, missing_jar
-from logctl.jvm.maven import Coordinates, MavenRequest, Progress
+from logctl.local.jvm.jar_folder import fill_jar_folder, missing_jar
+from logctl.local.jvm.maven import Coordinates, MavenRequest, Progress
 
 PLUGIN_VERSION: Final = "1.0.0"
 _WITHOUT_MAVEN: Final = (

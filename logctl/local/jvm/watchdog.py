@@ -10,7 +10,7 @@ import subprocess
 from collections.abc import Sequence
 from typing import Final
 
-from logctl.jvm.jdk import java_environment
+from logctl.local.jvm.jdk import java_environment
 
 _WITH_WATCHDOG: Final = 'exec 3<&0; (read _ <&3; kill -KILL 0) >/dev/null 2>&1 & exec "$@" </dev/null 3<&-'
 

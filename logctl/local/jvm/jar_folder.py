@@ -10,7 +10,7 @@ import fcntl
 import shutil
 from pathlib import Path
 
-from logctl.jvm.maven import MavenRequest, Progress, copy_artifacts
+from logctl.local.jvm.maven import MavenRequest, Progress, copy_artifacts
 
 
 def fill_jar_folder(request: MavenRequest, lib: Path, progress: Progress | None) -> None:

@@ -15,7 +15,7 @@ from logctl.engine.config import catalogue
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.config.config_providers import is_provider, resolved
 from logctl.engine.listeners.prefixes import LISTENER_PREFIX
-from logctl.jvm.tier_plugin import fetch_plugin, has_plugin
+from logctl.local.jvm.tier_plugin import fetch_plugin, has_plugin
 from logctl.security.exposure import protocols_of
 from logctl.tier.engines import (
     PLUGIN_CLASS,
