@@ -11,7 +11,7 @@ from logctl.cli.service.run_command import Port, ServiceCall, service_command
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
-    from logctl.services.runtime import ServiceMain
+    from logctl.services.runtime.process import ServiceMain
 
 _Heap = Annotated[
     str, typer.Option(metavar="SIZE", help="Maximum heap of Flink's JVM; the heap holds the state of all jobs.")

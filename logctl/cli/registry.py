@@ -12,7 +12,7 @@ from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.services.registry.topic_store import StoreSettings
-    from logctl.services.runtime import Service, ServiceMain
+    from logctl.services.runtime.process import Service, ServiceMain
 
 _TOPIC: Final = "_schemas"
 _GROUP: Final = "schema-registry"
@@ -127,8 +127,8 @@ def run_command(
       logctl registry run --host 0.0.0.0 --https-cert registry.pem --login app=env:APP_PASSWORD
     """
     from logctl.common.extras import require_packages
-    from logctl.services.listening import check_exposure
     from logctl.services.registry.protection import HttpsOptions, read_passwords, tls_contexts
+    from logctl.services.runtime.listening import check_exposure
 
     require_packages("the schema registry", PACKAGES)
     store = _store_settings(topic, group, session_timeout, compatibility)

@@ -1,1 +1,1 @@
-"""Long-running clients of a cluster, and the runtime that they share."""
+"""The services around the log. Each folder is one service, with its model, its server and its administration."""

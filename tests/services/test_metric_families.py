@@ -11,9 +11,9 @@ from support.scrape import Scrape
 from logctl.common.metrics.exposition import render
 from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause
 from logctl.services.connect.metrics import ConnectMetrics
-from logctl.services.jvm_state import SupervisedJvm
 from logctl.services.mirror.copier_types import CopiedProgress
 from logctl.services.mirror.metrics import lag_families
+from logctl.services.runtime.jvm_state import SupervisedJvm
 from logctl.services.sql.metrics import SqlMetrics
 from logctl.sql.status import QueryStatus
 

@@ -16,7 +16,7 @@ from logctl.common.errors import UsageError
 from logctl.services.connect import KAFKA_VERSION
 
 if TYPE_CHECKING:
-    from logctl.services.runtime import ServiceMain
+    from logctl.services.runtime.process import ServiceMain
 
 _Host = Annotated[
     str | None,

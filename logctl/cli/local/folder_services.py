@@ -249,7 +249,7 @@ def _report_running(service: LocalService, port: int | None, *, wants_metrics: b
 
 
 def _is_free(port: int) -> bool:
-    from logctl.services.listening import listening_socket
+    from logctl.services.runtime.listening import listening_socket
 
     try:
         listening_socket("127.0.0.1", port).close()

@@ -15,7 +15,7 @@ from logctl.common.errors import PartialFailure, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.services.runtime import ServiceMain
+    from logctl.services.runtime.process import ServiceMain
 
 _Host = Annotated[
     str,
@@ -99,7 +99,7 @@ def run_command(
       logctl metrics run -C prod --host 0.0.0.0 --insecure --group-exclude '^console-'
     """
     from logctl.cli.metrics.exporter_service import ExporterService
-    from logctl.services.listening import check_exposure
+    from logctl.services.runtime.listening import check_exposure
 
     check_exposure(
         host, is_secured=False, insecure=insecure, how_to_secure="run the exporter on loopback behind a TLS proxy"

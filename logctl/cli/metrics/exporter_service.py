@@ -17,8 +17,8 @@ from logctl.common.errors import AccessDenied, Declined, LogctlError, UsageError
 from logctl.common.metrics.endpoint import MetricsEndpoint
 from logctl.common.metrics.exposition import Family
 from logctl.common.metrics.process import process_families
-from logctl.services.listening import local_url
-from logctl.services.runtime import Problem, Service
+from logctl.services.runtime.listening import local_url
+from logctl.services.runtime.process import Problem, Service
 
 _PROBE_INTERVAL_S: Final = 5.0
 _RETRY_INTERVAL_S: Final = 1.0

@@ -32,7 +32,7 @@ from logctl.services.mirror.settings import MirrorSettings, MirrorSource, Mirror
 if TYPE_CHECKING:
     from logctl.admin.mirrors.schemas import SchemaCopier
     from logctl.services.mirror.single_pass import PassResult
-    from logctl.services.runtime import Service
+    from logctl.services.runtime.process import Service
 
 _REGISTRY_TIMEOUT_S: Final = 15.0
 _SHOWN_FAILURES: Final = 50

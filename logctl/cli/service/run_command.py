@@ -26,7 +26,7 @@ from logctl.common.errors import Declined, LogctlError, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.target import Approach, ClusterTarget
-    from logctl.services.runtime import ServiceMain, ServiceSetup
+    from logctl.services.runtime.process import ServiceMain, ServiceSetup
 
 Host = Annotated[
     str,
@@ -221,7 +221,7 @@ def _call(target: ClusterTarget, ask: Callable[[str], str], writes: bool) -> Ser
 
 
 def _setup(kind: str, common: dict[str, Any], call: ServiceCall) -> ServiceSetup:
-    from logctl.services.runtime import ServiceSetup
+    from logctl.services.runtime.process import ServiceSetup
 
     context = call.approach.context
     setup = ServiceSetup(kind, call.approach.client, _bootstrap(call), common["name"], log_format=common["log_format"])
@@ -250,7 +250,7 @@ def _start(kind: str, common: dict[str, Any], prepare: _Prepare) -> None:
         service = start_in_background(_words(common, call), parse_timeout_s(common["timeout"]), answers)
         note(f"stop the service with `logctl service stop {service.name}`")
     else:
-        from logctl.services.runtime import run_service
+        from logctl.services.runtime.process import run_service
 
         run_service(_setup(kind, common, call), main)
 
@@ -262,7 +262,7 @@ def _run_detached(kind: str, common: dict[str, Any], prepare: _Prepare) -> None:
 
     from logctl.admin.contexts.target import refuse_to_ask
     from logctl.common.detached import Announcer
-    from logctl.services.runtime import run_service
+    from logctl.services.runtime.process import run_service
 
     os.set_inheritable(common["announce"], False)
     announcer, handed = Announcer(common["announce"]), json.load(sys.stdin)

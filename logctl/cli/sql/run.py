@@ -15,7 +15,7 @@ from logctl.common.durations import parse_timeout_s
 from logctl.common.errors import Declined, UsageError
 
 if TYPE_CHECKING:
-    from logctl.services.runtime import Service, ServiceMain
+    from logctl.services.runtime.process import Service, ServiceMain
     from logctl.sql.schemas import SqlSchemas
 
 _MAX_SESSION_TIMEOUT_S: Final = 1800

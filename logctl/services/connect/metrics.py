@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from logctl.common.metrics.exposition import Family
-from logctl.services.jvm_metrics import JvmMetrics
+from logctl.services.runtime.jvm_metrics import JvmMetrics
 
 
 class ConnectMetrics(JvmMetrics):

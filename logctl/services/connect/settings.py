@@ -10,7 +10,7 @@ from logctl.common.errors import UsageError
 from logctl.local.services import DEFAULT_IDENTITIES
 from logctl.security.secrets import looks_secret
 from logctl.services.connect.plugins import InstalledPlugin
-from logctl.services.listening import check_exposure
+from logctl.services.runtime.listening import check_exposure
 
 DEFAULT_GROUP: Final = DEFAULT_IDENTITIES["connect"]
 """Not the connect-cluster of Apache's sample file: a worker must not join an existing Connect cluster by accident."""

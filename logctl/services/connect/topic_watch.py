@@ -12,7 +12,7 @@ from typing import Any, Final
 from logctl.client.configs import Entity, describe_each
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.services.runtime import Problem
+from logctl.services.runtime.process import Problem
 from logctl.wire import errors
 
 _POLICY: Final = "cleanup.policy"

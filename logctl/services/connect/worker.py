@@ -31,9 +31,9 @@ from logctl.services.connect.settings import (
     worker_properties,
 )
 from logctl.services.connect.topic_watch import TopicWatch
-from logctl.services.jvm_state import SupervisedJvm
-from logctl.services.listening import listening_socket, local_url
-from logctl.services.runtime import Problem, Service
+from logctl.services.runtime.jvm_state import SupervisedJvm
+from logctl.services.runtime.listening import listening_socket, local_url
+from logctl.services.runtime.process import Problem, Service
 
 PLUGINS_FILE: Final = "plugins.txt"
 """In the service's folder: the folder of the worker's plugins."""

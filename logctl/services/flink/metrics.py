@@ -6,7 +6,7 @@ from collections import Counter
 from typing import Any, Final
 
 from logctl.common.metrics.exposition import Family
-from logctl.services.jvm_metrics import JvmMetrics
+from logctl.services.runtime.jvm_metrics import JvmMetrics
 
 _USUAL_STATES: Final = ("running", "restarting", "failed", "finished", "canceled")
 """These have a series also without a job."""

@@ -26,9 +26,9 @@ from logctl.local.jvm.watchdog import start_watched
 from logctl.local.local_nodes import write_private
 from logctl.local.services import DEFAULT_IDENTITIES
 from logctl.security.secrets import HIDDEN
-from logctl.services.jvm_state import SupervisedJvm
-from logctl.services.listening import listening_socket, local_url
-from logctl.services.runtime import Problem, Service
+from logctl.services.runtime.jvm_state import SupervisedJvm
+from logctl.services.runtime.listening import listening_socket, local_url
+from logctl.services.runtime.process import Problem, Service
 
 _LOOPBACK: Final = "127.0.0.1"
 _MAIN_SOURCE: Final = Path(__file__).with_name("LocalFlink.java")

@@ -20,7 +20,7 @@ from logctl.services.mirror.copier_types import CopierLimits, CopierLost, Copier
 from logctl.services.mirror.membership import SlotAssignment, is_current
 from logctl.services.mirror.settings import MirrorSettings
 from logctl.services.mirror.shared_control import PublishedTopics, SharedControl
-from logctl.services.runtime import Service
+from logctl.services.runtime.process import Service
 
 _TURN_S: Final = 0.1
 _IDLE_S: Final = 1.0

@@ -24,7 +24,7 @@ from logctl.services.mirror.copy_worker import CopyWorker
 from logctl.services.mirror.membership import SlotAssignment
 from logctl.services.mirror.shared_control import SharedControl
 from logctl.services.mirror.target_check import known_offsets
-from logctl.services.monitoring import ServiceMetrics
+from logctl.services.runtime.monitoring import ServiceMetrics
 from logctl.wire.primitives import ZERO_UUID
 
 _TOPIC: Final = ("mirror", "topic")

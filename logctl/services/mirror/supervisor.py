@@ -41,7 +41,7 @@ from logctl.services.mirror.start import (
 )
 from logctl.services.mirror.status_report import StatusReporter
 from logctl.services.mirror.topic_follower import TopicFollower
-from logctl.services.runtime import Problem, Service
+from logctl.services.runtime.process import Problem, Service
 
 _REQUEST_S: Final = 10.0
 _RETRY_S: Final = 0.5

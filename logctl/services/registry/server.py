@@ -15,7 +15,6 @@ from aiohttp.typedefs import Middleware
 
 from logctl.common.errors import AccessDenied
 from logctl.security.secrets import Secret
-from logctl.services.listening import listening_socket, local_url
 from logctl.services.registry.api import application
 from logctl.services.registry.decisions import WriteDecision
 from logctl.services.registry.errors import RegistryError
@@ -24,7 +23,8 @@ from logctl.services.registry.logins import require_login
 from logctl.services.registry.registry import Registry
 from logctl.services.registry.topic_store import StoreSettings, TopicStore
 from logctl.services.registry.workers import WorkerProcesses
-from logctl.services.runtime import Service
+from logctl.services.runtime.listening import listening_socket, local_url
+from logctl.services.runtime.process import Service
 
 _DRAIN_TIMEOUT_S: Final = 10.0
 _FIRST_WRITER_TIMEOUT_S: Final = 15.0

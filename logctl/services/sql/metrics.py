@@ -10,7 +10,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.partition_offsets import edges
 from logctl.client.routing import Cluster
 from logctl.common.metrics.exposition import Family
-from logctl.services.monitoring import ServiceMetrics
+from logctl.services.runtime.monitoring import ServiceMetrics
 from logctl.sql.status import QueryState
 
 if TYPE_CHECKING:

@@ -19,7 +19,7 @@ from logctl.client.election import ElectionResult, GroupElection
 from logctl.client.routing import Cluster
 from logctl.client.topic_table import TIMEOUT_S, UnsuitableTopic, create_table
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed
-from logctl.services.runtime import Problem, Service
+from logctl.services.runtime.process import Problem, Service
 from logctl.services.sql.chains import QueryChains
 from logctl.services.sql.problems import GRANT_ADVICE
 from logctl.services.sql.state_folder import claimed_folder, instance_name, remove_other_queries

@@ -31,10 +31,10 @@ from logctl.common.errors import Cancelled, DeadlineExceeded, Declined, LogctlEr
 from logctl.common.process_log import ProcessLog
 from logctl.local import services
 from logctl.local.services import LocalService
-from logctl.services.log_file import ServiceLogFile
+from logctl.services.runtime.log_file import ServiceLogFile
 
 if TYPE_CHECKING:
-    from logctl.services.monitoring import ServiceMetrics
+    from logctl.services.runtime.monitoring import ServiceMetrics
 
 _ATTEMPT_S: Final = 5.0
 _PAUSE_S: Final = 0.5
@@ -242,7 +242,7 @@ def _endpoints(service: Service, address: tuple[str, int] | None) -> Iterator[No
     if address is None:
         yield
         return
-    from logctl.services.monitoring import serving_metrics
+    from logctl.services.runtime.monitoring import serving_metrics
 
     with serving_metrics(service, *address) as url:
         service.announce_metrics(url)

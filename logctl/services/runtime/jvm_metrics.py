@@ -10,8 +10,8 @@ from logctl.client.deadline import Deadline
 from logctl.common.errors import OperationFailed
 from logctl.common.metrics.exposition import Family
 from logctl.security.http_json import JsonService
-from logctl.services.jvm_state import SupervisedJvm
-from logctl.services.monitoring import ServiceMetrics
+from logctl.services.runtime.jvm_state import SupervisedJvm
+from logctl.services.runtime.monitoring import ServiceMetrics
 
 
 class JvmMetrics(ServiceMetrics):

@@ -18,10 +18,10 @@ from logctl.common.errors import LogctlError
 from logctl.common.metrics.endpoint import MetricsEndpoint
 from logctl.common.metrics.exposition import Family
 from logctl.common.metrics.process import process_families
-from logctl.services.listening import local_url
+from logctl.services.runtime.listening import local_url
 
 if TYPE_CHECKING:
-    from logctl.services.runtime import Service
+    from logctl.services.runtime.process import Service
 
 _CHECK_INTERVAL_S: Final = 1.0
 _CHECK_TIMEOUT_S: Final = 5.0

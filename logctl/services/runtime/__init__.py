@@ -1,0 +1,1 @@
+"""What all services share: the process, its log, its listeners and its metrics."""
