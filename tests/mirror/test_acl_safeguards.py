@@ -14,13 +14,13 @@ from support.ports import free_port
 from logctl.client.acl_hosts import RangeSupport
 from logctl.client.deadline import Deadline
 from logctl.common.errors import AccessDenied
-from logctl.mirror import acl_safeguards, acls, topic_changes
-from logctl.mirror.acls import held_back_acls, read_acls
-from logctl.mirror.control import ControlWriter, create_state_topics
-from logctl.mirror.definition import MirrorDefinition
 from logctl.security.acl_index import AclIndex
-from logctl.services.mirror import topic_follower
-from logctl.services.mirror.topic_follower import FollowedTopics, TopicFollower
+from logctl.services.mirror.model import acl_safeguards, acls, topic_changes
+from logctl.services.mirror.model.acls import held_back_acls, read_acls
+from logctl.services.mirror.model.control import ControlWriter, create_state_topics
+from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.server import topic_follower
+from logctl.services.mirror.server.topic_follower import FollowedTopics, TopicFollower
 from logctl.wire.access_control import AclOperation, AclResource
 
 pytestmark = [pytest.mark.integration, pytest.mark.timeout(600)]

@@ -16,11 +16,11 @@ from support.mirrors import PATIENCE_S, ClusterPair, MirrorProcess, MirrorSide, 
 from support.registry import avro_record, running_registry
 from support.waiting import wait_until
 
-from logctl.admin.mirrors import actions, catch_up
-from logctl.admin.mirrors.backlog import MirrorBacklog, count_backlog
 from logctl.cli.completion.complete import answer
 from logctl.client.deadline import Deadline
 from logctl.common.errors import Unreachable
+from logctl.services.mirror.admin import actions, catch_up
+from logctl.services.mirror.admin.backlog import MirrorBacklog, count_backlog
 
 pytestmark = pytest.mark.integration
 

@@ -11,8 +11,8 @@ from support.command_runner import CommandResult, run_command
 from support.mirrors import ClusterPair, MirrorSide, cluster_pair
 from support.registry import avro_record, running_registry
 
-from logctl.admin.mirrors import actions, catch_up
-from logctl.mirror.control import ControlWriter
+from logctl.services.mirror.admin import actions, catch_up
+from logctl.services.mirror.model.control import ControlWriter
 
 pytestmark = [pytest.mark.integration, pytest.mark.timeout(600)]
 

@@ -5,12 +5,12 @@ from __future__ import annotations
 import pytest
 from support.command_runner import run_command
 
-from logctl.admin.mirrors.groups import group_loss
-from logctl.mirror.control import MirrorControl
-from logctl.mirror.group_sync import GroupTranslation
-from logctl.mirror.instance_status import InstanceStatus, PartitionStatus, status_records
-from logctl.mirror.offset_map import Accuracy, Translation
-from logctl.mirror.progress import CopyPosition
+from logctl.services.mirror.admin.groups import group_loss
+from logctl.services.mirror.model.control import MirrorControl
+from logctl.services.mirror.model.group_sync import GroupTranslation
+from logctl.services.mirror.model.instance_status import InstanceStatus, PartitionStatus, status_records
+from logctl.services.mirror.model.offset_map import Accuracy, Translation
+from logctl.services.mirror.model.progress import CopyPosition
 
 ORDERS = ("orders", 0)
 COPIED = CopyPosition(bytes(16), bytes(16), source_offset=100, target_offset=40)

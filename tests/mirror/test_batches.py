@@ -8,10 +8,10 @@ import pytest
 from kafka.record.legacy_records import LegacyRecordBatchBuilder
 from support.source_logs import TOPIC, copied, laid_out, resealed, start_at
 
-from logctl.mirror.progress import OffsetRun, PartitionStop, StopCause
-from logctl.services.mirror.batches import OutgoingBatch
-from logctl.services.mirror.batches_rewriter import BatchRewriter
-from logctl.services.mirror.source_cursor import SourceCursor
+from logctl.services.mirror.model.progress import OffsetRun, PartitionStop, StopCause
+from logctl.services.mirror.server.batches import OutgoingBatch
+from logctl.services.mirror.server.batches_rewriter import BatchRewriter
+from logctl.services.mirror.server.source_cursor import SourceCursor
 from logctl.wire import compression
 from logctl.wire.errors import WireError
 from logctl.wire.messages.fetch import AbortedTransaction, PartitionData

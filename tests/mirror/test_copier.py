@@ -18,9 +18,9 @@ from logctl.client.deadline import Deadline, now_ms
 from logctl.client.producer import ProduceOptions, Producer
 from logctl.client.transaction_requests import VERSION_1
 from logctl.client.transactions import TransactionalProducer
-from logctl.mirror.progress import StopCause
-from logctl.services.mirror import target_transaction
-from logctl.services.mirror.copier_types import CopierLost
+from logctl.services.mirror.model.progress import StopCause
+from logctl.services.mirror.server import target_transaction
+from logctl.services.mirror.server.copier_types import CopierLost
 from logctl.wire import errors
 from logctl.wire.records import NewRecord
 
@@ -242,7 +242,7 @@ def test_a_foreign_record_between_two_batches_aborts_the_transaction(pair, proto
 
 
 def test_another_producers_transaction_stops_the_partition_only_until_it_is_aborted(pair, monkeypatch):
-    monkeypatch.setattr("logctl.services.mirror.target_check._PATIENCE_S", 0.0)
+    monkeypatch.setattr("logctl.services.mirror.server.target_check._PATIENCE_S", 0.0)
     name = new_topic(pair)
     pair.source.fill(name, 2)
     with driven_copier(pair, name) as run, open_transaction(pair.target, name) as other:

@@ -6,7 +6,7 @@ import random
 
 import pytest
 
-from logctl.services.mirror.rate_limit import RateLimit
+from logctl.services.mirror.server.rate_limit import RateLimit
 
 
 @pytest.mark.parametrize("seed", range(5))

@@ -4,13 +4,19 @@ import random
 
 import pytest
 
-from logctl.mirror.control import MirrorControl
-from logctl.mirror.definition import MirrorDefinition
-from logctl.mirror.group_offsets import OffsetAndMetadata
-from logctl.mirror.group_records import GroupRecord, changed_entries, group_records
-from logctl.mirror.group_rules import GroupTranslation, GroupVerdict, is_followed, next_record, target_topic
-from logctl.mirror.mirror_maker_records import checkpoint_record, heartbeat_record
-from logctl.mirror.offset_map import Accuracy, Translation
+from logctl.services.mirror.model.control import MirrorControl
+from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.group_offsets import OffsetAndMetadata
+from logctl.services.mirror.model.group_records import GroupRecord, changed_entries, group_records
+from logctl.services.mirror.model.group_rules import (
+    GroupTranslation,
+    GroupVerdict,
+    is_followed,
+    next_record,
+    target_topic,
+)
+from logctl.services.mirror.model.mirror_maker_records import checkpoint_record, heartbeat_record
+from logctl.services.mirror.model.offset_map import Accuracy, Translation
 
 DEFINITION = MirrorDefinition("a", "a", "id", "a", "b")
 FOUND = GroupTranslation("g", ("t", 0), ("t", 0), 5, "note", translation=Translation(7, Accuracy.EXACT))

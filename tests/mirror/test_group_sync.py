@@ -15,18 +15,18 @@ from logctl.client.producer import ProduceOptions
 from logctl.client.routing import Cluster
 from logctl.client.transactions import TransactionalProducer
 from logctl.common.errors import DeadlineExceeded
-from logctl.mirror import names
-from logctl.mirror.control import ControlWriter, MirrorPhase, create_state_topics
-from logctl.mirror.definition import MirrorDefinition
-from logctl.mirror.group_offsets import OffsetAndMetadata, commit_offsets, fetch_offsets
-from logctl.mirror.group_records import group_records
-from logctl.mirror.group_sync import GroupActiveOnTarget, commit_groups, plan_groups
-from logctl.mirror.instance_status import InstanceStatus, PartitionStatus, status_records
-from logctl.mirror.mirror_maker_records import checkpoint_record
-from logctl.mirror.offset_map import Accuracy, OffsetTranslator
-from logctl.mirror.positions import PositionLog, read_positions
-from logctl.mirror.progress import CopyPosition, OffsetRun, PartitionStop, StopCause
-from logctl.services.mirror.group_follower import GroupFollower
+from logctl.services.mirror.model import names
+from logctl.services.mirror.model.control import ControlWriter, MirrorPhase, create_state_topics
+from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.group_offsets import OffsetAndMetadata, commit_offsets, fetch_offsets
+from logctl.services.mirror.model.group_records import group_records
+from logctl.services.mirror.model.group_sync import GroupActiveOnTarget, commit_groups, plan_groups
+from logctl.services.mirror.model.instance_status import InstanceStatus, PartitionStatus, status_records
+from logctl.services.mirror.model.mirror_maker_records import checkpoint_record
+from logctl.services.mirror.model.offset_map import Accuracy, OffsetTranslator
+from logctl.services.mirror.model.positions import PositionLog, read_positions
+from logctl.services.mirror.model.progress import CopyPosition, OffsetRun, PartitionStop, StopCause
+from logctl.services.mirror.server.group_follower import GroupFollower
 
 pytestmark = pytest.mark.integration
 

@@ -10,11 +10,11 @@ import pytest
 from support.mirrors import PATIENCE_S, ClusterPair, MirrorProcess, MirrorSide, cluster_pair
 from support.waiting import wait_until
 
-from logctl.admin.mirrors.partition_progress import running_statuses
 from logctl.client.deadline import Deadline
-from logctl.mirror.control import MirrorControl
-from logctl.mirror.progress import StopCause
-from logctl.services.mirror.group_follower import GroupFollower
+from logctl.services.mirror.admin.partition_progress import running_statuses
+from logctl.services.mirror.model.control import MirrorControl
+from logctl.services.mirror.model.progress import StopCause
+from logctl.services.mirror.server.group_follower import GroupFollower
 
 pytestmark = [pytest.mark.integration, pytest.mark.timeout(600)]
 

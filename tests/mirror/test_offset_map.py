@@ -5,12 +5,12 @@ from bisect import bisect_left
 
 import pytest
 
-from logctl.mirror import run_tree
-from logctl.mirror.offset_map import Accuracy, Translation, find_offset, runs_from
-from logctl.mirror.positions import PositionLog, decode_position
-from logctl.mirror.progress import CopyPosition, OffsetRun, UnmatchedRecords
-from logctl.mirror.run_tree import SOURCE, TARGET, decode_chunk
-from logctl.mirror.state_reader import UnreadableMirrorState
+from logctl.services.mirror.model import run_tree
+from logctl.services.mirror.model.offset_map import Accuracy, Translation, find_offset, runs_from
+from logctl.services.mirror.model.positions import PositionLog, decode_position
+from logctl.services.mirror.model.progress import CopyPosition, OffsetRun, UnmatchedRecords
+from logctl.services.mirror.model.run_tree import SOURCE, TARGET, decode_chunk
+from logctl.services.mirror.model.state_reader import UnreadableMirrorState
 
 PARTITION = ("orders", 3)
 KEY = b"orders:3"

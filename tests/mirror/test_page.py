@@ -13,7 +13,7 @@ from support.command_runner import run_command
 from support.ports import free_port
 
 from logctl.cli.mirror.run_options import merged_options, requested_definition
-from logctl.mirror.progress import StopCause
+from logctl.services.mirror.model.progress import StopCause
 
 DOCS = Path(__file__).parents[2] / "docs"
 PAGE = (DOCS / "mirror.md").read_text(encoding="utf-8")

@@ -16,9 +16,9 @@ from logctl.client.deadline import Deadline, now_ms
 from logctl.client.producer import ProduceOptions
 from logctl.client.transactions import TransactionalProducer
 from logctl.common.errors import OperationFailed
-from logctl.mirror.control import ControlWriter, MirrorPhase, fence_slots, running_instances
-from logctl.mirror.names import transactional_id
-from logctl.mirror.progress import StopCause
+from logctl.services.mirror.model.control import ControlWriter, MirrorPhase, fence_slots, running_instances
+from logctl.services.mirror.model.names import transactional_id
+from logctl.services.mirror.model.progress import StopCause
 from logctl.wire.records import NewRecord
 
 pytestmark = pytest.mark.integration

@@ -8,12 +8,12 @@ import pytest
 
 from logctl.client.deadline import Deadline
 from logctl.common.errors import OperationFailed
-from logctl.mirror.control import MirrorControl
-from logctl.mirror.control_json import encode
-from logctl.mirror.definition import MirrorDefinition
-from logctl.mirror.instance_status import InstanceStatus, MirrorProblem, PartitionStatus, status_records
-from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause
-from logctl.services.mirror.leader_tasks import LeaderTask
+from logctl.services.mirror.model.control import MirrorControl
+from logctl.services.mirror.model.control_json import encode
+from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.instance_status import InstanceStatus, MirrorProblem, PartitionStatus, status_records
+from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause
+from logctl.services.mirror.server.leader_tasks import LeaderTask
 
 STOP = PartitionStop(StopCause.RECORDS_EXPIRED, "p" * 400, "a" * 400, CopyPosition(bytes(16), b"\xff" * 16, 7, 3))
 

@@ -16,8 +16,8 @@ from logctl.admin.contexts.target import approach, mirror_side
 from logctl.admin.topics.service_topics import service_content
 from logctl.cli.mirror.run_options import merged_options, requested_definition
 from logctl.local.services import LocalService
-from logctl.mirror.names import MAX_SLOTS, state_topics
-from logctl.services.mirror.membership import SlotAssignment
+from logctl.services.mirror.model.names import MAX_SLOTS, state_topics
+from logctl.services.mirror.server.membership import SlotAssignment
 
 CLUSTERS = ("--from", "127.0.0.1:1", "--to", "127.0.0.1:2")
 

@@ -10,7 +10,7 @@ from support.mirrors import PATIENCE_S, MirrorSide, cluster_pair
 from support.waiting import wait_until
 
 from logctl.client.deadline import now_ms
-from logctl.mirror.progress import StopCause
+from logctl.services.mirror.model.progress import StopCause
 from logctl.wire.records import NewRecord
 
 pytestmark = pytest.mark.integration

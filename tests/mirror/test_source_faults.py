@@ -14,8 +14,8 @@ from support.source_readings import Reading
 
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.routing import Cluster
-from logctl.mirror.progress import StopCause
-from logctl.services.mirror.source_reader import SourceReader
+from logctl.services.mirror.model.progress import StopCause
+from logctl.services.mirror.server.source_reader import SourceReader
 from logctl.wire import errors
 from logctl.wire.checksum import crc32c
 from logctl.wire.messages.fetch import FetchResponse

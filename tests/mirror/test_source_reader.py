@@ -17,9 +17,9 @@ from support.source_logs import TOPIC, copied, start_at
 from support.source_readings import Reading
 
 from logctl.client.deadline import Deadline
-from logctl.mirror.definition import MirroredTopic
-from logctl.mirror.progress import CopyPosition, StopCause
-from logctl.services.mirror.source_reader import MEMORY_BYTES, SourceReader
+from logctl.services.mirror.model.definition import MirroredTopic
+from logctl.services.mirror.model.progress import CopyPosition, StopCause
+from logctl.services.mirror.server.source_reader import MEMORY_BYTES, SourceReader
 from logctl.wire.records import NewRecord
 
 pytestmark = pytest.mark.integration

@@ -11,13 +11,13 @@ from support.mirrors import PATIENCE_S, ClusterPair, MirrorSide, cluster_pair
 from support.waiting import wait_until
 
 from logctl.client.deadline import Deadline
-from logctl.mirror import topic_changes, topic_plan
-from logctl.mirror.acls import held_back_acls, read_acls
-from logctl.mirror.control import ControlWriter, create_state_topics
-from logctl.mirror.definition import MirrorDefinition
-from logctl.mirror.progress import StopCause
-from logctl.mirror.topic_plan import held_back_settings
-from logctl.services.mirror.topic_follower import FollowedTopics, TopicFollower
+from logctl.services.mirror.model import topic_changes, topic_plan
+from logctl.services.mirror.model.acls import held_back_acls, read_acls
+from logctl.services.mirror.model.control import ControlWriter, create_state_topics
+from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.progress import StopCause
+from logctl.services.mirror.model.topic_plan import held_back_settings
+from logctl.services.mirror.server.topic_follower import FollowedTopics, TopicFollower
 from logctl.wire.access_control import AclOperation, AclPermission
 
 pytestmark = [pytest.mark.integration, pytest.mark.timeout(600)]

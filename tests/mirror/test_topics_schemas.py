@@ -9,13 +9,13 @@ from contextlib import ExitStack, closing
 import pytest
 from support.registry import RegistryClient, avro_record, running_registry
 
-from logctl.admin.mirrors.schemas import SchemaCopier
 from logctl.client.connections import Client
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import UsageError
-from logctl.mirror.definition import MirrorDefinition
 from logctl.security.http_json import JsonService
+from logctl.services.mirror.admin.schemas import SchemaCopier
+from logctl.services.mirror.model.definition import MirrorDefinition
 
 DEFINITION = MirrorDefinition("a", "a", "id", "a", "b", copies_schemas=True)
 REFERRER = json.dumps({"type": "record", "name": "Cart", "fields": [{"name": "order", "type": "Order"}]})

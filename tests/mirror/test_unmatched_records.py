@@ -6,11 +6,11 @@ import json
 
 import pytest
 
-from logctl.mirror.control_json import stop_from_json, stop_to_json
-from logctl.mirror.definition import MirroredTopic
-from logctl.mirror.progress import CopyPosition, UnmatchedRecords
-from logctl.services.mirror import source_stops, target_stops
-from logctl.services.mirror.copier_partition import CopiedPartition
+from logctl.services.mirror.model.control_json import stop_from_json, stop_to_json
+from logctl.services.mirror.model.definition import MirroredTopic
+from logctl.services.mirror.model.progress import CopyPosition, UnmatchedRecords
+from logctl.services.mirror.server import source_stops, target_stops
+from logctl.services.mirror.server.copier_partition import CopiedPartition
 
 PLACE = ("t", 0)
 AT = CopyPosition(b"s" * 16, b"t" * 16, 50, 30, source_only=UnmatchedRecords(7, 8, 1))

@@ -12,14 +12,14 @@ from support.waiting import wait_until
 
 from logctl.admin.contexts.session import open_session
 from logctl.admin.contexts.target import ClusterTarget
-from logctl.admin.mirrors import verify_fetching
 from logctl.admin.playbooks.facts import observed
 from logctl.client.deadline import Deadline, now_ms
-from logctl.mirror.control import ControlWriter, create_state_topics
-from logctl.mirror.definition import MirrorDefinition
-from logctl.mirror.names import control_topic, offsets_topic, positions_topic
-from logctl.mirror.positions import PositionLog
-from logctl.mirror.progress import CopyPosition, OffsetRun
+from logctl.services.mirror.admin import verify_fetching
+from logctl.services.mirror.model.control import ControlWriter, create_state_topics
+from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.names import control_topic, offsets_topic, positions_topic
+from logctl.services.mirror.model.positions import PositionLog
+from logctl.services.mirror.model.progress import CopyPosition, OffsetRun
 from logctl.wire.records import NewRecord
 
 pytestmark = pytest.mark.integration

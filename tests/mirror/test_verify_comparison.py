@@ -7,11 +7,11 @@ from itertools import groupby
 
 import pytest
 
-from logctl.admin.mirrors import verify_keys
-from logctl.admin.mirrors.verify_comparison import MappedSpan, compare_partition
-from logctl.admin.mirrors.verify_logs import ComparedBatch, EmptyUntil, LogCursor, LogStart
 from logctl.client.consumer import UnreadableBatch
-from logctl.mirror.progress import OffsetRun
+from logctl.services.mirror.admin import verify_keys
+from logctl.services.mirror.admin.verify_comparison import MappedSpan, compare_partition
+from logctl.services.mirror.admin.verify_logs import ComparedBatch, EmptyUntil, LogCursor, LogStart
+from logctl.services.mirror.model.progress import OffsetRun
 from logctl.wire.records import NewRecord, build_batch, read_header
 
 MARKER, GAP = "marker", "gap"

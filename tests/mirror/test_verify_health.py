@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from logctl.admin.causes.evidence import Unexplained
 from logctl.admin.causes.mirrors import findings_of_mirror, mirror_causes
-from logctl.mirror.control import MirrorControl
-from logctl.mirror.instance_status import InstanceStatus, MirrorProblem, PartitionStatus, status_records
-from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause
+from logctl.services.mirror.model.control import MirrorControl
+from logctl.services.mirror.model.instance_status import InstanceStatus, MirrorProblem, PartitionStatus, status_records
+from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause
 
 NOW_MS = 1_800_000_000_000
 HOUR_MS = 3_600_000

@@ -9,10 +9,10 @@ from support.command_runner import run_command
 from support.scrape import Scrape
 
 from logctl.common.metrics.exposition import render
-from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause
 from logctl.services.connect.metrics import ConnectMetrics
-from logctl.services.mirror.copier_types import CopiedProgress
-from logctl.services.mirror.metrics import lag_families
+from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause
+from logctl.services.mirror.server.copier_types import CopiedProgress
+from logctl.services.mirror.server.metrics import lag_families
 from logctl.services.runtime.jvm_state import SupervisedJvm
 from logctl.services.sql.metrics import SqlMetrics
 from logctl.sql.status import QueryStatus

@@ -16,13 +16,13 @@ from logctl.client.link import Address, Call
 from logctl.client.positions import TopicPartition, ranges
 from logctl.client.routing import Cluster
 from logctl.common.errors import Unreachable
-from logctl.mirror.control import create_state_topics
-from logctl.mirror.definition import MirroredTopic
-from logctl.mirror.names import transactional_id
-from logctl.mirror.offset_map import OffsetTranslator
-from logctl.mirror.progress import PartitionStop
-from logctl.services.mirror.copier import Copier
-from logctl.services.mirror.copier_types import CopierLimits, CopierLost
+from logctl.services.mirror.model.control import create_state_topics
+from logctl.services.mirror.model.definition import MirroredTopic
+from logctl.services.mirror.model.names import transactional_id
+from logctl.services.mirror.model.offset_map import OffsetTranslator
+from logctl.services.mirror.model.progress import PartitionStop
+from logctl.services.mirror.server.copier import Copier
+from logctl.services.mirror.server.copier_types import CopierLimits, CopierLost
 from logctl.wire.messages.produce import PartitionProduceResponse, ProduceResponse, TopicProduceResponse
 
 QUICK_LIMITS = CopierLimits(commit_interval_s=0.02, check_interval_s=0.1, request_timeout_s=30.0)

@@ -32,7 +32,7 @@ from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.producer import ProduceOptions, Producer
 from logctl.client.routing import Cluster
-from logctl.mirror.control import MirrorControl, read_control
+from logctl.services.mirror.model.control import MirrorControl, read_control
 from logctl.wire.records import NewRecord, Record
 
 PATIENCE_S = 120.0

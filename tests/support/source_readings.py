@@ -8,8 +8,8 @@ from support.source_logs import copied
 
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.mirror.progress import PartitionStop
-from logctl.services.mirror.source_reader import SourceBatches, SourceReader, SourceStopped
+from logctl.services.mirror.model.progress import PartitionStop
+from logctl.services.mirror.server.source_reader import SourceBatches, SourceReader, SourceStopped
 from logctl.wire.records import Record
 
 

@@ -9,7 +9,7 @@ from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import View
-from logctl.admin.mirrors.listing import (
+from logctl.services.mirror.admin.listing import (
     MIRROR_GROUPS,
     MIRROR_STATUS,
     MIRRORS,
@@ -17,7 +17,7 @@ from logctl.admin.mirrors.listing import (
     ListedMirror,
     ListedMirrorTopic,
 )
-from logctl.admin.mirrors.verify_listing import VERIFIED_COPIES
+from logctl.services.mirror.admin.verify_listing import VERIFIED_COPIES
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Unresolved
@@ -47,7 +47,7 @@ _Groups = Annotated[tuple[str, ...], Argument("Show only groups that match this 
 @read(MIRRORS, example="--to new", watch=Repeat(), fact=RowsFact("mirrors", ListedMirror, reserved=False))
 def list_(session: Session) -> View:
     """List the mirrors that copy to a cluster, with the figures that their instances last reported."""
-    from logctl.admin.mirrors.status import list_mirrors
+    from logctl.services.mirror.admin.status import list_mirrors
 
     return list_mirrors(session)
 
@@ -76,7 +76,7 @@ def status(
     '?', and AGE is their age. Exits with code 1 if a partition has stopped, or if the mirror reports a problem with
     topics, groups, ACLs or schemas.
     """
-    from logctl.admin.mirrors.status import mirror_status
+    from logctl.services.mirror.admin.status import mirror_status
 
     return mirror_status(session, mirror, source, topics, by_partition=partitions, is_source_lost=source_lost)
 
@@ -93,7 +93,7 @@ def groups(
     ] = False,
 ) -> View:
     """Show each consumer group's offsets on the source, their translation, and its offsets on the target."""
-    from logctl.admin.mirrors.groups import mirror_groups
+    from logctl.services.mirror.admin.groups import mirror_groups
 
     return mirror_groups(session, mirror, source, groups, is_source_lost=source_lost)
 
@@ -113,7 +113,7 @@ def translate(
     The result is the offset of the first copied record at or after the given offset. The source is not needed. Exits
     with code 1 if an offset has no exact translation.
     """
-    from logctl.admin.mirrors.translate import translate_offsets
+    from logctl.services.mirror.admin.translate import translate_offsets
 
     return translate_offsets(session, mirror, offsets)
 
@@ -140,7 +140,7 @@ def verify(
     Exits with 0 if no difference was found, 1 if one was, 4 if a partition could not be read, and 6 if the copy of a
     partition has stopped or has not begun.
     """
-    from logctl.admin.mirrors.verify import verify_mirror
+    from logctl.services.mirror.admin.verify import verify_mirror
 
     return verify_mirror(session, mirror, source, topics, by_partition=partitions, strict=strict)
 
@@ -172,7 +172,7 @@ def failover(
     waits, --timeout limits the time without progress. With --source-lost it does not wait, and reports for each group
     how many records may be read again or are lost. A repeated command completes an interrupted failover.
     """
-    from logctl.admin.mirrors.failover import FailOverMirror
+    from logctl.services.mirror.admin.failover import FailOverMirror
 
     return FailOverMirror(mirror, source, source_lost, quiet_period)
 
@@ -190,7 +190,7 @@ def resume(
 
     A stop whose cause can be removed, such as a missing permission, ends by itself and needs no command.
     """
-    from logctl.admin.mirrors.resume import ResumeMirror
+    from logctl.services.mirror.admin.resume import ResumeMirror
 
     return ResumeMirror(topics, mirror)
 
@@ -205,6 +205,6 @@ def delete(
 
     Stop the mirror's instances first. Afterwards its offsets cannot be translated, and it cannot be reversed.
     """
-    from logctl.admin.mirrors.delete import DeleteMirror
+    from logctl.services.mirror.admin.delete import DeleteMirror
 
     return DeleteMirror(mirror, if_exists)

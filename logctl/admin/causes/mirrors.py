@@ -19,13 +19,13 @@ from logctl.admin.wording import NEEDS_RIGHT, listed
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed
-from logctl.mirror.names import control_topic, mirror_names
+from logctl.services.mirror.model.names import control_topic, mirror_names
 
 if TYPE_CHECKING:
-    from logctl.mirror.control import MirrorControl
-    from logctl.mirror.definition import MirrorDefinition
-    from logctl.mirror.instance_status import InstanceStatus
-    from logctl.mirror.progress import PartitionStop
+    from logctl.services.mirror.model.control import MirrorControl
+    from logctl.services.mirror.model.definition import MirrorDefinition
+    from logctl.services.mirror.model.instance_status import InstanceStatus
+    from logctl.services.mirror.model.progress import PartitionStop
 
 MIRROR_CHECK: Final = "mirror"
 _MIRROR: Final = "mirror "
@@ -73,8 +73,8 @@ def mirror_findings(
 
 def _read_findings(cluster: Cluster, name: str, deadline: Deadline) -> list[HealthFinding]:
     """The source's retention is taken from the target's topics, whose settings follow the source's."""
-    from logctl.mirror.control import read_control
-    from logctl.mirror.state_topics import MirrorStateLost, check_state_topics
+    from logctl.services.mirror.model.control import read_control
+    from logctl.services.mirror.model.state_topics import MirrorStateLost, check_state_topics
 
     control = read_control(cluster, name, deadline)
     try:
@@ -120,7 +120,7 @@ def _not_running(name: str, instances: Iterable[InstanceStatus], time_ms: int) -
 
 def _stop_findings(control: MirrorControl) -> Iterator[HealthFinding]:
     """A finding for each topic and cause."""
-    from logctl.mirror.control import ACCEPTED_ADVICE, is_accepted
+    from logctl.services.mirror.model.control import ACCEPTED_ADVICE, is_accepted
 
     stops: dict[tuple[str, str], dict[int, PartitionStop]] = {}
     for (topic, number), status in sorted(control.partitions.items()):
@@ -168,7 +168,7 @@ def without_mirrored_groups(
 ) -> Sequence[Backlog]:
     """Until the failover a mirrored group has no members on the target, and that is no fault. A remedy that resets
     its offsets would keep the mirror from moving the group."""
-    from logctl.mirror.control import read_control
+    from logctl.services.mirror.model.control import read_control
 
     for name in mirror_names(topics) if any(not backlog.members for backlog in backlogs) else ():
         with suppress(AccessDenied, OperationFailed):
@@ -180,7 +180,7 @@ def without_mirrored_groups(
 
 
 def _is_mirrored(backlog: Backlog, definition: MirrorDefinition, copies: set[str]) -> bool:
-    from logctl.mirror.group_rules import is_followed
+    from logctl.services.mirror.model.group_rules import is_followed
 
     reads_copies = all(entry.topic in copies for entry, _ in backlog.partitions)
     return not backlog.members and reads_copies and is_followed(definition, backlog.group)

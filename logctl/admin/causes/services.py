@@ -28,7 +28,7 @@ from logctl.admin.wording import NEEDS_RIGHT
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, UsageError
-from logctl.mirror.names import mirror_names
+from logctl.services.mirror.model.names import mirror_names
 from logctl.sql.definitions import DEFINITIONS_TOPIC
 
 if TYPE_CHECKING:

@@ -234,7 +234,7 @@ MODULES: Final = {
     "subject": "logctl.admin.schemas.delete",
     "registry": "logctl.admin.schemas.settings",
     "definition": "logctl.admin.sql.definition_actions",
-    "mirror": "logctl.admin.mirrors.actions",
+    "mirror": "logctl.services.mirror.admin.actions",
     "restore": "logctl.admin.tier.restore_run",
     "repair": "logctl.admin.tier.repair",
     "rows": "logctl.admin.sql.insert_values",

@@ -107,10 +107,10 @@ OBSERVERS: Final = {
     "table": "logctl.admin.sql.definition_plans:observe_tables",
     "query": "logctl.admin.sql.definition_plans:observe_queries",
     "flink-job": "logctl.admin.sql.definition_plans:observe_jobs",
-    "mirror": "logctl.admin.mirrors.states:observe_mirrors",
-    "mirror-failover": "logctl.admin.mirrors.states:observe_failovers",
-    "mirror-group": "logctl.admin.mirrors.states:observe_groups",
-    "mirror-stop": "logctl.admin.mirrors.states:observe_stops",
+    "mirror": "logctl.services.mirror.admin.states:observe_mirrors",
+    "mirror-failover": "logctl.services.mirror.admin.states:observe_failovers",
+    "mirror-group": "logctl.services.mirror.admin.states:observe_groups",
+    "mirror-stop": "logctl.services.mirror.admin.states:observe_stops",
 }
 """Kind of resource -> module:function that looks at resources of it."""
 

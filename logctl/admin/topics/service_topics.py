@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.operation import Plan
-from logctl.mirror.names import mirror_of_topic
+from logctl.services.mirror.model.names import mirror_of_topic
 from logctl.tier.names import METADATA_TOPIC
 
 

@@ -250,7 +250,7 @@ def _queries(session: Any) -> list[str]:
 
 
 def _mirrors(session: Any) -> list[str]:
-    from logctl.mirror.names import mirror_names
+    from logctl.services.mirror.model.names import mirror_names
 
     return mirror_names(_topics(session))
 

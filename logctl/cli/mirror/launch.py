@@ -24,14 +24,14 @@ from logctl.cli.shell import output
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import Declined, OperationFailed, PartialFailure, UsageError
-from logctl.mirror.definition import MirrorDefinition
-from logctl.mirror.group_rules import GroupVerdict
-from logctl.mirror.instance_status import MirrorProblem
-from logctl.services.mirror.settings import MirrorSettings, MirrorSource, MirrorTiming
+from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.group_rules import GroupVerdict
+from logctl.services.mirror.model.instance_status import MirrorProblem
+from logctl.services.mirror.server.settings import MirrorSettings, MirrorSource, MirrorTiming
 
 if TYPE_CHECKING:
-    from logctl.admin.mirrors.schemas import SchemaCopier
-    from logctl.services.mirror.single_pass import PassResult
+    from logctl.services.mirror.admin.schemas import SchemaCopier
+    from logctl.services.mirror.server.single_pass import PassResult
     from logctl.services.runtime.process import Service
 
 _REGISTRY_TIMEOUT_S: Final = 15.0
@@ -60,7 +60,7 @@ def prepare_mirror(
                 Cluster(client).refresh(Deadline(launch.timeout_s))
 
     def main(service: Service) -> None:
-        from logctl.services.mirror.supervisor import copy_once, serve
+        from logctl.services.mirror.server.supervisor import copy_once, serve
 
         with _registries(source, target) as schemas:
             settings = MirrorSettings(requested, _mirror_source(source), timing, rate, schemas)
@@ -94,9 +94,9 @@ def _mirror_source(call: ServiceCall) -> MirrorSource:
 def _show_dry_run(
     source: ServiceCall, target: ServiceCall, requested: MirrorDefinition, form: output.Format, timeout_s: float
 ) -> None:
-    from logctl.admin.mirrors.dry_run import dry_run, dry_run_lines
-    from logctl.mirror.control import read_control
-    from logctl.services.mirror import start
+    from logctl.services.mirror.admin.dry_run import dry_run, dry_run_lines
+    from logctl.services.mirror.model.control import read_control
+    from logctl.services.mirror.server import start
 
     with (
         session_with(source.approach, source.target, timeout_s) as reading,
@@ -126,12 +126,12 @@ class _RegistrySchemas:
 
     @cached_property
     def _copier(self) -> SchemaCopier:
-        from logctl.admin.mirrors.schemas import SchemaCopier
+        from logctl.services.mirror.admin.schemas import SchemaCopier
 
         return SchemaCopier(*self._clusters)
 
     def check(self, deadline: Deadline) -> None:
-        from logctl.admin.mirrors.schemas import mirror_registries
+        from logctl.services.mirror.admin.schemas import mirror_registries
 
         mirror_registries(*self._clusters, deadline)
 
@@ -150,7 +150,7 @@ def _registries(source: ServiceCall, target: ServiceCall) -> Iterator[_RegistryS
 
 def _summarize(mirror: str, result: PassResult) -> None:
     """Raises OperationFailed if something was not copied."""
-    from logctl.services.mirror.status_report import stop_sentences
+    from logctl.services.mirror.server.status_report import stop_sentences
 
     done = result.partitions - len(result.stops)
     output.write(

@@ -12,8 +12,8 @@ from logctl.common.durations import parse_timeout_s
 from logctl.common.errors import UsageError
 from logctl.common.files import yaml_text
 from logctl.common.files.text import read_text
-from logctl.mirror.definition import MirrorDefinition
-from logctl.mirror.names import check_mirror_name
+from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.names import check_mirror_name
 
 _FIELDS: Final[Mapping[str, type]] = {
     "from": str, "to": str, "mirror": str, "source-alias": str, "target-alias": str,

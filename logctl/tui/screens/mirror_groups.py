@@ -7,7 +7,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 from logctl.admin.listings.columns import plain
-from logctl.admin.mirrors.listing import MIRROR_GROUPS
+from logctl.services.mirror.admin.listing import MIRROR_GROUPS
 from logctl.tui.control.actions import opens
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import poller, reasons

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from logctl.admin.listings.units import count_text
-from logctl.admin.mirrors.listing import MIRROR_STATUS
+from logctl.services.mirror.admin.listing import MIRROR_STATUS
 from logctl.tui.control.actions import changes, opens_row
 from logctl.tui.data.collect import Item
 from logctl.tui.read_view import ReadView

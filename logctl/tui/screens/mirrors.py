@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from logctl.admin.listings import shell_words
 from logctl.admin.listings.units import rate_count_text, time_text
-from logctl.admin.mirrors.listing import MIRRORS
+from logctl.services.mirror.admin.listing import MIRRORS
 from logctl.tui.control.actions import ONE, Action, Dashboard, changes, opens
 from logctl.tui.data.collect import Item
 from logctl.tui.read_view import ReadView

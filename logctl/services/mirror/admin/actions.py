@@ -1,0 +1,238 @@
+"""The actions of the steps of `mirror failover`, and the table of all actions of mirrors. Each can be repeated."""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Mapping, Sequence
+from typing import Any, Final
+
+from logctl.admin.changes.executor import Event, ExplainedOutcomes, Outcomes
+from logctl.admin.listings.cells import counted
+from logctl.client.deadline import Backoff, Deadline, now_ms
+from logctl.client.positions import TopicPartition
+from logctl.client.routing import Cluster
+from logctl.common.errors import LogctlError, OperationFailed, StalePlan
+from logctl.services.mirror.admin.catch_up import CatchUp, FailoverRefused
+from logctl.services.mirror.admin.delete import delete_mirror
+from logctl.services.mirror.admin.failover import refuse_groups, source_for_failover
+from logctl.services.mirror.admin.finding import FoundMirror, read_mirror
+from logctl.services.mirror.admin.groups import by_group, group_exceptions, group_loss, is_movable
+from logctl.services.mirror.admin.held_back import held_back_digest, held_back_plans
+from logctl.services.mirror.admin.partition_progress import partition_label, running_statuses
+from logctl.services.mirror.admin.resume import accept_stops
+from logctl.services.mirror.admin.states import (
+    FailoverStage,
+    failover_resource,
+    failover_stage,
+    group_resource,
+    write_stage,
+)
+from logctl.services.mirror.model.control import ControlReader, ControlWriter, MirrorControl, MirrorPhase, fence_slots
+from logctl.services.mirror.model.group_offsets import Failures, fetch_offsets
+from logctl.services.mirror.model.group_sync import GroupTranslation, commit_groups, plan_groups
+from logctl.services.mirror.model.names import check_mirror_name
+
+_INSTANCE_EXIT_S: Final = 5.0
+_PROPAGATION_S: Final = 10.0
+_REPEAT: Final = "repeat `logctl mirror failover`"
+
+
+def _stop(
+    cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
+) -> Outcomes | Generator[Event, None, Outcomes]:
+    check_mirror_name(arguments["mirror"])
+    quiet_s = None if arguments["source_lost"] else float(arguments["quiet_s"])
+    name, digest = arguments["mirror"], arguments["held_back"]
+    return {} if dry else _stopping(cluster, name, arguments["source"], quiet_s, digest, deadline)
+
+
+def _stopping(
+    target: Cluster, name: str, source_name: str | None, quiet_s: float | None, digest: str, deadline: Deadline
+) -> Generator[Event, None, Outcomes]:
+    """`quiet_s` is None if the source is lost. `digest`: of the held-back settings and ACLs in the plan."""
+    mirror, writer = read_mirror(target, name, deadline), ControlWriter(target, name)
+    stage = failover_stage(mirror.control)
+    _refuse_stale(mirror.control, digest)
+    if stage is FailoverStage.STOPPED:
+        return {}
+    if quiet_s is None:
+        writer.write_phase(MirrorPhase(now_ms(), is_source_lost=True), deadline)
+        fence_slots(target, name, deadline)
+    else:
+        source = source_for_failover(target, mirror.definition, source_name, deadline)
+        catch_up = CatchUp(source, target, mirror)
+        if stage is FailoverStage.ACTIVE:
+            yield from catch_up.wait(quiet_s, deadline)
+            refuse_groups(name, plan_groups(source, target, mirror.definition, deadline))
+            deadline.renew()
+            _refuse_stale(_unstopped_control(target, name, deadline), digest)
+            writer.write_phase(MirrorPhase(now_ms()), deadline)
+        try:
+            fence_slots(target, name, deadline)
+            if (state := catch_up.check(deadline, is_fenced=True)).pending:
+                raise catch_up.refusal(state.pending, state.hint)
+            refuse_groups(name, plan_groups(source, target, mirror.definition, deadline, settled=True))
+        except FailoverRefused as refused:
+            deadline.renew()
+            writer.write_phase(MirrorPhase(), deadline)
+            _unstopped_control(target, name, deadline)
+            hint = (
+                "the failover was rolled back, so the mirror is active again (restart `logctl mirror run` if it has "
+                f"exited); {refused.hint}"
+            )
+            raise FailoverRefused(refused.message, hint) from None
+        except LogctlError as error:
+            error.hint = "; ".join(filter(None, (error.hint, f"the mirror has stopped copying: {_REPEAT}")))
+            raise
+    _wait_for_instances(target, name, deadline)
+    control = _unstopped_control(target, name, deadline)
+    if not control.phase.is_failed_over:
+        raise StalePlan(f"cannot finish the failover: another command has made mirror {name} active again", _REPEAT)
+    _refuse_stale(control, digest)
+    write_stage(target, name, FailoverStage.STOPPED, control.phase, deadline)
+    return {failover_resource(name): None}
+
+
+def _unstopped_control(target: Cluster, name: str, deadline: Deadline) -> MirrorControl:
+    control = read_mirror(target, name, deadline).control
+    if failover_stage(control) >= FailoverStage.STOPPED:
+        raise _overtaken(name)
+    return control
+
+
+def _overtaken(name: str) -> StalePlan:
+    hint = f"run `logctl mirror status {name}` to see the mirror's state"
+    return StalePlan(f"mirror {name} has been failed over by another command", hint)
+
+
+def _refuse_stale(control: MirrorControl, digest: str) -> None:
+    """The later steps apply the settings and ACLs of the preview."""
+    if failover_stage(control) is FailoverStage.COMPLETE:
+        raise _overtaken(control.name)
+    if held_back_digest(control) != digest:
+        message = (
+            "the source cluster's topic settings or ACLs have changed since the preview, and the failover of "
+            f"mirror {control.name} would apply them to the target cluster"
+        )
+        raise StalePlan(message, _REPEAT)
+
+
+def _wait_for_instances(target: Cluster, name: str, deadline: Deadline) -> None:
+    """Fencing does not stop the leader's changes of offsets and settings. An instance that has died never reports its
+    end, so the wait is short."""
+    deadline.renew()
+    reader, patience, backoff = ControlReader(target, name), deadline.at_most(_INSTANCE_EXIT_S), Backoff()
+    while running_statuses(reader.read(deadline.at_least(deadline.timeout_s))) and not patience.expired:
+        backoff.pause(patience)
+    deadline.renew()
+
+
+def _stopped_mirror(cluster: Cluster, name: str, deadline: Deadline) -> FoundMirror:
+    mirror = read_mirror(cluster, name, deadline)
+    if failover_stage(mirror.control) < FailoverStage.STOPPED:
+        raise StalePlan(f"the failover cannot continue: mirror {name} has not been stopped", _REPEAT)
+    return mirror
+
+
+def _move_groups(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+    """Groups that an earlier run has recorded are left alone: their consumers may have started on the target."""
+    name, planned, is_source_lost = arguments["mirror"], list(arguments["groups"]), arguments["source_lost"]
+    if dry:
+        return {}
+    deadline.renew()
+    mirror = _stopped_mirror(cluster, name, deadline)
+    definition, phase = mirror.definition, mirror.control.phase
+    source = None if is_source_lost else source_for_failover(cluster, definition, arguments["source"], deadline)
+    plan = plan_groups(source, cluster, definition, deadline, settled=True)
+    pending = [one for one in plan.translations if one.group not in phase.groups]
+    groups = by_group(pending)
+    failures = {**plan.failures, **commit_groups(cluster, definition, plan._replace(translations=pending), deadline)}
+    moved = _committed_offsets(cluster, groups, failures, deadline)
+    ControlWriter(cluster, name).write_phase(phase._replace(groups=moved), deadline)
+    outcomes = ExplainedOutcomes()
+    for group in dict.fromkeys((*planned, *groups)):
+        resource, found = group_resource(name, group), groups.get(group, [])
+        outcomes[resource] = failures.pop(f"group {group}", None)
+        if group in moved:
+            outcomes.sentences[resource], outcomes.seen[resource] = _report(found, moved[group], mirror, is_source_lost)
+            if group not in planned:
+                cluster.warn_operator(f"{outcomes.sentences[resource]} (the preview did not list this group)")
+        elif group in phase.groups:
+            outcomes.sentences[resource] = (
+                f"an earlier run of this failover already moved the offsets of group {group} to the target cluster"
+            )
+        elif group in planned and outcomes[resource] is None:
+            reasons = group_exceptions(group, found) or [f"group {group} has no offsets to move to the target cluster"]
+            outcomes[resource] = OperationFailed("; ".join(reasons), _REPEAT)
+        for sentence in group_exceptions(group, found) if group not in planned else ():
+            if sentence not in arguments["warned"]:
+                cluster.warn_operator(sentence)
+    if failures:
+        outcomes[failover_resource(name)] = next(iter(failures.values()))
+    deadline.renew()
+    return outcomes
+
+
+def _committed_offsets(
+    target: Cluster, groups: Mapping[str, Sequence[GroupTranslation]], failures: Failures, deadline: Deadline
+) -> dict[str, dict[TopicPartition, int]]:
+    """The groups whose translated offsets are seen on the target. Adds the other movable groups to `failures`."""
+    wanted = {
+        group: {one.target_partition: one.translation.offset for one in found if one.translation and is_movable(one)}
+        for group, found in groups.items()
+        if f"group {group}" not in failures and any(map(is_movable, found))
+    }
+    present = fetch_offsets(target, sorted(wanted), failures, deadline)
+    moved = {}
+    for group, offsets in wanted.items():
+        seen = {partition: found.offset for partition, found in present.get(group, {}).items()}
+        if seen.items() >= offsets.items():
+            moved[group] = offsets
+        else:
+            message = f"the target cluster does not report the offsets that the failover committed for group {group}"
+            failures.setdefault(f"group {group}", OperationFailed(message, _REPEAT))
+    return moved
+
+
+def _report(
+    found: Sequence[GroupTranslation], offsets: Mapping[TopicPartition, int], mirror: FoundMirror, is_source_lost: bool
+) -> tuple[str, dict[str, Any]]:
+    """The sentence for the operator, and the state for programs."""
+    sentence = (
+        f"moved the offsets of group {found[0].group} to the target cluster in {counted(len(offsets), 'partition')}"
+    )
+    state: dict[str, Any] = {"offsets": {partition_label(one): offset for one, offset in sorted(offsets.items())}}
+    if not is_source_lost:
+        return sentence, state
+    loss = group_loss(found, mirror.control)
+    return f"{sentence}: {loss.sentence()}", state | loss._asdict()
+
+
+def _complete(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+    name = arguments["mirror"]
+    if dry:
+        return {}
+    _, definition, control = _stopped_mirror(cluster, name, deadline)
+    patience, backoff = deadline.at_most(min(_PROPAGATION_S, deadline.left_s / 2)), Backoff()
+    while held_back_plans(cluster, definition, deadline):
+        if patience.expired:
+            message = (
+                f"the failover of mirror {name} is not complete: some topic settings or ACLs of the source cluster "
+                "are not yet in effect on the target cluster"
+            )
+            raise OperationFailed(message, _REPEAT)
+        backoff.pause(patience)
+    write_stage(cluster, name, FailoverStage.COMPLETE, control.phase, deadline)
+    outcomes = ExplainedOutcomes([failover_resource(name)])
+    outcomes.sentences[failover_resource(name)] = (
+        f"mirror {name} has failed over: start the clients on the target cluster"
+    )
+    return outcomes
+
+
+ACTIONS: Final = {
+    "stop": _stop,
+    "move_groups": _move_groups,
+    "complete": _complete,
+    "resume": accept_stops,
+    "delete": delete_mirror,
+}

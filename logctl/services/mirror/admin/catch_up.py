@@ -1,0 +1,211 @@
+"""The conditions of a planned failover: the source is quiet, and the target has all of its committed records."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Final, NamedTuple
+
+from logctl.admin.changes.executor import Progressed
+from logctl.admin.listings.cells import counted
+from logctl.client.deadline import Deadline
+from logctl.client.positions import TopicPartition
+from logctl.client.routing import Cluster
+from logctl.common.errors import Cancelled, LogctlError, OperationFailed
+from logctl.services.mirror.admin.backlog import first_with_records
+from logctl.services.mirror.admin.finding import FoundMirror
+from logctl.services.mirror.admin.groups import groups_in_transactions
+from logctl.services.mirror.admin.held_back import not_followed
+from logctl.services.mirror.admin.partition_progress import (
+    LogBounds,
+    Positions,
+    known_partitions,
+    partition_label,
+    read_bounds,
+    read_source_logs,
+    running_statuses,
+    source_fault,
+)
+from logctl.services.mirror.model.control import ControlReader, MirrorControl, running_instances
+from logctl.services.mirror.model.group_offsets import named_groups
+from logctl.services.mirror.model.offset_map import OffsetTranslator
+from logctl.services.mirror.model.progress import PartitionStop, StopCause
+from logctl.services.mirror.model.source_history import SourceHistory
+
+_POLL_S: Final = 0.25
+_WITHOUT_SOURCE: Final = "to fail over without the uncopied records, run `logctl mirror failover --source-lost`"
+FOLLOW_HINT: Final = (
+    "wait for the mirror's next check of the source cluster (at the start of `logctl mirror run`, then every "
+    "--topic-interval), and repeat the failover; `logctl mirror status` shows the mirror's problems"
+)
+_WITHOUT_SCHEMAS: Final = "to fail over without copying the schemas, first run the mirror without --schemas"
+
+
+class FailoverRefused(OperationFailed):
+    """A failover now would lose or repeat records."""
+
+
+class CatchUpState(NamedTuple):
+    """`pending`: why the failover has to wait, with a `hint`; empty if it need not. `lag`: in offsets."""
+
+    pending: str
+    hint: str
+    lag: int
+    current_partitions: int
+    partitions: int
+    warnings: list[str]
+
+
+class CatchUp:
+    """Each `check` compares the source's ends with those of the first check."""
+
+    def __init__(self, source: Cluster, target: Cluster, mirror: FoundMirror) -> None:
+        self._source = source
+        self._target = target
+        self._mirror = mirror
+        self._control = ControlReader(target, mirror.name)
+        self._translator = OffsetTranslator(target, mirror.name)
+        self._history = SourceHistory(source)
+        self._first_bounds: Mapping[TopicPartition, LogBounds] | None = None
+
+    def wait(self, quiet_s: float, deadline: Deadline) -> Iterator[Progressed]:
+        """Until nothing is pending and `quiet_s` have passed. The timeout applies to the time without progress."""
+        patience, least_lag, quiet = Deadline(deadline.timeout_s), None, None
+        while True:
+            deadline.renew()
+            was_quiet = quiet is not None and quiet.expired
+            state = self.check(deadline)
+            quiet = quiet or Deadline(quiet_s)
+            if was_quiet and not state.pending:
+                return
+            if least_lag is None or state.lag < least_lag:
+                least_lag = state.lag
+                patience.renew()
+            if state.pending and patience.expired:
+                waited = f"stopped waiting because the mirror's lag did not decrease {patience.limit}"
+                raise self.refusal(f"{state.pending}; {waited}", state.hint)
+            yield Progressed("partition", state.current_partitions, state.partitions)
+            deadline.pause(_POLL_S if state.pending else min(_POLL_S, quiet.left_s))
+            if deadline.cancelled:
+                raise Cancelled("the failover was cancelled before it stopped the mirror")
+
+    def check(self, deadline: Deadline, *, is_fenced: bool = False) -> CatchUpState:
+        """Raises FailoverRefused where waiting does not help, and the errors of both clusters."""
+        control = self._control.read(deadline)
+        self._translator.refresh(deadline, settled=is_fenced)
+        positions, mirror = self._translator.positions(), self._mirror._replace(control=control)
+        known = known_partitions(mirror, positions)
+        logs = read_source_logs(self._source, self._target, mirror.definition, known, deadline)
+        for failure in logs.failures.values():
+            raise failure
+        firsts = {one: first for one, first in logs.first_positions.items() if not first.source_only.records}
+        positions = {**firsts, **positions}  # the other first positions count only after `mirror resume`
+        is_running = not is_fenced and bool(
+            running_statuses(control) or running_instances(self._target, mirror.name, deadline)
+        )
+        self._refuse_stops(control, positions, logs.bounds, is_running)
+        self._refuse_other_history({one: positions[one] for one in positions.keys() & logs.bounds.keys()}, deadline)
+        self._refuse_growth(logs.bounds, deadline)
+        spans = {
+            partition: (start, bounds.stable)
+            for partition, bounds in logs.bounds.items()
+            if (start := bounds.copy_start(positions.get(partition))) < bounds.stable
+        }
+        pending, hint = self._check_copies(positions, logs.bounds, deadline), FOLLOW_HINT
+        if not pending and (behind := first_with_records(self._source, spans, deadline)):
+            pending = f"partition {partition_label(behind)} has records that are not copied to the target cluster"
+            hint = "run `logctl mirror status` to see the mirror's lag"
+        deleted = sorted(logs.deleted)
+        warnings = [f"topic {one} was deleted on the source cluster; its copy may be incomplete" for one in deleted]
+        has_records = not pending
+        if has_records and not is_fenced and mirror.definition.copies_schemas:
+            pending = self._check_schemas({topic for topic, _ in logs.bounds}, deadline)
+        pending = pending or not_followed(self._source, self._target, mirror.definition, control, deadline)
+        if pending and not is_running:
+            reason = pending if is_fenced else f"{pending}, and no instance of the mirror runs"
+            hint = "start the mirror with `logctl mirror run`" + ("" if has_records else f"; {_WITHOUT_SOURCE}")
+            raise self.refusal(reason, hint)
+        if unstable := next((one for one, bounds in logs.bounds.items() if bounds.stable < bounds.end), None):
+            pending = f"a transaction is open in partition {partition_label(unstable)} on the source cluster"
+            hint = "end the open transaction; `logctl txn producers --open` on the source cluster shows its producer"
+        elif not pending and (groups := groups_in_transactions(self._source, mirror.definition, logs.bounds, deadline)):
+            pending = f"an open transaction on the source cluster has pending offsets of {named_groups(groups)}"
+            hint = "end the open transaction; `logctl txn list` on the source cluster shows it"
+        lag = sum(end - start for start, end in spans.values())
+        return CatchUpState(pending, hint, lag, len(logs.bounds) - len(spans), len(logs.bounds), warnings)
+
+    def refusal(self, reason: str, hint: str) -> FailoverRefused:
+        return FailoverRefused(f"cannot fail over mirror {self._mirror.name}: {reason}", hint)
+
+    def _refuse_stops(
+        self, control: MirrorControl, positions: Positions, logs: Mapping[TopicPartition, LogBounds], is_running: bool
+    ) -> None:
+        """A running instance may have passed the positions that were read, so only its own reports count."""
+        stops: list[PartitionStop] = []
+        for partition, bounds in sorted(logs.items()):
+            stop = control.partitions[partition].stop if partition in control.partitions else None
+            if stop is None or stop.cause is StopCause.SOURCE_DELETED:
+                stop = source_fault(partition, positions.get(partition), bounds)
+                stop = None if stop and is_running and stop.cause is StopCause.RECORDS_EXPIRED else stop
+            stops += [stop] if stop else []
+        if stops:
+            reason = f"copying has stopped in {counted(len(stops), 'partition')}: {stops[0].problem}"
+            raise self.refusal(reason, f"{stops[0].advice}; {_WITHOUT_SOURCE}")
+
+    def _refuse_other_history(self, positions: Positions, deadline: Deadline) -> None:
+        if replaced := self._history.replaced(positions, deadline):
+            raise self.refusal(
+                f"partition {partition_label(min(replaced))} on the source no longer holds the records that the "
+                "mirror read there, for example after a restore from a backup",
+                "start `logctl mirror run`, so that the mirror detects the changed source partition and stops copying "
+                "it; `logctl mirror status` then shows how to resume",
+            )
+
+    def _refuse_growth(self, logs: Mapping[TopicPartition, LogBounds], deadline: Deadline) -> None:
+        """The marker that ends an open transaction is no growth."""
+        if self._first_bounds is None:
+            self._first_bounds = logs
+        before = {partition: bounds.end for partition, bounds in self._first_bounds.items()}
+        spans = {
+            partition: (start, bounds.stable)
+            for partition, bounds in logs.items()
+            if (start := max(bounds.first, before.get(partition, 0))) < bounds.stable
+        }
+        if grown := first_with_records(self._source, spans, deadline):
+            raise self.refusal(
+                f"partition {partition_label(grown)} still receives records on the source cluster",
+                "stop the producers on the source cluster before the failover",
+            )
+
+    def _check_schemas(self, topics: set[str], deadline: Deadline) -> str:
+        """Records are copied sooner than their schemas. Raises FailoverRefused for schemas that cannot be copied."""
+        from logctl.services.mirror.admin.schemas import SchemaCopier
+
+        try:
+            patience = deadline.at_most(deadline.left_s / 2)
+            plan = SchemaCopier(self._source, self._target).plan(self._mirror.definition, topics, patience)
+        except Cancelled:
+            raise
+        except LogctlError as error:
+            hint = f"the contexts of --from and --to need a reachable schema.registry.url; {_WITHOUT_SCHEMAS}"
+            raise self.refusal(f"cannot check whether every schema is copied: {error.message}", hint) from error
+        for problem in plan.problems:
+            raise self.refusal(problem.problem, f"{problem.advice}; {_WITHOUT_SCHEMAS}")
+        return f"subject {plan.missing[0].subject} has a schema that is not copied yet" if plan.missing else ""
+
+    def _check_copies(self, positions: Positions, logs: Mapping[TopicPartition, LogBounds], deadline: Deadline) -> str:
+        """Why the target's topics are not complete yet. Raises FailoverRefused if copied records are lost."""
+        target_topic = self._mirror.definition.target_topic
+        copies, failures = read_bounds(self._target, {target_topic(topic) for topic, _ in logs}, deadline)
+        for failure in failures.values():
+            raise failure
+        pending = ""
+        for topic, number in sorted(logs):
+            copy, position = copies.get((target_topic(topic), number)), positions.get((topic, number))
+            label = partition_label((target_topic(topic), number))
+            if position is not None and position.target_offset:
+                if copy is None or copy.topic_id != position.target_topic_id or copy.end < position.target_offset:
+                    hint = "start `logctl mirror run`; `logctl mirror status` then shows how to resume copying"
+                    raise self.refusal(f"the target cluster has lost records copied to partition {label}", hint)
+            elif copy is None:
+                pending = pending or f"partition {label} does not exist on the target cluster"
+        return pending

@@ -1,0 +1,97 @@
+"""`mirror delete`: removes a mirror's state from its target, and keeps the copies."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from contextlib import suppress
+from typing import Any, NamedTuple
+
+from logctl.admin.changes.executor import ExplainedOutcomes, Outcomes
+from logctl.admin.changes.operation import Change, Plan, Risk, Step
+from logctl.admin.changes.snapshot import Wants
+from logctl.admin.contexts.session import Session
+from logctl.admin.groups import changes as group_changes
+from logctl.admin.topics import changes as topic_changes
+from logctl.admin.wording import listed
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.common.errors import OperationFailed
+from logctl.services.mirror.admin.finding import mirror_name
+from logctl.services.mirror.admin.states import (
+    FailoverStage,
+    PlannedMirrorChange,
+    failover_stage,
+    mirror_resource,
+    observe_mirrors,
+)
+from logctl.services.mirror.model.control import fence_slots, read_control, running_instances
+from logctl.services.mirror.model.names import check_mirror_name, control_topic, mirror_group, state_topics
+
+
+class DeleteMirror(NamedTuple):
+    name: str
+    if_exists: bool = False
+
+    def check(self) -> None:
+        check_mirror_name(self.name)
+
+    def resolve(self, session: Session) -> PlannedMirrorChange:
+        cluster, name, title = session.cluster, self.name, f"delete mirror {self.name}"
+        state = observe_mirrors(cluster, (name,), session.deadline).states.get(name)
+        if state is None:
+            if not self.if_exists:
+                mirror_name(session, name)
+            return PlannedMirrorChange(Plan(title, notes=(f"mirror {name} does not exist",)))
+        _refuse_running(cluster, name, session.deadline)
+        resource = mirror_resource(name)
+        sentence = f"delete the configuration, the copy progress and the offset translations of mirror {name}"
+        step = Step("mirror.delete", sentence, {"mirror": name}, Risk.DESTRUCTIVE, (resource,))
+        # An interrupted deletion leaves the control topic, which is deleted last.
+        before = {"topics": {topic: found for topic, found in state["topics"].items() if topic == control_topic(name)}}
+        warnings = (_consequence(cluster, name, session.deadline),)
+        changes = (Change(resource, before, None),)
+        return PlannedMirrorChange(Plan(title, changes, (step,), warnings=warnings, wants=Wants(looks=(resource,))))
+
+
+def _consequence(cluster: Cluster, name: str, deadline: Deadline) -> str:
+    try:
+        stage = failover_stage(read_control(cluster, name, deadline))
+    except OperationFailed as error:
+        return error.message
+    if stage is FailoverStage.COMPLETE:
+        return (
+            f"once mirror {name} is deleted, a failback mirror cannot continue from the point of the failover, and no "
+            f"mirror can translate the offsets of groups that still read records copied by {name}"
+        )
+    return (
+        f"mirror {name} has not {'failed over' if stage is FailoverStage.ACTIVE else 'completed its failover'}: "
+        "once it is deleted, group offsets can no longer be translated to the target, and a new mirror cannot continue "
+        "copying from where this mirror stopped"
+    )
+
+
+def _refuse_running(cluster: Cluster, name: str, deadline: Deadline) -> None:
+    if instances := running_instances(cluster, name, deadline):
+        raise OperationFailed(
+            f"cannot delete mirror {name} while its instances run: {listed(instances)}",
+            "stop every `logctl mirror run` of this mirror; a killed instance counts as running until its session "
+            "has expired",
+        )
+
+
+def delete_mirror(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+    name = arguments["mirror"]
+    check_mirror_name(name)
+    _refuse_running(cluster, name, deadline)
+    if dry:
+        return {}
+    with suppress(OperationFailed):  # a control topic that cannot be read must not prevent its own deletion
+        fence_slots(cluster, name, deadline)  # a killed instance may have left a transaction open in the copies
+    group_changes.delete(cluster, {"group": mirror_group(name)}, deadline, False)  # an empty group also expires
+    for topic in reversed(state_topics(name)):
+        for error in topic_changes.delete(cluster, {"name": topic}, deadline, False).values():
+            if error is not None and error.kafka_name != "UNKNOWN_TOPIC_OR_PARTITION":
+                raise error
+    outcomes = ExplainedOutcomes([mirror_resource(name)])
+    outcomes.sentences[mirror_resource(name)] = f"deleted mirror {name}; copied topics and group offsets remain"
+    return outcomes

@@ -1,0 +1,177 @@
+"""Plans `mirror failover`: stop the mirror, move the groups, apply what was held back, and record the completion.
+
+The translated offsets are not part of the plan: they are final only when the mirror has stopped. The first step is
+about every resource of the plan, so nothing else is done if that step fails.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any, Final, NamedTuple
+
+from logctl.admin.changes.operation import Change, Plan, Risk, Step
+from logctl.admin.changes.snapshot import Wants
+from logctl.admin.contexts.session import Session
+from logctl.admin.listings.cells import counted
+from logctl.admin.listings.units import time_text
+from logctl.admin.topics.changes import merged
+from logctl.admin.wording import listed
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.common.durations import parse_duration_s
+from logctl.common.errors import DeadlineExceeded, Unreachable, UsageError
+from logctl.services.mirror.admin.catch_up import FOLLOW_HINT, CatchUp, FailoverRefused
+from logctl.services.mirror.admin.finding import FoundMirror, find_mirror, read_mirror, source_cluster
+from logctl.services.mirror.admin.groups import by_group, group_exceptions, group_loss, is_movable
+from logctl.services.mirror.admin.held_back import (
+    acl_warnings,
+    held_back_digest,
+    held_back_plans,
+    wait_for_last_changes,
+)
+from logctl.services.mirror.admin.partition_progress import running_statuses
+from logctl.services.mirror.admin.states import (
+    FailoverStage,
+    PlannedMirrorChange,
+    failover_resource,
+    failover_stage,
+    failover_state,
+    group_resource,
+)
+from logctl.services.mirror.admin.status import mirror_problems, reported_losses
+from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.group_rules import unmoved_groups
+from logctl.services.mirror.model.group_sync import GroupsPlan, plan_groups
+
+_QUIET_PERIOD: Final = "2s"
+
+
+class FailOverMirror(NamedTuple):
+    mirror: str | None = None
+    source: str | None = None
+    is_source_lost: bool = False
+    quiet_period: str | None = None
+
+    def check(self) -> None:
+        for option, value in (("--from", self.source), ("--quiet-period", self.quiet_period)):
+            if value is not None and self.is_source_lost:
+                hint = f"leave out {option} or --source-lost"
+                raise UsageError(f"{option} cannot be combined with --source-lost", hint)
+        if self.quiet_period is not None:
+            parse_duration_s(self.quiet_period)
+
+    def resolve(self, session: Session) -> PlannedMirrorChange:
+        target, deadline, mirror = session.cluster, session.deadline, find_mirror(session, self.mirror)
+        name, phase, stage = mirror.name, mirror.control.phase, failover_stage(mirror.control)
+        title = f"fail over mirror {name}"
+        if stage is FailoverStage.COMPLETE:
+            note = f"mirror {name} already failed over to the target cluster at {time_text(phase.failed_over_ms)}"
+            return PlannedMirrorChange(Plan(title, notes=(note,)))
+        is_source_lost = self.is_source_lost or phase.is_source_lost
+        arguments = {"mirror": name, "source": self.source, "source_lost": is_source_lost}
+        source = None if is_source_lost else source_for_failover(target, mirror.definition, self.source, deadline)
+        groups = plan_groups(source, target, mirror.definition, deadline)
+        warnings = _loss_warnings(session, mirror) if source is None else []
+        warnings += [f"{subject}: {error.message}" for subject, error in groups.failures.items()]
+        if source is not None and stage is FailoverStage.ACTIVE:
+            refuse_groups(name, groups, is_copied=False)
+            catch_up = CatchUp(source, target, mirror)
+            warnings += [*catch_up.check(deadline).warnings, *mirror_problems(mirror.control)]
+            if changed := wait_for_last_changes(session, source, mirror.definition):
+                raise catch_up.refusal(changed, FOLLOW_HINT)
+            mirror = read_mirror(target, name, deadline)
+        warnings += acl_warnings(source, target, mirror, deadline)
+        digest = {"held_back": held_back_digest(mirror.control)}
+        stops = () if stage is FailoverStage.STOPPED else (self._stop_step(arguments | digest),)
+        plans = [
+            Plan("", steps=stops, warnings=tuple(warnings)),
+            _groups_plan(mirror, groups, arguments),
+            *held_back_plans(target, mirror.definition, deadline),
+            _completion_plan(name, stage),
+        ]
+        return PlannedMirrorChange(_joined(title, plans))
+
+    def _stop_step(self, arguments: Mapping[str, Any]) -> Step:
+        name = arguments["mirror"]
+        if arguments["source_lost"]:
+            sentence = f"stop mirror {name} permanently, and give up the records that it has not copied"
+            return Step("mirror.stop", sentence, arguments, Risk.DESTRUCTIVE)
+        sentence = f"wait until mirror {name} has copied every record, then stop the mirror permanently"
+        quiet_s = parse_duration_s(self.quiet_period or _QUIET_PERIOD)
+        return Step("mirror.stop", sentence, {**arguments, "quiet_s": quiet_s}, Risk.DISRUPTIVE)
+
+
+def source_for_failover(
+    target: Cluster, definition: MirrorDefinition, source: str | None, deadline: Deadline
+) -> Cluster:
+    try:
+        return source_cluster(target, definition, source, deadline)
+    except (DeadlineExceeded, Unreachable) as error:
+        raise Unreachable(
+            f"cannot reach the source cluster of mirror {definition.name}: {error.message}",
+            "name the source cluster with --from; if that cluster is lost, fail over with --source-lost",
+        ) from error
+
+
+def refuse_groups(name: str, groups: GroupsPlan, *, is_copied: bool = True) -> None:
+    """Raises unless the offsets of all groups on the source are known, are final, and can be moved. `is_copied` as for
+    `unmoved_groups`."""
+    for failure in groups.failures.values():
+        raise failure
+    if active := sorted({one.group for one in groups.translations if one.is_active_on_source}):
+        subject = f"group {active[0]} has" if len(active) == 1 else f"groups {listed(active, 10)} have"
+        raise FailoverRefused(
+            f"cannot fail over mirror {name}: {subject} members on the source cluster",
+            "stop the consumers on the source cluster first, "
+            "or exclude their groups with `logctl mirror run --exclude-group`",
+        )
+    for _, problem, advice in unmoved_groups(groups.translations, is_copied=is_copied):
+        raise FailoverRefused(f"cannot fail over mirror {name}: {problem}", advice)
+
+
+def _joined(title: str, plans: Sequence[Plan]) -> Plan:
+    """No step can be undone: without its deferred settings and ACLs, a failed-over target would be unusable."""
+    return Plan(
+        title,
+        tuple(change for plan in plans for change in plan.changes),
+        tuple(step._replace(undo=None) for plan in plans for step in plan.steps),
+        warnings=tuple(dict.fromkeys(warning for plan in plans for warning in plan.warnings)),
+        wants=merged([plan.wants for plan in plans]),
+    )
+
+
+def _completion_plan(name: str, stage: FailoverStage) -> Plan:
+    """As a disruptive step, this step is skipped after any failure."""
+    resource, sentence = failover_resource(name), f"mark the failover of mirror {name} as complete"
+    change = Change(resource, failover_state(stage), failover_state(FailoverStage.COMPLETE))
+    step = Step("mirror.complete", sentence, {"mirror": name}, Risk.DISRUPTIVE, (resource,))
+    return Plan("", (change,), (step,), wants=Wants(looks=(resource,)))
+
+
+def _loss_warnings(session: Session, mirror: FoundMirror) -> list[str]:
+    warnings = reported_losses(session, mirror)
+    running = running_statuses(mirror.control)
+    if running and not any(status.away for status in running):
+        warnings.append("the mirror still reaches the source cluster; leave out --source-lost to lose no records")
+    return warnings
+
+
+def _groups_plan(mirror: FoundMirror, groups: GroupsPlan, arguments: Mapping[str, Any]) -> Plan:
+    """The step is there even without groups, because a group may commit its first offset before the mirror stops."""
+    pending = by_group(one for one in groups.translations if one.group not in mirror.control.phase.groups)
+    moved = {name: found for name, found in pending.items() if any(map(is_movable, found))}
+    resources = tuple(group_resource(mirror.name, group) for group in moved)
+    lines = [
+        f"group {group}: {counted(sum(map(is_movable, found)), 'partition')}"
+        + (f"; {group_loss(found, mirror.control).sentence()}" if arguments["source_lost"] else "")
+        for group, found in moved.items()
+    ]
+    warnings = tuple(sentence for group, found in pending.items() for sentence in group_exceptions(group, found))
+    step = Step(
+        "mirror.move_groups",
+        f"commit the translated offsets of {counted(len(moved), 'group')} on the target cluster",
+        {**arguments, "groups": list(moved), "diff": lines, "warned": list(warnings)},
+        about=resources or (failover_resource(mirror.name),),
+    )
+    changes = tuple(Change(resource, None, {}) for resource in resources)
+    return Plan("", changes, (step,), warnings=warnings, wants=Wants(looks=resources))

@@ -1,0 +1,163 @@
+"""Finds a mirror on its target cluster, and opens a session with its source."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from typing import Final, NamedTuple
+
+from logctl.admin.contexts.session import FrontEnd, Session, session_with
+from logctl.admin.contexts.target import approach, mirror_side
+from logctl.admin.wording import listed
+from logctl.client.cluster_identity import ExpectedCluster
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable, UsageError
+from logctl.services.mirror.model.control import MirrorControl, read_control
+from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.names import check_mirror_name, mirror_names
+from logctl.services.mirror.model.state_topics import check_state_topics
+
+_CONNECT_S: Final = 5.0
+
+
+class FoundMirror(NamedTuple):
+    name: str
+    definition: MirrorDefinition
+    control: MirrorControl
+
+
+class UndefinedMirror(OperationFailed):
+    """The mirror has state topics, but no definition."""
+
+    def __init__(self, name: str) -> None:
+        super().__init__(
+            f"mirror {name} has no stored configuration: its first start is under way, or has failed",
+            f"start the mirror with `logctl mirror run`, or remove its state topics with `logctl mirror delete {name}`",
+        )
+
+
+def names_of_mirrors(cluster: Cluster, deadline: Deadline) -> list[str]:
+    """The mirrors whose state is on this cluster."""
+    return mirror_names(topic.name for topic in cluster.refresh(deadline, None).topics)
+
+
+def read_mirror(cluster: Cluster, name: str, deadline: Deadline) -> FoundMirror:
+    """Raises UndefinedMirror and MirrorStateLost."""
+    control = read_control(cluster, name, deadline)
+    check_state_topics(cluster, control, deadline)
+    if control.definition is None:
+        raise UndefinedMirror(name)
+    return FoundMirror(name, control.definition, control)
+
+
+def mirror_name(session: Session, name: str | None) -> str:
+    """The name of an existing mirror; without `name`, that of the only mirror. Raises UsageError, OperationFailed."""
+    if name is not None:
+        check_mirror_name(name)
+    names = names_of_mirrors(session.cluster, session.deadline)
+    if not names:
+        raise OperationFailed(
+            "no mirror copies to this cluster" if name is None else f"mirror {name} does not exist on this cluster",
+            "a mirror stores its state on its target cluster: name that cluster with --to",
+        )
+    if name is None and len(names) > 1:
+        raise UsageError(
+            f"no mirror was named, and this cluster is the target of several mirrors: {listed(names, 10)}",
+            "name one mirror",
+        )
+    if name is not None and name not in names:
+        hint = f"choose one of these mirrors: {listed(names, 10)}"
+        raise OperationFailed(f"mirror {name} does not exist on this cluster", hint)
+    return name or names[0]
+
+
+def find_mirror(session: Session, name: str | None) -> FoundMirror:
+    """The named mirror of the session's cluster, or its only mirror. Raises UsageError and OperationFailed."""
+    return read_mirror(session.cluster, mirror_name(session, name), session.deadline)
+
+
+class OtherSourceCluster(UsageError):
+    """The cluster that answers is not the mirror's source."""
+
+
+@contextmanager
+def open_source(
+    session: Session, definition: MirrorDefinition, source: str | None = None, connect_s: float | None = None
+) -> Iterator[Session]:
+    """A session with the mirror's source, under the deadline of `session`. `source`: the value of --from.
+    `connect_s` limits the wait for the source's first response.
+
+    Raises UsageError for an unknown context or another cluster, and the errors of a connection.
+    """
+    with _source_session(definition, source, session.timeout_s, session.front_end) as opened:
+        deadline = session.deadline if connect_s is None else session.deadline.at_most(connect_s)
+        try:
+            _check_cluster_id(opened.cluster, definition, source, deadline)
+        except OtherSourceCluster as error:
+            error.hint = "name the mirror's source cluster with --from; this command cannot work without that cluster"
+            raise
+        yield opened._replace(deadline=session.deadline)
+
+
+class _OpenSource(ExitStack):
+    cluster: Cluster
+
+
+def source_cluster(target: Cluster, definition: MirrorDefinition, source: str | None, deadline: Deadline) -> Cluster:
+    """As `open_source`, for the actions of a plan and for repeated reads. The connections stay open until the target's
+    session ends, so a password is asked for once."""
+    key = f"mirror source {source or definition.source}"
+    if key not in target.services:
+        opened, front_end = _OpenSource(), FrontEnd(target.ask_operator, target.warn_operator)
+        session = opened.enter_context(_source_session(definition, source, deadline.timeout_s, front_end))
+        opened.cluster, target.services[key] = session.cluster, opened
+    cluster: Cluster = target.services[key].cluster
+    _check_cluster_id(cluster, definition, source, deadline)
+    return cluster
+
+
+def reachable_source(session: Session, mirror: FoundMirror, source: str | None) -> Cluster | None:
+    """For reads: None, with a warning, if the source does not answer soon or this machine has no access to it."""
+    patience = session.deadline.at_most(min(_CONNECT_S, session.deadline.left_s / 3))
+    try:
+        return source_cluster(session.cluster, mirror.definition, source, patience)
+    except OtherSourceCluster as error:
+        if source is not None:
+            raise
+        reason = error.message
+    except (AccessDenied, UsageError) as error:
+        if source is not None:
+            raise
+        reason = f"{error.message}; name a context for the source cluster with --from"
+    except (DeadlineExceeded, Unreachable) as error:
+        reason = error.message
+    session.front_end.warn(f"the offsets and lag of mirror {mirror.name} come from its last status report: {reason}")
+    return None
+
+
+@contextmanager
+def _source_session(
+    definition: MirrorDefinition, source: str | None, timeout_s: float, front_end: FrontEnd
+) -> Iterator[Session]:
+    target = mirror_side(definition.source if source is None else source)
+    try:
+        found = approach(target, front_end.ask)
+    except UsageError as error:
+        if source:
+            raise
+        message = f"cannot connect to the source cluster of mirror {definition.name}: {error.message}"
+        raise UsageError(message, "name the mirror's source cluster with --from") from None
+    with session_with(found, target, timeout_s, front_end) as opened:
+        yield opened
+
+
+def _check_cluster_id(cluster: Cluster, definition: MirrorDefinition, source: str | None, deadline: Deadline) -> None:
+    cluster_id = cluster.refresh(deadline).cluster_id
+    if cluster_id != definition.source_cluster_id:
+        raise OtherSourceCluster(
+            f"{source or definition.source} is cluster {cluster_id}, but the source of mirror {definition.name} is "
+            f"cluster {definition.source_cluster_id}",
+            "name the mirror's source cluster with --from; if that cluster no longer exists, use --source-lost",
+        )
+    cluster.client.expected_cluster = ExpectedCluster("source", cluster_id)

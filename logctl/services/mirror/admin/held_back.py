@@ -1,0 +1,165 @@
+"""The settings and ACLs that a failover applies, as the mirror has last read them from the source."""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Iterable, Sequence
+from typing import Final
+
+from logctl.admin.access.acl_rules import Rule, word_of
+from logctl.admin.access.acls import Grant
+from logctl.admin.changes.operation import Operation, Plan
+from logctl.admin.changes.snapshot import observe
+from logctl.admin.configs.changes import ChangeSettings
+from logctl.admin.contexts.session import Session
+from logctl.admin.topics.changes import merged
+from logctl.admin.wording import listed
+from logctl.client.configs import Entity
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.common.errors import AccessDenied
+from logctl.services.mirror.admin.finding import FoundMirror
+from logctl.services.mirror.admin.partition_progress import running_statuses
+from logctl.services.mirror.model.acl_rules import denies_writes
+from logctl.services.mirror.model.acls import failover_acls, held_back_acls, narrowed_acls, plan_acls, surplus_acls
+from logctl.services.mirror.model.control import ControlReader, MirrorControl
+from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.progress import StopCause
+from logctl.services.mirror.model.topic_plan import held_back_settings, plan_topics
+from logctl.services.mirror.model.topic_records import stored_topics
+from logctl.wire.access_control import AccessControlEntry
+
+_POLL_S: Final = 0.5
+_MAX_NAMED_ACLS: Final = 50
+
+
+def held_back_plans(target: Cluster, definition: MirrorDefinition, deadline: Deadline) -> list[Plan]:
+    """Empty if the target has all of them."""
+    return [*_settings_plans(target, definition, deadline), *_acl_plans(target, definition, deadline)]
+
+
+def held_back_digest(control: MirrorControl) -> str:
+    """Changes with the settings and ACLs that a failover would apply."""
+    settings = sorted((topic, sorted(stored.held_back.items())) for topic, stored in stored_topics(control).items())
+    return hashlib.sha256(repr((settings, sorted(failover_acls(control)))).encode()).hexdigest()[:16]
+
+
+def wait_for_last_changes(session: Session, source: Cluster, definition: MirrorDefinition) -> str:
+    """A running mirror reads the source's settings and ACLs only periodically, so it gets half of the timeout to follow
+    the latest changes. Returns the last result of `not_followed`."""
+    target, deadline = session.cluster, session.deadline
+    reader, patience = ControlReader(target, definition.name), deadline.at_most(deadline.left_s / 2)
+    with session.front_end.waiting() as show:
+        while True:
+            control = reader.read(deadline)
+            changed = not_followed(source, target, definition, control, deadline)
+            if not changed or patience.expired or not running_statuses(control):
+                return changed
+            show(f"waiting: {changed}")
+            patience.pause(_POLL_S)
+
+
+def not_followed(
+    source: Cluster, target: Cluster, definition: MirrorDefinition, control: MirrorControl, deadline: Deadline
+) -> str:
+    """A sentence about the source's topics, settings and ACLs that the mirror lacks; empty if it lacks none. Raises
+    AccessDenied if these cannot be read."""
+    plan = plan_topics(source, target, definition, deadline, control)
+    for stop in plan.stops.values():
+        if stop.cause is StopCause.NOT_AUTHORIZED:
+            hint = "the user who runs the failover needs DescribeConfigs on the mirrored topics of both clusters"
+            raise AccessDenied(f"cannot compare the settings of the mirrored topics: {stop.problem}", hint)
+    topics = [
+        name
+        for name, topic in plan.topics.items()
+        if not topic.has_other_records
+        if topic.settings.changes or name not in plan.stored or plan.stored[name].held_back != topic.settings.held_back
+    ]
+    changed = [f"{'topic' if len(topics) == 1 else 'topics'} {listed(topics)}"] if topics else []
+    if definition.copies_acls:
+        acls = plan_acls(source, target, plan, control, deadline, as_last_narrowed=True)
+        changed += [f"the ACLs ({listed(map(_rule, acls.outdated))})"] if acls.outdated else []
+    return f"the mirror has not copied the latest changes of {' and '.join(changed)}" if changed else ""
+
+
+def acl_warnings(source: Cluster | None, target: Cluster, mirror: FoundMirror, deadline: Deadline) -> list[str]:
+    """The ACLs that may surprise an operator after the failover."""
+    _, definition, control = mirror
+    if not definition.copies_acls:
+        return []
+    warnings = []
+    if denied := sorted(filter(denies_writes, failover_acls(control))):
+        warnings.append(
+            "the target cluster gets these ACLs of the source cluster, which keep producers from writing: "
+            f"{_named(denied)}; "
+            "if an ACL only served to stop writes to the source, remove it on the target with `logctl acl revoke` "
+            "after the failover"
+        )
+    if narrowed := narrowed_acls(control):
+        patterns = [f"{_rule(acl)} (would cover {topic})" for acl, topic in sorted(narrowed.items())]
+        warnings.append(
+            "these ACLs are copied for the mirrored topics only, because their patterns also match other topics on the "
+            f"target: {listed(patterns, _MAX_NAMED_ACLS)}; if topics created later need these ACLs, use "
+            "`logctl acl grant` on the target"
+        )
+    if source is not None and definition.reverses is not None:
+        topics = plan_topics(source, target, definition, deadline, control)
+        if surplus := surplus_acls(source, target, topics, control, deadline):
+            warnings.append(
+                f"the target cluster's ACLs grant rights that the source cluster's do not: {_named(surplus)}; "
+                "if a right was revoked since the last failover, remove it on the target with `logctl acl revoke`"
+            )
+    return warnings
+
+
+def _named(acls: Iterable[AccessControlEntry]) -> str:
+    return listed(map(_rule, acls), _MAX_NAMED_ACLS)
+
+
+def _planned(target: Cluster, operations: Sequence[Operation], deadline: Deadline) -> list[Plan]:
+    if not operations:
+        return []
+    snapshot = observe(target, merged([operation.wants() for operation in operations]), deadline)
+    return [plan for operation in operations if (plan := operation.plan(snapshot)).steps]
+
+
+def _settings_plans(target: Cluster, definition: MirrorDefinition, deadline: Deadline) -> list[Plan]:
+    """One step for all topics that get the same settings."""
+    alike: dict[tuple[tuple[str, str], ...], list[Entity]] = {}
+    for topic, settings in held_back_settings(target, definition, deadline).items():
+        alike.setdefault(tuple(sorted(settings.items())), []).append(Entity("topic", topic))
+    operations = [ChangeSettings(first, dict(settings), tuple(more)) for settings, (first, *more) in alike.items()]
+    return [
+        plan._replace(steps=(plan.steps[0]._replace(sentence=_settings_sentence(plan)),))
+        for plan in _planned(target, operations, deadline)
+    ]
+
+
+def _settings_sentence(plan: Plan) -> str:
+    topics = [change.resource.name for change in plan.changes]
+    named = f"{'topic' if len(topics) == 1 else 'topics'} {listed(topics)}"
+    return f"apply to {named} on the target cluster the source topic settings that were deferred until failover"
+
+
+def _acl_plans(target: Cluster, definition: MirrorDefinition, deadline: Deadline) -> list[Plan]:
+    """The step of the ALLOW rules is also about the DENY rules, so it is skipped if one of those fails."""
+    rules = [_rule(entry) for entry in held_back_acls(target, definition, deadline)]
+    parts = [tuple(rule for rule in rules if rule.permission == permission) for permission in ("deny", "allow")]
+    plans = _planned(target, [Grant(part) for part in parts if part], deadline)
+    if len(plans) == 2:
+        [deny], [allow] = plans[0].steps, plans[1].steps
+        plans[1] = plans[1]._replace(steps=(allow._replace(about=(*allow.about, *deny.about)),))
+    return plans
+
+
+def _rule(entry: AccessControlEntry) -> Rule:
+    resource_type, resource_name, pattern_type, principal, host, operation, permission = entry
+    return Rule(
+        principal,
+        host,
+        word_of("resource type", resource_type),
+        resource_name,
+        word_of("pattern type", pattern_type),
+        word_of("operation", operation),
+        word_of("permission", permission),
+    )

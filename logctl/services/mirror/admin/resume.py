@@ -1,0 +1,177 @@
+"""`mirror resume`: stores the operator's acceptance of stops, and waits until the partitions are copied again."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final, NamedTuple
+
+from logctl.admin.changes.executor import ExplainedOutcomes, Outcomes
+from logctl.admin.changes.operation import Change, Plan, Risk, Step
+from logctl.admin.changes.snapshot import Wants
+from logctl.admin.contexts.session import Session
+from logctl.admin.listings.cells import counted
+from logctl.admin.topics.partitions import parse_places
+from logctl.client.deadline import Backoff, Deadline
+from logctl.client.names import or_near
+from logctl.client.positions import TopicPartition
+from logctl.client.routing import Cluster
+from logctl.common.errors import DeadlineExceeded, OperationFailed
+from logctl.services.mirror.admin.finding import FoundMirror, find_mirror
+from logctl.services.mirror.admin.partition_progress import partition_label, running_statuses
+from logctl.services.mirror.admin.states import PlannedMirrorChange, stop_resource, stop_state
+from logctl.services.mirror.model.control import ControlReader, ControlWriter, MirrorControl, is_accepted
+from logctl.services.mirror.model.control_json import stop_from_json, stop_to_json
+from logctl.services.mirror.model.positions import read_positions
+from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause
+from logctl.services.mirror.model.topic_records import stored_topics
+
+_EFFECTS: Final = {
+    StopCause.TOMBSTONES_EXPIRED: "record keys deleted on the source might remain in the target topic",
+    StopCause.SOURCE_RECREATED: (
+        "the target topic keeps the deleted source topic's records, followed by the new topic's records"
+    ),
+    StopCause.SOURCE_TRUNCATED: "records that were copied and then lost on the source stay in the target topic",
+    StopCause.TARGET_RECREATED: "the target topic was deleted earlier, so records that existed only there are lost",
+    StopCause.FOREIGN_RECORDS: "records that the mirror did not write stay in the target topic",
+}
+
+
+class ResumeMirror(NamedTuple):
+    topics: tuple[str, ...]
+    mirror: str | None = None
+
+    def check(self) -> None:
+        parse_places(self.topics)
+
+    def resolve(self, session: Session) -> PlannedMirrorChange:
+        mirror = find_mirror(session, self.mirror)
+        if mirror.control.phase.is_failed_over:
+            raise OperationFailed(f"mirror {mirror.name} has failed over, so copying cannot be resumed")
+        positions = read_positions(session.cluster, mirror.name, session.deadline)
+        stops, notes = self._chosen_stops(mirror, {*positions, *mirror.control.partitions})
+        title = f"resume {counted(len(stops), 'partition')} of mirror {mirror.name}"
+        if not stops:
+            return PlannedMirrorChange(Plan(title, notes=notes))
+        changes = tuple(Change(stop_resource(mirror.name, one), stop_state(stop), None) for one, stop in stops.items())
+        resources = tuple(change.resource for change in changes)
+        arguments = {
+            "mirror": mirror.name,
+            "stops": [[*partition, stop_to_json(stop)] for partition, stop in stops.items()],
+            "diff": [
+                *(line for one, stop in stops.items() for line in _described(one, stop, positions.get(one))),
+                *_new_settings(mirror.control, stops),
+            ],
+        }
+        step = Step("mirror.resume", title, arguments, Risk.DESTRUCTIVE, resources)
+        return PlannedMirrorChange(Plan(title, changes, (step,), notes, wants=Wants(looks=resources)))
+
+    def _chosen_stops(
+        self, mirror: FoundMirror, known: set[TopicPartition]
+    ) -> tuple[dict[TopicPartition, PartitionStop], tuple[str, ...]]:
+        """The stops to accept, and notes. Raises OperationFailed if a named topic has only stops that need a repair."""
+        control, stops, notes = mirror.control, {}, []
+        for topic, numbers in parse_places(self.topics).items():
+            partitions = _named_partitions(mirror.name, topic, numbers, known)
+            found = {one: stop for one in partitions if (stop := _stop_of(control, one))}
+            repairs = [(one, stop) for one, stop in found.items() if stop.resumed is None]
+            if repairs and (numbers is not None or len(repairs) == len(found)):
+                partition, stop = repairs[0]
+                message = f"mirroring of partition {partition_label(partition)} cannot be resumed: {stop.problem}"
+                raise OperationFailed(message, stop.advice)
+            for partition, stop in found.items():
+                if stop.resumed is None:
+                    notes.append(f"mirroring of partition {partition_label(partition)} stays stopped: {stop.problem}")
+                elif is_accepted(control, partition, stop):
+                    notes.append(f"mirroring of partition {partition_label(partition)} has been resumed already")
+                else:
+                    stops[partition] = stop
+            if not found:
+                named = "named " if numbers else ""
+                notes.append(f"nothing to resume: no {named}partition of topic {topic} is stopped in the mirror")
+        return stops, tuple(notes)
+
+
+def _named_partitions(
+    name: str, topic: str, numbers: tuple[int, ...] | None, known: set[TopicPartition]
+) -> list[TopicPartition]:
+    hint = "`logctl mirror status --partitions` lists the mirrored partitions by their names on the source cluster"
+    partitions = sorted(partition for partition in known if partition[0] == topic)
+    if not partitions:
+        message = or_near(f"mirror {name} does not copy topic {topic}", [topic], {other for other, _ in known})
+        raise OperationFailed(message, hint)
+    for number in numbers or ():
+        if (topic, number) not in known:
+            raise OperationFailed(f"mirror {name} does not copy partition {number} of topic {topic}", hint)
+    return partitions if numbers is None else [(topic, number) for number in numbers]
+
+
+def _stop_of(control: MirrorControl, partition: TopicPartition) -> PartitionStop | None:
+    return control.partitions[partition].stop if partition in control.partitions else None
+
+
+def _described(partition: TopicPartition, stop: PartitionStop, position: CopyPosition | None) -> list[str]:
+    assert stop.resumed is not None
+    is_unread = stop.cause is StopCause.FOREIGN_RECORDS and position is None and not stop.resumed.source_offset
+    is_anew = stop.cause is StopCause.TARGET_RECREATED or is_unread
+    start = f"continues at source offset {stop.resumed.source_offset}"
+    if is_anew:
+        start = "starts from the beginning of the source partition"
+    effects = [f"mirroring of partition {partition_label(partition)} {start}"]
+    if (skipped := stop.resumed.skipped - (position.skipped if position else 0)) > 0:
+        effects.append(f"{counted(skipped, 'source offset')} will be skipped and never copied")
+    effects += [_EFFECTS[stop.cause]] if stop.cause in _EFFECTS else []
+    return [f"{partition_label(partition)}: {stop.problem}", f"  {'; '.join(effects)}"]
+
+
+def _new_settings(control: MirrorControl, stops: Mapping[TopicPartition, PartitionStop]) -> list[str]:
+    """A line for each source topic that was created again."""
+    new_ids = {
+        topic: stop.resumed.source_topic_id
+        for (topic, _), stop in stops.items()
+        if stop.resumed and stop.cause is StopCause.SOURCE_RECREATED
+    }
+    stored, lines = stored_topics(control), []
+    for topic, topic_id in new_ids.items():
+        recreated = stored[topic].recreated if topic in stored else None
+        line = (
+            f"source topic {topic} was recreated: once all partitions of the topic are mirrored again, the target "
+            "topic gets the settings of the recreated source topic"
+        )
+        if recreated is None or recreated.topic_id != topic_id:
+            line += "; these settings are not known yet, and may delete records copied before the topic was recreated"
+        elif recreated.deleting:
+            settings = ", ".join(f"{name}={value}" for name, value in recreated.deleting.items())
+            line += f"; with {settings} the target will delete records copied before the topic was recreated"
+        lines.append(line)
+    return lines
+
+
+def accept_stops(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+    name = arguments["mirror"]
+    stops = {(topic, number): stop_from_json(fields) for topic, number, fields in arguments["stops"]}
+    if dry:
+        return {}
+    ControlWriter(cluster, name).write_acceptances(stops, deadline)
+    reader, backoff, patience = ControlReader(cluster, name), Backoff(), deadline.at_most(deadline.left_s * 0.8)
+    while True:
+        control = reader.read(deadline)
+        is_running = bool(running_statuses(control))
+        present = {partition: _stop_of(control, partition) for partition in stops}
+        waiting = [one for one, stop in present.items() if stop and stop_state(stop) == stop_state(stops[one])]
+        if not (waiting and is_running) or patience.expired:
+            break
+        backoff.pause(patience)
+    outcomes = ExplainedOutcomes(stop_resource(name, partition) for partition in stops)
+    for partition, stop in present.items():
+        resource, label = stop_resource(name, partition), partition_label(partition)
+        if stop is None:
+            outcomes.sentences[resource] = f"mirror {name} has resumed copying {label}"
+        elif partition not in waiting:
+            message = f"mirroring of partition {label} has stopped again: {stop.problem}"
+            outcomes[resource] = OperationFailed(message, stop.advice)
+        elif is_running:
+            message = f"partition {label} is resumed, but the mirror has not continued copying {deadline.limit}"
+            outcomes[resource] = DeadlineExceeded(message, "check the mirror's progress with `logctl mirror status`")
+        else:
+            outcomes.sentences[resource] = f"resumed {label}; copying continues with the next `logctl mirror run`"
+    return outcomes

@@ -1,0 +1,247 @@
+"""Copies schemas between the registries of a mirror's clusters, with their ids, versions and references.
+
+`TOPIC-key` and `TOPIC-value` follow their topic, and get its prefix. Subjects that are named after no topic are always
+copied, because any record may have their ids. A subject that contradicts the target's registry is reported and left
+as it is, together with the subjects that refer to it.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Collection, Mapping, Sequence
+from functools import partial
+from itertools import groupby
+from typing import Final, NamedTuple
+
+from logctl.admin.schemas.client import IMPORT, RegisteredVersion, SchemaRegistryClient, context_of, registry_of
+from logctl.admin.schemas.export_folder import ExportedSubject, RegistryExport
+from logctl.admin.schemas.import_plan import ExportComparison, SubjectGap, import_order
+from logctl.admin.schemas.register import until_visible
+from logctl.admin.schemas.settings import COMPATIBILITY, MODE, import_mode
+from logctl.admin.schemas.subjects import versions_by_subject
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.common.errors import AccessDenied, OperationFailed, UsageError
+from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.instance_status import MirrorProblem
+
+_RECHECK_S: Final = 300.0
+"""Between comparisons of a subject whose versions have not changed on the source."""
+_DEFAULT_LEVEL: Final = "BACKWARD"
+_CONFLICT_ADVICE: Final = (
+    "records with the conflicting schema ids cannot be decoded correctly on the target; use an empty schema registry "
+    "for the target, or permanently delete the target's conflicting schema versions with `logctl schema delete`"
+)
+
+
+class SchemasPlan(NamedTuple):
+    """All subjects have the target's names. `gaps` are those without conflicts, and `levels` the compatibility levels
+    to set. `subjects` counts all selected subjects."""
+
+    subjects: int
+    gaps: list[SubjectGap]
+    levels: dict[str, str]
+    problems: list[MirrorProblem]
+
+    @property
+    def missing(self) -> list[RegisteredVersion]:
+        return import_order([entry for gap in self.gaps for entry in gap.missing])
+
+
+def mirror_registries(
+    source: Cluster, target: Cluster, deadline: Deadline
+) -> tuple[SchemaRegistryClient, SchemaRegistryClient]:
+    """Raises UsageError unless each cluster has a registry of its own."""
+    registries = []
+    for side, cluster in (("source", source), ("target", target)):
+        try:
+            registries.append(registry_of(cluster, deadline))
+        except UsageError as error:
+            hint = f"set schema.registry.url in the {side} cluster's context, or run the mirror without --schemas"
+            raise UsageError(f"--schemas needs the {side} cluster's schema registry: {error.message}", hint) from None
+    if shared := set(registries[0].service.urls) & set(registries[1].service.urls):
+        raise UsageError(
+            f"the source and target clusters have the same schema registry, {min(shared)}",
+            "run the mirror without --schemas, or give the source and target clusters separate schema registries",
+        )
+    return registries[0], registries[1]
+
+
+class SchemaCopier:
+    """Belongs to the thread of its clusters. The timeout of a deadline is the longest time without progress."""
+
+    def __init__(self, source: Cluster, target: Cluster) -> None:
+        self._source = source
+        self._target = target
+        self._copied: dict[str, tuple[ExportedSubject, float]] = {}
+        """The subjects that the target was seen to have, and when."""
+
+    def __call__(
+        self, definition: MirrorDefinition, topics: Collection[str], deadline: Deadline
+    ) -> list[MirrorProblem]:
+        """Copy what the target lacks. Raises the errors of a registry that does not answer."""
+        deadline = Deadline(deadline.timeout_s, whole=deadline)
+        plan = self.plan(definition, topics, deadline)
+        failures = _SchemaWriter(registry_of(self._target, deadline), plan).run()
+        for gap in plan.gaps:
+            if gap.subject.name not in failures:
+                self._copied[gap.subject.name] = gap.subject, time.monotonic()
+        return [*plan.problems, *failures.values()]
+
+    def plan(self, definition: MirrorDefinition, topics: Collection[str], deadline: Deadline) -> SchemasPlan:
+        """Writes nothing. `topics`: the mirrored topics, by the source's names."""
+        source, target = mirror_registries(self._source, self._target, deadline)
+        subjects = _read_subjects(source, definition, topics)
+        present, oldest_s = set(target.subjects(deleted=True)), time.monotonic() - _RECHECK_S
+        self._copied = {name: seen for name, seen in self._copied.items() if name in present and seen[1] > oldest_s}
+        comparison = ExportComparison(target, RegistryExport(list(subjects.values()), {}))
+        gaps = {
+            name: comparison.gap(subject)
+            for name, subject in subjects.items()
+            if subject.name not in self._copied or self._copied[subject.name][0] != subject
+        }
+        problems = _conflicts(gaps.values())
+        usable = {name: gap for name, gap in gaps.items() if gap.subject.name not in problems}
+        return SchemasPlan(len(subjects), list(usable.values()), _levels(source, target, usable), [*problems.values()])
+
+
+def _read_subjects(
+    source: SchemaRegistryClient, definition: MirrorDefinition, topics: Collection[str]
+) -> dict[str, ExportedSubject]:
+    """By the source's name, the subjects as the target shall have them."""
+    stored = versions_by_subject(source, lambda line: source.deadline.renew(), deleted=True)
+    live = versions_by_subject(source, lambda line: source.deadline.renew(), deleted=False)
+
+    def renamed(subject: str) -> str:
+        context = context_of(subject)
+        has_topic = _topic_of(subject, topics) is not None
+        return context + definition.target_topic(subject[len(context) :]) if has_topic else subject
+
+    def copy_of(entry: RegisteredVersion) -> RegisteredVersion:
+        references = tuple(one._replace(subject=renamed(one.subject)) for one in entry.source.references)
+        return entry._replace(subject=renamed(entry.subject), source=entry.source._replace(references=references))
+
+    names = [name for name in stored if (topic := _topic_of(name, topics)) is None or topic in topics]
+    subjects: dict[str, ExportedSubject] = {}
+    for name in names:  # grows by referenced subjects
+        if name in stored and name not in subjects:
+            deleted = {entry.version for entry in stored[name]} - {entry.version for entry in live.get(name, ())}
+            subjects[name] = ExportedSubject(renamed(name), {}, list(map(copy_of, stored[name])), frozenset(deleted))
+            names += {reference.subject for entry in stored[name] for reference in entry.source.references}
+    return subjects
+
+
+def _topic_of(subject: str, topics: Collection[str]) -> str | None:
+    """The topic in TOPIC-key and TOPIC-value, or a mirrored topic in TOPIC-RECORD."""
+    topic, dash, suffix = subject[len(context_of(subject)) :].rpartition("-")
+    return topic if dash and (suffix in ("key", "value") or topic in topics) else None
+
+
+def _conflicts(gaps: Collection[SubjectGap]) -> dict[str, MirrorProblem]:
+    problems = {
+        gap.subject.name: _not_copied(gap.subject.name, _in_mirror_terms(gap.conflicts[0]), _CONFLICT_ADVICE)
+        for gap in gaps
+        if gap.conflicts
+    }
+    for entry in import_order([entry for gap in gaps for entry in gap.missing]):
+        if entry.subject not in problems and (problem := _refers_to_failure(entry, problems)):
+            problems[entry.subject] = problem
+    return problems
+
+
+def _in_mirror_terms(conflict: str) -> str:
+    sides = conflict.replace("in neither export nor registry", "on neither side")
+    return sides.replace(" in the registry", " on the target").replace(" in the export", " on the source")
+
+
+def _refers_to_failure(entry: RegisteredVersion, failures: Collection[str]) -> MirrorProblem | None:
+    for reference in entry.source.references:
+        if reference.subject in failures:
+            reason = f"it refers to subject {reference.subject}, which is not copied"
+            advice = f"find out why the mirror does not copy schema subject {reference.subject}"
+            return _not_copied(entry.subject, reason, advice)
+    return None
+
+
+def _not_copied(subject: str, reason: str, advice: str) -> MirrorProblem:
+    return MirrorProblem("schemas", f"schema subject {subject} is not copied: {reason}", advice)
+
+
+def _levels(
+    source: SchemaRegistryClient, target: SchemaRegistryClient, gaps: Mapping[str, SubjectGap]
+) -> dict[str, str]:
+    """A subject gets its own level where the effective levels differ, or the source's subject has one."""
+    source_default, target_default = (registry.level(None) or _DEFAULT_LEVEL for registry in (source, target))
+    levels = {}
+    for name, gap in gaps.items():
+        own, present = source.level(name), gap.settings[COMPATIBILITY]
+        has_live_version = len(gap.subject.deleted) < len(gap.subject.versions)
+        if has_live_version and (own or source_default) != (present or (None if own else target_default)):
+            levels[gap.subject.name] = own or source_default
+        source.deadline.renew()
+    return levels
+
+
+class _SchemaWriter:
+    """A refusal ends the work on its subject, and on the subjects that refer to that subject."""
+
+    def __init__(self, registry: SchemaRegistryClient, plan: SchemasPlan) -> None:
+        self._registry = registry
+        self._plan = plan
+        self._gaps = {gap.subject.name: gap for gap in plan.gaps}
+        self._versions = [entry for gap in plan.gaps for entry in gap.subject.versions]
+        self._referenced = {(ref.subject, ref.version) for entry in self._versions for ref in entry.source.references}
+        self._failures: dict[str, MirrorProblem] = {}
+
+    def run(self) -> dict[str, MirrorProblem]:
+        """Returns the refusals by subject. Other versions are soft-deleted at once, because a later version may have
+        the same id; referenced versions only after their referrers."""
+        undeleted = {(name, version) for name, gap in self._gaps.items() for version in gap.undeleted}
+        for name, version in sorted(undeleted - self._referenced):
+            self._attempt(name, partial(self._registry.delete, name, version))
+        missing = self._plan.missing
+        for name, entries in groupby(missing, lambda entry: entry.subject):
+            self._attempt(name, partial(self._import, self._gaps[name], list(entries)))
+        live = (undeleted | {(entry.subject, entry.version) for entry in missing}) & self._referenced
+        for name, version, *_ in reversed(import_order(self._versions)):
+            if (name, version) in live and version in self._gaps[name].subject.deleted:
+                self._attempt(name, partial(self._registry.delete, name, version))
+        for name, gap in self._gaps.items():
+            self._attempt(name, partial(self._finish, gap))
+        return self._failures
+
+    def _attempt(self, subject: str, write: Callable[[], None]) -> None:
+        if subject not in self._failures:
+            try:
+                write()
+            except (OperationFailed, AccessDenied) as error:
+                self._failures[subject] = _not_copied(subject, error.message, error.hint)
+            self._registry.deadline.renew()
+
+    def _import(self, gap: SubjectGap, entries: Sequence[RegisteredVersion]) -> None:
+        registry, name = self._registry, gap.subject.name
+        for problem in filter(None, (_refers_to_failure(entry, self._failures) for entry in entries)):
+            self._failures[name] = problem
+            return
+        with import_mode(registry, name, None if gap.settings[MODE] == IMPORT else gap.settings[MODE]):
+            for entry in entries:
+                if (given := registry.import_version(entry)) != entry.id:
+                    raise OperationFailed(
+                        f"the target registry assigned schema id {given} to version {entry.version} of subject "
+                        f"{name}, instead of the source's id {entry.id}"
+                    )
+                if entry.version in gap.subject.deleted and (name, entry.version) not in self._referenced:
+                    registry.delete(name, entry.version)
+                    registry.set_mode(name, IMPORT, force=True)  # the mode goes with the last live version
+                registry.deadline.renew()
+
+    def _finish(self, gap: SubjectGap) -> None:
+        registry, name = self._registry, gap.subject.name
+        if gap.settings[MODE] == IMPORT:  # left by an instance that was killed
+            registry.set_mode(name, None)
+        if name in self._plan.levels:
+            registry.set_level(name, self._plan.levels[name])
+        if gap.missing:
+            wanted = {entry.version for entry in gap.missing}
+            change = f"the versions of subject {name}"
+            until_visible(registry.deadline, lambda: wanted <= set(registry.versions(name, deleted=True)), change)

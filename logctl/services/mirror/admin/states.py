@@ -1,0 +1,131 @@
+"""The observed states of mirrors, of their groups and of their stopped partitions, as plans compare them.
+
+A failover stores its stage in the control topic, so that a repeated command does only what is left.
+"""
+
+from __future__ import annotations
+
+from enum import IntEnum
+from typing import Any, NamedTuple
+
+from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants, topics_of
+from logctl.client.deadline import Deadline
+from logctl.client.positions import TopicPartition
+from logctl.client.routing import Cluster
+from logctl.services.mirror.model.control import (
+    COMPLETE_KEY,
+    STOPPED_KEY,
+    ControlWriter,
+    MirrorControl,
+    MirrorPhase,
+    is_accepted,
+    read_control,
+)
+from logctl.services.mirror.model.control_json import encode
+from logctl.services.mirror.model.names import state_topics
+from logctl.services.mirror.model.progress import PartitionStop
+
+
+class FailoverStage(IntEnum):
+    ACTIVE = 0
+    BEGUN = 1
+    """The phase is stored, but an instance may still be copying."""
+    STOPPED = 2
+    """The instances are fenced, and the positions are final."""
+    COMPLETE = 3
+
+
+class PlannedMirrorChange(NamedTuple):
+    """The operation of a plan that was made while its command was resolved."""
+
+    planned: Plan
+
+    def check(self) -> None:
+        """The command has been checked."""
+
+    def wants(self) -> Wants:
+        return Wants()
+
+    def plan(self, snapshot: Snapshot) -> Plan:
+        return self.planned
+
+
+def failover_stage(control: MirrorControl) -> FailoverStage:
+    if not control.phase.is_failed_over:
+        return FailoverStage.ACTIVE
+    if COMPLETE_KEY in control.records:
+        return FailoverStage.COMPLETE
+    return FailoverStage.STOPPED if STOPPED_KEY in control.records else FailoverStage.BEGUN
+
+
+def write_stage(cluster: Cluster, name: str, stage: FailoverStage, phase: MirrorPhase, deadline: Deadline) -> None:
+    """STOPPED and COMPLETE have keys of their own, so a late write of another command cannot revert a failover."""
+    key = COMPLETE_KEY if stage is FailoverStage.COMPLETE else STOPPED_KEY
+    value = encode({"failed_over_ms": phase.failed_over_ms, "is_source_lost": phase.is_source_lost})
+    ControlWriter(cluster, name).write([(key, value)], deadline)
+
+
+def mirror_resource(name: str) -> Resource:
+    return Resource("mirror", name)
+
+
+def failover_resource(name: str) -> Resource:
+    return Resource("mirror-failover", name)
+
+
+def group_resource(name: str, group: str) -> Resource:
+    return Resource("mirror-group", f"{name}/{group}")
+
+
+def stop_resource(name: str, partition: TopicPartition) -> Resource:
+    return Resource("mirror-stop", f"{name}/{partition[0]}:{partition[1]}")
+
+
+def failover_state(stage: FailoverStage) -> dict[str, Any]:
+    return {"stopped": stage >= FailoverStage.STOPPED, "complete": stage is FailoverStage.COMPLETE}
+
+
+def stop_state(stop: PartitionStop) -> dict[str, Any]:
+    resumed = stop.resumed
+    return {"cause": stop.cause.value, "resumes_at": resumed and f"{resumed.source_offset}/{resumed.target_offset}"}
+
+
+def observe_mirrors(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+    """A mirror exists while one of its state topics does."""
+    wanted = [topic for name in names for topic in state_topics(name)]
+    topics, failures = topics_of(cluster, cluster.refresh(deadline, wanted))
+    for failure in failures.values():
+        raise failure
+    ids = {name: {one: topics[one].id_text for one in state_topics(name) if one in topics} for name in names}
+    return ObservedStates({name: {"topics": ids[name]} for name in names if ids[name]}, {})
+
+
+def observe_failovers(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+    controls = [read_control(cluster, name, deadline) for name in names]
+    return ObservedStates({one.name: failover_state(failover_stage(one)) for one in controls if one.definition}, {})
+
+
+def observe_groups(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+    """Names are MIRROR/GROUP. The state exists once the failover has recorded the group's offsets."""
+    states: dict[str, State] = {}
+    for control in _controls(cluster, names, deadline):
+        for group, offsets in control.phase.groups.items():
+            by_name = {f"{topic}-{number}": offset for (topic, number), offset in sorted(offsets.items())}
+            states[group_resource(control.name, group).name] = {"offsets": by_name}
+    return ObservedStates(states, {})
+
+
+def observe_stops(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+    """Names are MIRROR/TOPIC:PARTITION. The state exists while the partition has a stop that is not accepted."""
+    states: dict[str, State] = {
+        stop_resource(control.name, partition).name: stop_state(status.stop)
+        for control in _controls(cluster, names, deadline)
+        for partition, status in control.partitions.items()
+        if status.stop is not None and not is_accepted(control, partition, status.stop)
+    }
+    return ObservedStates(states, {})
+
+
+def _controls(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> list[MirrorControl]:
+    return [read_control(cluster, mirror, deadline) for mirror in sorted({name.partition("/")[0] for name in names})]

@@ -1,0 +1,155 @@
+"""Which ACLs a mirror's target gets for the source's ACLs. Pure.
+
+A wildcard or prefixed ACL stays a pattern only if the mirror selects every name that it covers, and an ALLOW only if it
+also covers no topic of the target's own. Otherwise it becomes a literal ACL for each mirrored name. A DENY also follows
+wherever it restricts a copied ALLOW.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from typing import Final, NamedTuple
+
+from logctl.client.names import is_pattern
+from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.selection import is_selected, matches
+from logctl.wire.access_control import (
+    EVERY_NAME,
+    EVERYONE,
+    AccessControlEntry,
+    AclOperation,
+    AclPermission,
+    AclResource,
+    PatternType,
+)
+
+_READING: Final = (AclOperation.READ, AclOperation.DESCRIBE, AclOperation.DESCRIBE_CONFIGS)
+
+
+class TranslatedAcls(NamedTuple):
+    """`held_back` are added at failover. `other_resources` counts the ACLs that are not about topics or groups.
+    `narrowed`: the source's ALLOWs that became literals, each with a topic of the target that it would have opened."""
+
+    now: set[AccessControlEntry]
+    held_back: set[AccessControlEntry]
+    other_resources: int
+    narrowed: dict[AccessControlEntry, str]
+
+
+class _NameScope(NamedTuple):
+    """The names that an ACL covers. The wildcard is the empty prefix."""
+
+    name: str
+    is_prefix: bool
+
+    def contains(self, other: _NameScope) -> bool:
+        return other.name.startswith(self.name) if self.is_prefix else self == other
+
+
+class _NameSelection(NamedTuple):
+    patterns: Sequence[str]
+    excluded: Sequence[str]
+    existing: Collection[str]
+    selects: Callable[[str], bool]
+
+    def scopes(self, scope: _NameScope) -> set[_NameScope]:
+        """The part of `scope` that the mirror copies."""
+        if not scope.is_prefix:
+            return {scope} if self.selects(scope.name) else set()
+        return {scope} if self._selects_all(scope.name) else self.literals(scope)
+
+    def literals(self, scope: _NameScope) -> set[_NameScope]:
+        return {_NameScope(name, False) for name in self.existing if name.startswith(scope.name)}
+
+    def _selects_all(self, prefix: str) -> bool:
+        heads = [pattern[:-1] for pattern in self.patterns if pattern.endswith("*") and not is_pattern(pattern[:-1])]
+        excluded = [(re.split(r"[*?[]", pattern)[0], is_pattern(pattern)) for pattern in self.excluded]
+        overlaps = any(head.startswith(prefix) or (is_open and prefix.startswith(head)) for head, is_open in excluded)
+        return prefix.startswith(tuple(heads)) and not overlaps
+
+
+def translate_acls(
+    definition: MirrorDefinition,
+    acls: Collection[AccessControlEntry],
+    topics: Collection[str],
+    groups: Iterable[str],
+    target_only: Collection[str] = (),
+) -> TranslatedAcls:
+    """`topics`: the mirrored topics. `groups`: all groups of the source. `target_only`: topics of the target that are
+    no copies."""
+
+    def selects_group(group: str) -> bool:
+        return matches(group, definition.groups) and not matches(group, definition.excluded_groups)
+
+    selections = {
+        AclResource.TOPIC: _NameSelection(
+            definition.topics, definition.excluded_topics, topics, lambda topic: is_selected(definition, topic)
+        ),
+        AclResource.GROUP: _NameSelection(
+            definition.groups, definition.excluded_groups, list(filter(selects_group, groups)), selects_group
+        ),
+    }
+    found = TranslatedAcls(set(), set(), sum(acl.resource_type not in selections for acl in acls), {})
+    for resource, selection in selections.items():
+        prefix = definition.target_topic("") if resource == AclResource.TOPIC else ""
+        chosen = [acl for acl in acls if acl.resource_type == resource]
+        copied = {scope: selection.scopes(scope) for scope in set(map(_scope, chosen))}
+        parts = {acl: copied[_scope(acl)] for acl in chosen}
+        for acl in chosen if resource == AclResource.TOPIC else ():
+            scope = _scope(acl)
+            if is_deny(acl) or not scope.is_prefix or scope not in parts[acl]:
+                continue
+            if opened := [topic for topic in target_only if topic.startswith(prefix + scope.name)]:
+                found.narrowed[acl], parts[acl] = min(opened), selection.literals(scope)
+        for acl, scope in _scoped(parts):
+            name = prefix + scope.name
+            pattern = PatternType.PREFIXED if scope.is_prefix and name else PatternType.LITERAL
+            _add(acl._replace(resource_name=name or EVERY_NAME, pattern_type=int(pattern)), found)
+    return found
+
+
+def _scope(acl: AccessControlEntry) -> _NameScope:
+    if acl.pattern_type == PatternType.LITERAL and acl.resource_name == EVERY_NAME:
+        return _NameScope("", True)
+    return _NameScope(acl.resource_name, acl.pattern_type == PatternType.PREFIXED)
+
+
+def _scoped(copied: Mapping[AccessControlEntry, set[_NameScope]]) -> Iterator[tuple[AccessControlEntry, _NameScope]]:
+    allowed = {part for acl, parts in copied.items() if not is_deny(acl) for part in parts}
+    allowed_prefixes = [part for part in allowed if part.is_prefix]
+    for acl, parts in copied.items():
+        scope = _scope(acl)
+        if is_deny(acl) and scope not in parts:
+            if any(part.contains(scope) for part in allowed_prefixes):
+                parts = {scope}
+            elif scope.is_prefix:
+                parts = parts | set(filter(scope.contains, allowed))
+        yield from ((acl, part) for part in parts)
+
+
+def _add(acl: AccessControlEntry, found: TranslatedAcls) -> None:
+    if acl.resource_type == AclResource.GROUP or acl.operation in _READING:
+        found.now.add(acl)
+    elif is_deny(acl):
+        # A DENY of writes for all users, which may freeze the source, would also stop the mirror.
+        stops_mirror = acl.principal == EVERYONE and acl.operation != AclOperation.ALL
+        (found.held_back if stops_mirror else found.now).add(acl)
+    else:
+        found.held_back.add(acl)
+        if acl.operation == AclOperation.ALL:
+            reading = (AclOperation.READ, AclOperation.DESCRIBE_CONFIGS)
+            found.now.update(acl._replace(operation=int(operation)) for operation in reading)
+
+
+def is_deny(acl: AccessControlEntry) -> bool:
+    return acl.permission_type == AclPermission.DENY
+
+
+def denies_writes(acl: AccessControlEntry) -> bool:
+    is_write = acl.operation in (AclOperation.WRITE, AclOperation.ALL)
+    return is_deny(acl) and is_write and acl.resource_type == AclResource.TOPIC
+
+
+def deny_first(acls: Iterable[AccessControlEntry]) -> list[AccessControlEntry]:
+    return sorted(acls, key=lambda acl: (not is_deny(acl), acl))

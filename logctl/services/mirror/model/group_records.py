@@ -1,0 +1,83 @@
+"""What a mirror stores about groups in its control topic.
+
+    group/TOPIC/BLOCK/GROUP   by partition, a GroupRecord as an array; BLOCK is the partition number divided by 32
+    groups                    when all groups of the source were last read
+
+A record is written only when it changes, and always before the commit that it announces.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final, NamedTuple
+
+from logctl.client.positions import TopicPartition
+from logctl.services.mirror.model.control import MirrorControl
+from logctl.services.mirror.model.control_json import ControlEntry, decode, encode, reading
+from logctl.services.mirror.model.offset_map import Accuracy, Translation
+
+_PREFIX: Final = "group/"
+_LAST_READ_KEY: Final = "groups"
+_BLOCK: Final = 32
+"""So many partitions fit a record, each with the 4 KiB of metadata that brokers accept by default."""
+
+GroupPartition = tuple[str, TopicPartition]
+"""A group, and a partition as the source names it."""
+
+
+class GroupRecord(NamedTuple):
+    """`source_offset`: None if the source no longer has the offset. `generation`: of the offset map when the offset was
+    read, or -1 if the map was that of an earlier topic. `written`: the offsets on the target that count as the
+    mirror's, newest last. `inverted`: the translation by the map of the opposite mirror, which is stored on the source.
+    `carried`: the last source offset whose translation was on the target, or was about to be committed there.
+    """
+
+    source_offset: int | None
+    metadata: str = ""
+    read_ms: int = 0
+    generation: int = 0
+    written: tuple[int, ...] = ()
+    inverted: Translation | None = None
+    carried: int | None = None
+
+
+def group_records(control: MirrorControl) -> dict[GroupPartition, GroupRecord]:
+    records = {}
+    with reading(control.name, "group"):
+        for key, value in control.with_prefix(_PREFIX).items():
+            topic, _, group = key.split("/", 2)
+            for number, fields in decode(value)["offsets"].items():
+                offset, metadata, read_ms, generation, written, back, carried, *_ = fields
+                inverted = None if back is None else Translation(int(back[0]), Accuracy(back[1]))
+                record = GroupRecord(offset, metadata, read_ms, generation, tuple(written), inverted, carried)
+                records[group, (topic, int(number))] = record
+    return records
+
+
+def last_read_ms(control: MirrorControl) -> int:
+    """When all groups of the source were last read; 0 if never."""
+    with reading(control.name, _LAST_READ_KEY):
+        return int(decode(control.records[_LAST_READ_KEY])["read_ms"]) if _LAST_READ_KEY in control.records else 0
+
+
+def last_read_entry(read_ms: int) -> ControlEntry:
+    return _LAST_READ_KEY, encode({"read_ms": read_ms})
+
+
+def changed_entries(
+    stored: Mapping[GroupPartition, GroupRecord], wanted: Mapping[GroupPartition, GroupRecord | None]
+) -> list[ControlEntry]:
+    """The entries that apply `wanted`, in which None removes a record."""
+    blocks: dict[str, dict[int, object]] = {
+        _key(place): {} for place, record in wanted.items() if record != stored.get(place)
+    }
+    for place, record in {**stored, **wanted}.items() if blocks else ():
+        if record is not None and (block := blocks.get(_key(place))) is not None:
+            inverted = record.inverted and (record.inverted.offset, record.inverted.accuracy.value)
+            block[place[1][1]] = [*record[:-2], inverted, record.carried]
+    return [(key, encode({"offsets": block}) if block else None) for key, block in blocks.items()]
+
+
+def _key(place: GroupPartition) -> str:
+    group, (topic, number) = place
+    return f"{_PREFIX}{topic}/{number // _BLOCK}/{group}"

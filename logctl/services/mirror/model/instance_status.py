@@ -1,0 +1,110 @@
+"""The status that each instance of a mirror writes to the control topic.
+
+`instance/ID` is written at every interval. The partitions are in the records `partitions/ID/N`, which are written only
+when they change, so an idle mirror writes one small record. Positions are not here: see positions.py.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from itertools import count
+from types import MappingProxyType
+from typing import Any, Final, NamedTuple
+
+from logctl.client.positions import TopicPartition
+from logctl.services.mirror.model.control_json import decode, encode, from_fields, stop_from_json, stop_to_json
+from logctl.services.mirror.model.progress import PartitionStop
+
+_CHUNK_PARTITIONS: Final = 200
+_MAX_PROBLEMS: Final = 200
+_MAX_TEXT: Final = 600
+"""With these limits a record stays below 1 MB."""
+_RECENT_MS: Final = 10_000
+_MIN_SILENCE_MS: Final = 15_000
+
+
+class PartitionStatus(NamedTuple):
+    """`source_end`: the last stable offset, as seen at `seen_ms`; both None while unknown. `oldest_uncopied_ms`: the
+    timestamp of the oldest record that is not copied; None if there is none, or if it is unknown."""
+
+    source_end: int | None = None
+    seen_ms: int | None = None
+    oldest_uncopied_ms: int | None = None
+    stop: PartitionStop | None = None
+
+
+class MirrorProblem(NamedTuple):
+    """`area`: topics, acls, schemas, groups or instance."""
+
+    area: str
+    problem: str
+    advice: str = ""
+
+
+class InstanceStatus(NamedTuple):
+    """`state`: running or stopped. `interval_ms`: between two statuses. `away`: source or target, if that cluster does
+    not answer. `records` and `size_bytes` count from the start of the instance."""
+
+    instance: str
+    updated_ms: int
+    state: str = "running"
+    interval_ms: int = 2_000
+    is_leader: bool = False
+    slot: int | None = None
+    records: int = 0
+    size_bytes: int = 0
+    records_per_s: float = 0.0
+    bytes_per_s: float = 0.0
+    away: str | None = None
+    problems: tuple[MirrorProblem, ...] = ()
+    partitions: Mapping[TopicPartition, PartitionStatus] = MappingProxyType({})
+
+    def is_running(self, now_ms: int) -> bool:
+        """By the clock. `running_instances` in control.py asks the group instead."""
+        return self.state == "running" and now_ms - self.updated_ms < max(_MIN_SILENCE_MS, 3 * self.interval_ms)
+
+
+def status_records(status: InstanceStatus) -> dict[str, bytes]:
+    """By key, with `instance/ID` last. Partitions that were seen recently share the earliest of their times."""
+    times = [one.seen_ms for one in status.partitions.values() if one.seen_ms is not None]
+    recent_ms = max(times, default=0) - _RECENT_MS
+    rows = [_row(partition, status.partitions[partition], recent_ms) for partition in sorted(status.partitions)]
+    records = {
+        f"partitions/{status.instance}/{number}": encode({"partitions": rows[start : start + _CHUNK_PARTITIONS]})
+        for number, start in zip(count(), range(0, len(rows), _CHUNK_PARTITIONS))
+    }
+    problems = [[text[:_MAX_TEXT] for text in problem] for problem in status.problems[:_MAX_PROBLEMS]]
+    if (more := len(status.problems) - _MAX_PROBLEMS) > 0:
+        omitted = f"the mirror's status omits {more} of this instance's {len(status.problems)} problems"
+        problems.append(["instance", omitted, "find all of the mirror's problems in the log of `logctl mirror run`"])
+    seen_ms = min((time_ms for time_ms in times if time_ms >= recent_ms), default=None)
+    head = status._asdict() | {"problems": problems, "partitions": len(records), "seen_ms": seen_ms}
+    return records | {f"instance/{status.instance}": encode(head)}
+
+
+def _row(partition: TopicPartition, status: PartitionStatus, recent_ms: int) -> list[Any]:
+    seen_ms = None if status.seen_ms is None or status.seen_ms >= recent_ms else status.seen_ms
+    stop = None if status.stop is None else stop_to_json(status.stop)
+    return [*partition, status.source_end, seen_ms, status.oldest_uncopied_ms, stop]
+
+
+def instance_of_key(key: str) -> str | None:
+    """The instance whose status a key of the control topic belongs to."""
+    kind, _, rest = key.partition("/")
+    return rest.partition("/")[0] if kind in ("instance", "partitions") else None
+
+
+def parse_instances(records: Mapping[str, bytes]) -> dict[str, InstanceStatus]:
+    heads = [decode(value) for key, value in records.items() if key.startswith("instance/")]
+    return {head["instance"]: _parse_instance(head, records) for head in heads}
+
+
+def _parse_instance(head: dict[str, Any], records: Mapping[str, bytes]) -> InstanceStatus:
+    partitions = {}
+    for number in range(head["partitions"]):
+        value = records.get(f"partitions/{head['instance']}/{number}")
+        for topic, index, end, seen_ms, oldest_ms, stop, *_ in decode(value)["partitions"] if value else ():
+            seen_ms = None if end is None else seen_ms or head["seen_ms"]
+            partitions[topic, index] = PartitionStatus(end, seen_ms, oldest_ms, stop and stop_from_json(stop))
+    problems = tuple(MirrorProblem(*problem[:3]) for problem in head["problems"])
+    return from_fields(InstanceStatus, head | {"problems": problems, "partitions": partitions})

@@ -1,0 +1,177 @@
+"""The positions of a mirror, which are stored on the target in the transaction of the copied records.
+
+Partitions are named as on the source. A record of the positions topic has the key `TOPIC:PARTITION`; its value is a
+fixed part (`_FIXED`), the links of the offset map, and the newest runs (see run_tree.py). A chunk in the offsets topic
+has the key `TOPIC:PARTITION:LEVEL:NUMBER`.
+"""
+
+from __future__ import annotations
+
+import struct
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Final, NamedTuple
+
+from logctl.client.deadline import Deadline, now_ms
+from logctl.client.positions import TopicPartition
+from logctl.client.routing import Cluster
+from logctl.services.mirror.model.names import positions_topic
+from logctl.services.mirror.model.progress import CopyPosition, OffsetRun, UnmatchedRecords
+from logctl.services.mirror.model.run_tree import NewChunk, RunTail, RunTree, decode_levels, decode_runs, encode_levels
+from logctl.services.mirror.model.state_reader import NewestValues, UnreadableMirrorState
+from logctl.wire.records import NewRecord
+
+OPEN_TRANSACTION_PATIENCE_S: Final = 1.0
+_VERSION: Final = 0
+_FIXED: Final = struct.Struct(">B16s16sqqiqqqqq6qIqI")
+"""Version, the fields of CopyPosition, the map's generation and floor, and the size of the links in bytes."""
+
+
+class StoredPosition(NamedTuple):
+    position: CopyPosition
+    tree: RunTree
+    encoded_levels: bytes = b""
+    """Kept because the links change far less often than the position."""
+
+    def encode(self) -> bytes:
+        position, tree, levels = self
+        fields = *position[:-2], *position.source_only, *position.target_only
+        return _FIXED.pack(_VERSION, *fields, tree.generation, tree.floor, len(levels)) + levels + tree.tail.encoded
+
+
+def position_key(partition: TopicPartition) -> bytes:
+    return f"{partition[0]}:{partition[1]}".encode()
+
+
+def decode_position(topic: str, key: bytes, value: bytes) -> StoredPosition:
+    """Raises UnreadableMirrorState."""
+    try:
+        if value[:1] != bytes([_VERSION]):
+            raise ValueError("the mirror's position record has an unknown format version")
+        _, *fields, generation, floor, size = _FIXED.unpack_from(value)
+        levels, encoded = value[_FIXED.size : _FIXED.size + size], value[_FIXED.size + size :]
+        if len(levels) != size:
+            raise ValueError("the mirror's position record is too short")
+        runs = decode_runs(encoded)
+        source, target, length = runs[-1] if runs else (0, 0, 0)
+        tail = RunTail(encoded, len(runs), source + length, target + length)
+        position = CopyPosition._make([*fields[:-6], UnmatchedRecords(*fields[-6:-3]), UnmatchedRecords(*fields[-3:])])
+        return StoredPosition(position, RunTree(generation, floor, decode_levels(levels), tail), levels)
+    except (ValueError, struct.error) as error:
+        raise UnreadableMirrorState(topic, f"the record with key {key!r} is invalid: {error}") from error
+
+
+def decode_positions(stored: NewestValues) -> dict[TopicPartition, CopyPosition]:
+    positions = {}
+    for key, value in stored.values.items():
+        topic, _, number = key.rpartition(b":")
+        if not (topic.isascii() and number.isdigit() and len(number) <= 10):
+            raise UnreadableMirrorState(stored.topic, f"the record key {key[:300]!r} is not TOPIC:PARTITION")
+        positions[topic.decode(), int(number)] = decode_position(stored.topic, key, value).position
+    return positions
+
+
+def read_positions(
+    cluster: Cluster, name: str, deadline: Deadline, *, settled: bool = False
+) -> dict[TopicPartition, CopyPosition]:
+    """The committed positions. An open transaction is awaited for a second; with `settled`, which is for reading after
+    the mirror was fenced, until the deadline."""
+    stored = NewestValues(cluster, positions_topic(name))
+    stored.catch_up(deadline, None if settled else OPEN_TRANSACTION_PATIENCE_S)
+    return decode_positions(stored)
+
+
+class PositionLog:
+    """Makes the records that store positions; the caller writes them to partition 0 of the two topics.
+
+    In each transaction: `prepare`, write its records (mostly none) to the offsets topic, `position_records` with their
+    offsets, write those to the positions topic, and end with `committed` or `aborted`. After a commit with an unknown
+    outcome, load a new log. No record exceeds 64 KiB below ten million runs of a partition in one transaction.
+    """
+
+    def __init__(self, stored: Mapping[TopicPartition, StoredPosition] | None = None) -> None:
+        self._stored = dict(stored or {})
+        self._log_starts: dict[TopicPartition, int] = {}
+        self._pending: dict[TopicPartition, StoredPosition] = {}
+        self._chunks: dict[TopicPartition, list[NewChunk]] = {}
+
+    @classmethod
+    def load(cls, cluster: Cluster, name: str, partitions: Iterable[TopicPartition], deadline: Deadline) -> PositionLog:
+        """Call it after fencing. Waits for the transactions that are open in the positions topic."""
+        stored = NewestValues(cluster, positions_topic(name))
+        stored.catch_up(deadline, None)
+        keys = {partition: key for partition in partitions if (key := position_key(partition)) in stored.values}
+        return cls({place: decode_position(stored.topic, key, stored.values[key]) for place, key in keys.items()})
+
+    def position(self, partition: TopicPartition) -> CopyPosition | None:
+        """The committed position."""
+        stored = self._stored.get(partition)
+        return None if stored is None else stored.position
+
+    def note_log_start(self, partition: TopicPartition, target_offset: int) -> None:
+        """The target's log start, as in a produce response. The next update removes the chunks below that offset."""
+        self._log_starts[partition] = target_offset
+
+    def prepare(self, updates: Mapping[TopicPartition, tuple[CopyPosition, Sequence[OffsetRun]]]) -> list[NewRecord]:
+        """The records for the offsets topic. Each update has the new position and the runs copied since the committed
+        position, in order. A position from `PartitionStop.resumed` is committed by itself, without runs."""
+        self.aborted()
+        records: list[NewRecord] = []
+        timestamp_ms = now_ms()
+        for partition, (position, runs) in updates.items():
+            before = self._stored.get(partition)
+            tree, marks = _continued(before, position, runs)
+            log_start = self._log_starts.pop(partition, 0)
+            if tree.levels and tree.floor < log_start <= position.target_offset:
+                tree = tree.without_expired(log_start)
+            tree, chunks = tree.appended([*marks, *runs] if marks else runs)
+            is_same = before is not None and tree.levels is before.tree.levels
+            levels = before.encoded_levels if before and is_same else encode_levels(tree.levels)
+            self._pending[partition] = StoredPosition(position, tree, levels)
+            if chunks:
+                self._chunks[partition] = chunks
+                key = position_key(partition)
+                for level, number, value, *_ in chunks:
+                    records.append(NewRecord(b"%b:%d:%d" % (key, level, number), value, (), timestamp_ms))
+        return records
+
+    def position_records(self, chunk_offsets: Sequence[int]) -> list[NewRecord]:
+        """The records for the positions topic. `chunk_offsets`: the offset of each record of `prepare`, in order."""
+        assert len(chunk_offsets) == sum(map(len, self._chunks.values())), "each chunk needs its offset"
+        offsets = iter(chunk_offsets)
+        for partition, chunks in self._chunks.items():
+            position, tree, _ = self._pending[partition]
+            tree = tree.linked(zip(chunks, offsets, strict=False))
+            self._pending[partition] = StoredPosition(position, tree, encode_levels(tree.levels))
+        self._chunks = {}
+        timestamp_ms = now_ms()
+        return [
+            NewRecord(position_key(partition), stored.encode(), (), timestamp_ms)
+            for partition, stored in self._pending.items()
+        ]
+
+    def committed(self) -> None:
+        assert not self._chunks, "the position records were not made"
+        self._stored.update(self._pending)
+        self._pending = {}
+
+    def aborted(self) -> None:
+        self._pending, self._chunks = {}, {}
+
+
+def _continued(
+    before: StoredPosition | None, position: CopyPosition, runs: Sequence[OffsetRun]
+) -> tuple[RunTree, list[OffsetRun]]:
+    """The tree that takes the runs, and the run of length 0 that goes before them where a sequence of offsets begins.
+
+    Such a run at source offset 0 states that no earlier record of the source partition is on the target."""
+    source, target = runs[0][:2] if runs else (position.source_offset, position.target_offset)
+    whole = [OffsetRun(0, target, 0)]
+    if before is None:
+        return RunTree(floor=target), whole if target == 0 else []
+    old, tree, _ = before
+    if position.source_topic_id != old.source_topic_id or position.target_topic_id != old.target_topic_id:
+        return tree.emptied(target), whole
+    if source < old.source_offset or target < old.target_offset:
+        truncated = tree._replace(generation=tree.generation + 1, floor=min(tree.floor, target))
+        return truncated, [OffsetRun(source, target, 0)]
+    return tree, []

@@ -1,0 +1,53 @@
+"""Which topics of the source a mirror copies, as far as their names decide."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from fnmatch import fnmatchcase
+from typing import Final
+
+from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.names import HEARTBEATS_TOPIC, mirror_of_topic
+from logctl.tier.names import METADATA_TOPIC
+
+_BROKER_TOPICS: Final = ("__consumer_offsets", "__transaction_state", "__share_group_state", "__cluster_metadata")
+_MIRROR_MAKER_TOPIC: Final = re.compile(rf"(.*\.)?(mm2-.*\.internal|checkpoints\.internal|{HEARTBEATS_TOPIC})")
+_SERVICE_TOPIC: Final = re.compile(
+    r"__.*|_schemas|_logctl_.*|_confluent.*|_redpanda.*|(.*[-_.])?connect([-_.].*)?[-_.](config|offset|status)(s|es)?"
+)
+
+
+def matches(name: str, patterns: Iterable[str]) -> bool:
+    return any(fnmatchcase(name, pattern) for pattern in patterns)
+
+
+def is_requested(definition: MirrorDefinition, topic: str) -> bool:
+    """Whether the patterns select the topic. `skip_reason` may still leave the topic out."""
+    return matches(topic, definition.topics) and not matches(topic, definition.excluded_topics)
+
+
+def is_never_copied(topic: str) -> bool:
+    """The records of these topics hold offsets, producer ids or topic ids that are valid on one cluster only."""
+    return topic in (*_BROKER_TOPICS, METADATA_TOPIC) or mirror_of_topic(topic) is not None
+
+
+def skip_reason(definition: MirrorDefinition, topic: str) -> str | None:
+    """Why a requested topic is left out. The topic of a service is copied if the definition has its exact name."""
+    if is_never_copied(topic):
+        return "the topic is internal, and its records are valid on one cluster only"
+    if definition.has_prefix and f".{definition.target_alias}." in f".{topic}":
+        return (
+            f"the topic's name marks it as mirrored from the target cluster (alias {definition.target_alias}); "
+            "copying it back would be a loop"
+        )
+    if topic not in definition.topics:
+        if _MIRROR_MAKER_TOPIC.fullmatch(topic):
+            return "the topic holds a mirror's heartbeats, checkpoints or state; to copy it, name it with --topic"
+        if _SERVICE_TOPIC.fullmatch(topic):
+            return "the topic holds the state of a service, such as Kafka Connect; to copy it, name it with --topic"
+    return None
+
+
+def is_selected(definition: MirrorDefinition, topic: str) -> bool:
+    return is_requested(definition, topic) and skip_reason(definition, topic) is None

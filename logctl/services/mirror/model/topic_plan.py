@@ -1,0 +1,408 @@
+"""What must change on the target so that a mirror can copy its topics. Planning writes to neither cluster.
+
+A target topic with records that the mirror has not copied is never changed: the source's retention could delete
+those records. Nor is the copy of a source topic that was created again, until `mirror resume`. The target validates
+every change in advance, and a setting that it refuses is left out.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from functools import cached_property
+from typing import Any, Final
+
+from logctl.client.deadline import Deadline
+from logctl.client.names import is_pattern, legal
+from logctl.client.partition_offsets import edges
+from logctl.client.positions import TopicPartition
+from logctl.client.routing import Cluster, refusal
+from logctl.common.errors import AccessDenied, LogctlError
+from logctl.services.mirror.model import topic_stops
+from logctl.services.mirror.model.control import MirrorControl, read_control
+from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.positions import read_positions
+from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause
+from logctl.services.mirror.model.selection import is_never_copied, is_requested, is_selected, skip_reason
+from logctl.services.mirror.model.topic_records import RecreatedSource, StoredTopic, stored_topics
+from logctl.services.mirror.model.topic_requests import (
+    CreatedTopic,
+    TopicCreation,
+    change_settings,
+    create_topics,
+    read_settings,
+)
+from logctl.services.mirror.model.topic_settings import (
+    SettingsPlan,
+    TopicSettings,
+    deleting_changes,
+    harm_to_copies,
+    plan_settings,
+)
+from logctl.services.mirror.model.way_back import OppositeMirror, first_positions, opposite_mirrors
+from logctl.wire import errors
+from logctl.wire.primitives import ZERO_UUID
+
+_HAS_OTHER_RECORDS: Final = (
+    "the setting is left unchanged, because the target topic has records that the mirror did not write"
+)
+_AWAITS_RESUME: Final = (
+    "the source topic was deleted and created again; its settings are copied after `logctl mirror resume`"
+)
+_REFUSED_VALUE: Final = ("INVALID_CONFIG", "POLICY_VIOLATION", "INVALID_REQUEST")
+
+_Validation = Callable[[Mapping[str, Mapping[str, str]]], Mapping[str, LogctlError]]
+"""From settings by target topic to the target's refusals."""
+
+
+@dataclass
+class PlannedTopic:
+    """`target_id` is None for a topic to create; `target_settings` then has the target's defaults."""
+
+    source: str
+    target: str
+    source_id: bytes
+    partitions: int
+    replication_factor: int
+    source_settings: TopicSettings
+    target_id: bytes | None = None
+    target_partitions: int = 0
+    target_settings: TopicSettings = field(default_factory=lambda: TopicSettings({}))
+    settings: SettingsPlan = field(default_factory=lambda: SettingsPlan({}, {}, {}))
+    has_other_records: bool = False
+    recreated: RecreatedSource | None = None
+
+    @property
+    def is_new(self) -> bool:
+        return self.target_id is None
+
+    def creation(self, settings: Mapping[str, str]) -> TopicCreation:
+        return TopicCreation(self.target, self.partitions, self.replication_factor, settings)
+
+
+@dataclass
+class TopicsPlan:
+    """All keys are the source's names. A topic is in one of `topics`, `stops` and `skipped` (with the reason);
+    internal topics are in none.
+
+    `partitions` has the source's counts, also for stopped topics. `problems` stop no topic. `forgotten` topics have a
+    stored record, and exist on neither cluster. `is_outdated`: another client created or changed a target topic
+    meanwhile, so a new plan may not have that topic's stop."""
+
+    definition: MirrorDefinition
+    stored: Mapping[str, StoredTopic]
+    topics: dict[str, PlannedTopic] = field(default_factory=dict)
+    stops: dict[str, PartitionStop] = field(default_factory=dict)
+    skipped: dict[str, str] = field(default_factory=dict)
+    partitions: dict[str, int] = field(default_factory=dict)
+    problems: list[str] = field(default_factory=list)
+    forgotten: list[str] = field(default_factory=list)
+    opposite: list[OppositeMirror] = field(default_factory=list)
+    is_outdated: bool = False
+
+    def outlived_copies(self) -> set[str]:
+        """The target topics whose original was deleted, or was created again and awaits `mirror resume`."""
+        deleted = [name for name, stop in self.stops.items() if stop.cause is StopCause.SOURCE_DELETED]
+        recreated = [name for name, topic in self.topics.items() if topic.recreated is not None]
+        return set(map(self.definition.target_topic, (*deleted, *recreated)))
+
+    def stop(self, topic: str, stop: PartitionStop) -> None:
+        self.topics.pop(topic, None)
+        self.stops[topic] = stop
+
+    def stop_until_visible(self, topic: PlannedTopic) -> None:
+        """The target topic exists, but the target has not reported its partitions and settings."""
+        self.is_outdated = True
+        self.stop(topic.source, topic_stops.not_visible(topic.target))
+
+    def stop_for_refused_creation(self, topic: PlannedTopic, error: LogctlError) -> None:
+        if error.kafka_name == "TOPIC_ALREADY_EXISTS":  # the next plan checks the topic's records
+            self.stop_until_visible(topic)
+        else:
+            self.stop(topic.source, topic_stops.refused(error, "Create", topic.target))
+
+
+def plan_topics(
+    source: Cluster,
+    target: Cluster,
+    definition: MirrorDefinition,
+    deadline: Deadline,
+    control: MirrorControl | None = None,
+) -> TopicsPlan:
+    """`control` is read unless it is given. Raises the errors of a cluster that does not answer."""
+    control = control or read_control(target, definition.name, deadline)
+    return _TopicPlanner(source, target, definition, control, deadline).run()
+
+
+def held_back_settings(target: Cluster, definition: MirrorDefinition, deadline: Deadline) -> dict[str, dict[str, str]]:
+    """By target topic, the settings to apply at failover, as last read from the source. Needs no source."""
+    stored = stored_topics(read_control(target, definition.name, deadline))
+    wanted = {
+        definition.target_topic(topic): record
+        for topic, record in stored.items()
+        if record.held_back and is_selected(definition, topic)
+    }
+    present = {topic.name: topic.topic_id for topic in target.refresh(deadline, wanted).topics if topic.partitions}
+    return {name: dict(wanted[name].held_back) for name in sorted(present) if wanted[name].target_id == present[name]}
+
+
+class _TopicPlanner:
+    def __init__(
+        self, source: Cluster, target: Cluster, definition: MirrorDefinition, control: MirrorControl, deadline: Deadline
+    ) -> None:
+        self._source = source
+        self._target = target
+        self._definition = definition
+        self._control = control
+        self._deadline = deadline
+        self._plan = TopicsPlan(definition, stored_topics(control))
+
+    def run(self) -> TopicsPlan:
+        selected, missing = self._select()
+        self._read_source(selected)
+        self._read_target(missing)
+        self._mark_other_records()
+        self._plan_existing([topic for topic in self._plan.topics.values() if not topic.is_new])
+        self._plan_new([topic for topic in self._plan.topics.values() if topic.is_new])
+        return self._plan
+
+    @cached_property
+    def _positions(self) -> Mapping[TopicPartition, CopyPosition]:
+        first = first_positions(self._source, self._target, self._definition, self._deadline)
+        if self._control.definition is None:
+            return first
+        return {**first, **read_positions(self._target, self._definition.name, self._deadline)}
+
+    def _select(self) -> tuple[list[Any], list[str]]:
+        """The metadata of the source topics to copy, and the names of expected topics that do not exist."""
+        plan, definition = self._plan, self._definition
+        found = {topic.name: topic for topic in self._source.refresh(self._deadline, None).topics}
+        target_id = self._target.refresh(self._deadline).cluster_id
+        plan.opposite, plan.problems = opposite_mirrors(self._source, found, target_id, self._deadline)
+        expected = {*plan.stored, *(name for name in definition.topics if not is_pattern(name) and legal(name))}
+        if unlisted := sorted(name for name in expected - found.keys() if is_selected(definition, name)):
+            found.update((topic.name, topic) for topic in self._source.refresh(self._deadline, unlisted).topics)
+        copied_by = {
+            name: mirror.definition
+            for mirror in plan.opposite
+            if mirror.failed_over_ms is None or mirror.definition.has_prefix
+            for name in mirror.copies
+        }
+        selected, missing = [], []
+        for name in sorted(name for name in found if is_requested(definition, name)):
+            topic, other = found[name], copied_by.get(name)
+            if is_never_copied(name) and name not in definition.topics:
+                continue
+            if reason := skip_reason(definition, name):
+                plan.skipped[name] = reason
+            elif other is not None and (other.has_prefix or definition.has_prefix):
+                plan.skipped[name] = (
+                    f"mirror {other.name} copied the topic in the opposite direction; copying it back would loop"
+                )
+            elif topic.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
+                missing.append(name)
+            elif topic.error_code == errors.TOPIC_AUTHORIZATION_FAILED:
+                error = refusal(f"topic {name} on the source cluster", topic.error_code)
+                plan.stop(name, topic_stops.refused(error, "Read and DescribeConfigs", name, "source"))
+            elif topic.partitions:
+                plan.partitions[name] = len(topic.partitions)
+                if other is not None:
+                    plan.stop(name, topic_stops.loop(name, other.name))
+                elif not legal(definition.target_topic(name)):
+                    plan.stop(name, topic_stops.name_too_long(name, definition.target_topic(name)))
+                else:
+                    selected.append(topic)
+        self._report_skipped()
+        return selected, missing
+
+    def _report_skipped(self) -> None:
+        """Topics that were asked for by name, and copies with a prefix on which the applications now write."""
+        plan = self._plan
+        ended = [mirror for mirror in plan.opposite if mirror.failed_over_ms and mirror.definition.has_prefix]
+        made_by = {name: mirror.definition.name for mirror in ended for name in mirror.copies}
+        for name, reason in plan.skipped.items():
+            if name in made_by:
+                plan.problems.append(
+                    f"topic {name} is not copied: mirror {made_by[name]} created it with --prefix, and such a mirror "
+                    "cannot be reversed, so records written after its failover stay only on the cluster that has "
+                    f"{name}; leave the topic out with --exclude, or delete mirror {made_by[name]} on the cluster "
+                    f"that has {name} and then copy the whole topic without --prefix"
+                )
+            elif name in self._definition.topics:
+                plan.problems.append(f"topic {name} is not copied: {reason}")
+
+    def _read_source(self, selected: list[Any]) -> None:
+        settings = read_settings(self._source, [topic.name for topic in selected], self._deadline)
+        # Settings are read by name, so they may be those of a topic that was created again meanwhile.
+        latest = self._source.refresh(self._deadline, list(settings)).topics
+        ids = {topic.name: topic.topic_id for topic in latest if topic.partitions}
+        for topic in selected:
+            name, found = topic.name, settings.get(topic.name)
+            if isinstance(found, LogctlError):
+                self._plan.stop(name, topic_stops.refused(found, "DescribeConfigs", name, "source"))
+            elif found is not None:
+                replicas = min(len(partition.replica_nodes) for partition in topic.partitions)
+                topic_id = ids.get(name, topic.topic_id)
+                self._plan.topics[name] = PlannedTopic(
+                    name, self._definition.target_topic(name), topic_id, len(topic.partitions), replicas, found
+                )
+
+    def _read_target(self, missing: list[str]) -> None:
+        plan, target_name = self._plan, self._definition.target_topic
+        names = [target_name(name) for name in (*plan.topics, *(name for name in missing if name in plan.stored))]
+        found = {topic.name: topic for topic in self._target.refresh(self._deadline, names).topics}
+        for name in missing:
+            if name not in plan.stored:
+                plan.problems.append(f"topic {name} does not exist on the source cluster")
+            elif found[target_name(name)].error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
+                plan.forgotten.append(name)
+            else:
+                plan.partitions[name] = len(found[target_name(name)].partitions)
+                plan.stop(name, topic_stops.source_deleted(name, target_name(name)))
+        settings = read_settings(self._target, [name for name in names if found[name].partitions], self._deadline)
+        for topic in list(plan.topics.values()):
+            metadata, present = found[topic.target], settings.get(topic.target)
+            if isinstance(present, LogctlError):
+                plan.stop(topic.source, topic_stops.refused(present, "DescribeConfigs", topic.target))
+            elif present is not None:
+                topic.target_id, topic.target_partitions = metadata.topic_id, len(metadata.partitions)
+                topic.target_settings = present
+                topic.replication_factor = len(metadata.partitions[0].replica_nodes)
+            elif metadata.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
+                self._check_deleted(topic)
+            elif metadata.error_code == errors.TOPIC_AUTHORIZATION_FAILED:
+                error = refusal(f"topic {topic.target} on the target cluster", metadata.error_code)
+                rights = "Create, Write, Read, Alter and AlterConfigs"
+                plan.stop(topic.source, topic_stops.refused(error, rights, topic.target))
+            else:
+                plan.stop_until_visible(topic)
+
+    def _check_deleted(self, topic: PlannedTopic) -> None:
+        """A deleted copy is created again only if it had no records, or with the operator's acceptance."""
+        stored = self._plan.stored.get(topic.source)
+        if stored is None or stored.target_id is None:
+            return
+        partitions = [(topic.source, number) for number in range(topic.partitions)]
+        positions = [self._positions[partition] for partition in partitions if partition in self._positions]
+        if not any(position.target_offset and position.target_topic_id == stored.target_id for position in positions):
+            return
+        stop = topic_stops.target_deleted(topic.source, topic.target, topic.source_id, stored.target_id)
+        accepted = [self._control.acceptances.get(partition) for partition in partitions]
+        if not any(other and (other.cause, other.resumed) == (stop.cause, stop.resumed) for other in accepted):
+            self._plan.stop(topic.source, stop)
+
+    def _mark_other_records(self) -> None:
+        """A partition has other records if it is not empty and the mirror has no position in it."""
+        owned = {name: stored.target_id for name, stored in self._plan.stored.items()}
+        unknown = [topic for name, topic in self._plan.topics.items() if topic.target_id not in (None, owned.get(name))]
+        if not unknown:
+            return
+        found = edges(self._target, {topic.target: range(topic.target_partitions) for topic in unknown}, self._deadline)
+        for topic in unknown:
+            firsts, ends = dict(enumerate(found.first.of(topic.target))), dict(enumerate(found.end.of(topic.target)))
+            for number in range(topic.target_partitions):
+                if ends.get(number) is None or firsts.get(number) != ends[number]:
+                    position = self._positions.get((topic.source, number))
+                    topic.has_other_records |= position is None or position.target_topic_id != topic.target_id
+
+    def _plan_existing(self, topics: list[PlannedTopic]) -> None:
+        for topic in topics:
+            topic.settings = plan_settings(topic.source_settings, topic.target_settings, is_new=False)
+            if self._hold_if_recreated(topic) or not topic.has_other_records:
+                continue
+            topic.settings.left_out.update(dict.fromkeys(topic.settings.changes, _HAS_OTHER_RECORDS))
+            topic.settings.changes.clear()
+            if topic.target_partitions < topic.partitions:
+                stop = topic_stops.too_few_partitions(topic.target, topic.target_partitions, topic.partitions)
+                self._plan.stop(topic.source, stop)
+            elif harm := harm_to_copies(topic.source_settings.values, topic.target_settings.values):
+                self._plan.stop(topic.source, topic_stops.harmful_setting(topic.target, harm, _HAS_OTHER_RECORDS))
+        self._validate(
+            topics, lambda changes: change_settings(self._target, changes, self._deadline, validate_only=True)
+        )
+
+    def _hold_if_recreated(self, topic: PlannedTopic) -> bool:
+        """Leave the copy of an earlier source topic as it is, until the stops of all partitions are accepted."""
+        stored = self._plan.stored.get(topic.source)
+        if topic.source_id in (ZERO_UUID, stored and stored.source_id):
+            return False
+        partitions = [(topic.source, number) for number in range(min(topic.partitions, topic.target_partitions))]
+        copied = [partition for partition in partitions if partition in self._positions]
+        if not any(self._awaits_resume(topic, partition) for partition in copied):
+            return False
+        changes = topic.settings.changes
+        topic.recreated = RecreatedSource(topic.source_id, deleting_changes(topic.target_settings.values, changes))
+        topic.settings = SettingsPlan({}, {}, dict.fromkeys(changes, _AWAITS_RESUME))
+        if (count := copied[-1][1] + 1) < topic.partitions:
+            topic.partitions = count
+            self._plan.stops[topic.source] = topic_stops.partitions_await_resume(topic.source)
+        return True
+
+    def _awaits_resume(self, topic: PlannedTopic, partition: TopicPartition) -> bool:
+        position, accepted = self._positions[partition], self._control.acceptances.get(partition)
+        if position.source_topic_id in (ZERO_UUID, topic.source_id) or position.target_topic_id != topic.target_id:
+            return False
+        if accepted is None or accepted.resumed is None or accepted.cause is not StopCause.SOURCE_RECREATED:
+            return True
+        return accepted.resumed.source_topic_id != topic.source_id
+
+    def _plan_new(self, topics: list[PlannedTopic]) -> None:
+        """A validated creation without settings reports the target's defaults."""
+        factor = self._definition.replication_factor
+        probes = [TopicCreation(topic.target, topic.partitions, factor or -1, {}) for topic in topics]
+        results = create_topics(self._target, probes, self._deadline, validate_only=True)
+        by_target = {}
+        for topic in topics:
+            result = results[topic.target]
+            if isinstance(result, LogctlError):
+                self._plan.stop_for_refused_creation(topic, result)
+                continue
+            topic.replication_factor = factor or self._replication_factor(topic, result)
+            topic.target_settings = result.settings
+            if result.settings.values:  # otherwise the settings follow directly after the creation
+                topic.settings = plan_settings(topic.source_settings, result.settings, is_new=True)
+            by_target[topic.target] = topic
+
+        def validate(changes: Mapping[str, Mapping[str, str]]) -> dict[str, LogctlError]:
+            creations = [by_target[name].creation(settings) for name, settings in changes.items()]
+            found = create_topics(self._target, creations, self._deadline, validate_only=True)
+            return {name: result for name, result in found.items() if isinstance(result, LogctlError)}
+
+        self._validate(list(by_target.values()), validate)
+
+    def _replication_factor(self, topic: PlannedTopic, defaults: CreatedTopic) -> int:
+        """The source's, as far as the target has brokers; at least the target's default and min.insync.replicas."""
+        wanted = max(topic.replication_factor, int(defaults.settings.values.get("min.insync.replicas", 1)))
+        return max(defaults.replication_factor, min(wanted, len(self._target.brokers)))
+
+    def _validate(self, topics: list[PlannedTopic], validate: _Validation) -> None:
+        """Leave out the changes that the target refuses. Stop a topic whose copies would be harmed without them."""
+        failures = validate({topic.target: topic.settings.changes for topic in topics if topic.settings.changes})
+        failed = [topic for topic in topics if topic.target in failures]
+        for name in sorted({name for topic in failed for name in topic.settings.changes}):
+            concerned = {topic.target: topic.settings for topic in failed if name in topic.settings.changes}
+            single = {
+                target: {name: settings.changes[name]}
+                for target, settings in concerned.items()
+                if failures[target].kafka_name in _REFUSED_VALUE
+            }
+            refusals = {target: failures[target] for target in concerned.keys() - single.keys()}
+            for target, error in {**refusals, **validate(single)}.items():
+                del concerned[target].changes[name]
+                concerned[target].left_out[name] = f"the target cluster refused the setting: {error.kafka_message}"
+        for topic in failed:
+            if failures[topic.target].kafka_name == "TOPIC_ALREADY_EXISTS":
+                self._plan.stop_until_visible(topic)
+            else:
+                self._report_refusal(topic, failures[topic.target])
+
+    def _report_refusal(self, topic: PlannedTopic, error: LogctlError) -> None:
+        """A harmless value that the target does not accept is only left out, as an unknown setting is."""
+        harm = harm_to_copies(topic.source_settings.values, {**topic.target_settings.values, **topic.settings.changes})
+        stop = topic_stops.refused(error, "AlterConfigs", topic.target)
+        if harm and isinstance(error, AccessDenied):
+            self._plan.stop(topic.source, stop._replace(problem=f"{harm}; {stop.problem}"))
+        elif harm:
+            self._plan.stop(topic.source, topic_stops.harmful_setting(topic.target, harm, error.message))
+        elif error.kafka_name not in _REFUSED_VALUE:
+            self._plan.problems.append(f"{stop.problem}; {stop.advice}")

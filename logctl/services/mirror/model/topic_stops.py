@@ -1,0 +1,102 @@
+"""The stops that concern a whole topic, with their advice."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from logctl.common.errors import AccessDenied, LogctlError
+from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause
+
+_EXCLUDE: Final = "leave the topic out of the mirror with `logctl mirror run --exclude`"
+
+
+def refused(error: LogctlError, right: str, topic: str, side: str = "target") -> PartitionStop:
+    """A request failed. `right`: the operation that the request needs on the topic."""
+    if isinstance(error, AccessDenied):
+        advice = f"grant the mirror's user {right} on topic {topic} on the {side} cluster"
+        return PartitionStop(StopCause.NOT_AUTHORIZED, error.message, advice)
+    advice = f"fix the error of topic {topic} on the {side} cluster, or {_EXCLUDE}; the mirror retries automatically"
+    if error.kafka_name == "INVALID_REPLICATION_FACTOR":
+        advice = "start the missing brokers of the target cluster, or give the mirror a lower --replication-factor"
+    elif right == "Create":
+        advice = f"create topic {topic} on the target cluster yourself, or {_EXCLUDE}"
+    return PartitionStop(StopCause.TARGET_UNSUITABLE, error.message, advice)
+
+
+def acls_missing(error: LogctlError, target_topic: str) -> PartitionStop:
+    return PartitionStop(
+        StopCause.TARGET_UNSUITABLE,
+        f"topic {target_topic} is not copied until its ACLs are on the target cluster: {error.message}",
+        error.hint or "fix the error of the ACLs; the mirror retries automatically",
+    )
+
+
+def name_too_long(topic: str, target_topic: str) -> PartitionStop:
+    return PartitionStop(
+        StopCause.TARGET_UNSUITABLE,
+        f"with --prefix, topic {topic} would get a name of {len(target_topic)} characters on the target cluster; "
+        "Kafka's limit is 249",
+        f"{_EXCLUDE}, and copy it with a mirror that has a shorter --source-alias or no prefix",
+    )
+
+
+def loop(topic: str, mirror: str) -> PartitionStop:
+    return PartitionStop(
+        StopCause.TARGET_UNSUITABLE,
+        f"mirror {mirror} copies topic {topic} in the other direction, so copying it back would be a loop",
+        f"before copying topic {topic} back, end mirror {mirror}: run `logctl mirror failover {mirror}` on the cluster "
+        f"that {mirror} copies to; or {_EXCLUDE}",
+    )
+
+
+def harmful_setting(target_topic: str, harm: str, reason: str) -> PartitionStop:
+    return PartitionStop(
+        StopCause.TARGET_UNSUITABLE,
+        f"topic {target_topic} on the target cluster: {harm}; {reason}",
+        f"change the topic setting on the target cluster with `logctl topic alter {target_topic} --config NAME=VALUE`",
+    )
+
+
+def too_few_partitions(target_topic: str, present: int, needed: int) -> PartitionStop:
+    return PartitionStop(
+        StopCause.FOREIGN_RECORDS,
+        f"topic {target_topic} on the target cluster has records that the mirror did not write, and only {present} of "
+        f"the source topic's {needed} partitions",
+        f"delete topic {target_topic} on the target cluster, or run "
+        f"`logctl topic alter {target_topic} --partitions {needed}` there",
+    )
+
+
+def not_visible(target_topic: str) -> PartitionStop:
+    return PartitionStop(
+        StopCause.TARGET_UNSUITABLE,
+        f"the target cluster does not yet report topic {target_topic} with the source topic's partitions and settings",
+        "check the target cluster with `logctl cluster health`; the mirror retries automatically",
+    )
+
+
+def source_deleted(topic: str, target_topic: str) -> PartitionStop:
+    return PartitionStop(
+        StopCause.SOURCE_DELETED,
+        f"topic {topic} was deleted on the source cluster",
+        f"delete topic {target_topic} on the target cluster too, or keep it and run the mirror with --exclude {topic}",
+    )
+
+
+def partitions_await_resume(topic: str) -> PartitionStop:
+    return PartitionStop(
+        StopCause.SOURCE_RECREATED,
+        f"topic {topic} was created again on the source cluster with more partitions; the mirror adds the new "
+        "partitions on the target cluster only after you resume copying the existing partitions",
+        f"run `logctl mirror resume {topic}` to resume copying the topic",
+    )
+
+
+def target_deleted(topic: str, target_topic: str, source_id: bytes, deleted_id: bytes) -> PartitionStop:
+    """`resumed` only identifies the deleted topic: the new topic has no id yet."""
+    return PartitionStop(
+        StopCause.TARGET_RECREATED,
+        f"topic {target_topic} was deleted on the target cluster after the mirror had copied records to it",
+        f"run `logctl mirror resume {topic}` to create the topic and copy it again, or {_EXCLUDE}",
+        CopyPosition(source_id, deleted_id, 0, 0),
+    )

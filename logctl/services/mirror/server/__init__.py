@@ -1,0 +1,1 @@
+"""The mirror service: copies topics and group offsets from a source cluster to a target cluster."""

@@ -1,0 +1,45 @@
+"""What `mirror run` gives to an instance."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection
+from typing import NamedTuple, Protocol
+
+from logctl.client.connections import Client
+from logctl.client.deadline import Deadline
+from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.instance_status import MirrorProblem
+
+
+class MirrorSchemas(Protocol):
+    """The two schema registries. The command line supplies them, because services may not import `admin`."""
+
+    def check(self, deadline: Deadline) -> None:
+        """Raises UsageError unless each cluster has a registry of its own."""
+
+    def copy(self, definition: MirrorDefinition, topics: Collection[str], deadline: Deadline) -> list[MirrorProblem]:
+        """Copy the schemas of these source topics."""
+
+
+class MirrorSource(NamedTuple):
+    """`expected_cluster_id`: of the source's context."""
+
+    new_client: Callable[[], Client]
+    expected_cluster_id: str | None = None
+
+
+class MirrorTiming(NamedTuple):
+    session_timeout_s: float
+    topic_interval_s: float
+    group_interval_s: float
+    status_interval_s: float
+
+
+class MirrorSettings(NamedTuple):
+    """`requested` lacks the source's cluster id and `reverses`, which the start finds."""
+
+    requested: MirrorDefinition
+    source: MirrorSource
+    timing: MirrorTiming
+    rate_bytes_per_s: int | None
+    schemas: MirrorSchemas
