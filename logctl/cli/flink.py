@@ -47,7 +47,7 @@ def run_command(
       logctl flink run --detach --heap 4g -c parallelism.default=2
     """
     from logctl.cli.local.engine import flink_with_progress
-    from logctl.services.flink.supervisor import FlinkSetup, parse_flink_settings, run_flink
+    from logctl.services.sql.server.flink.supervisor import FlinkSetup, parse_flink_settings, run_flink
 
     if not re.fullmatch(r"[1-9][0-9]*[mMgG]", heap):
         raise UsageError(f"--heap {heap} is not a size", "give a JVM heap size such as 512m or 2g")

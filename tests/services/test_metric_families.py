@@ -14,8 +14,8 @@ from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, S
 from logctl.services.mirror.server.copier_types import CopiedProgress
 from logctl.services.mirror.server.metrics import lag_families
 from logctl.services.runtime.jvm_state import SupervisedJvm
-from logctl.services.sql.metrics import SqlMetrics
-from logctl.sql.status import QueryStatus
+from logctl.services.sql.model.status import QueryStatus
+from logctl.services.sql.server.metrics import SqlMetrics
 
 BEHIND = CopiedProgress(CopyPosition(b"source", b"target", 10, 10), source_end=15, oldest_timestamp_ms=7_500)
 

@@ -13,13 +13,13 @@ from uuid import UUID
 import pytest
 import yaml
 
-from logctl.admin.sql.result_values import unique_names, value_text
 from logctl.cli.shell import output
 from logctl.cli.shell.output import Format, Layout
 from logctl.cli.sql.result_output import result_writer
 from logctl.cli.sql.statement_runner import progress_line
 from logctl.common.errors import OperationFailed, UsageError
-from logctl.sql.continuous.plan import SqlColumn
+from logctl.services.sql.admin.result_values import unique_names, value_text
+from logctl.services.sql.model.continuous.plan import SqlColumn
 
 LONG = "12345678901234567890123456.780"
 COLUMNS = (SqlColumn("customer", "VARCHAR"), SqlColumn("total", "DECIMAL(38,3)"))

@@ -11,13 +11,13 @@ from support.command_runner import run_command
 from support.scripted_http import Request, Scripted, scripted_http
 
 from logctl.admin.contexts.session import ClusterTarget, Session, open_session
-from logctl.admin.sql.answer import SqlOptions
-from logctl.admin.sql.flink_gateway import FlinkSession
-from logctl.admin.sql.flink_inputs import flink_connection
-from logctl.admin.sql.flink_jobs import FlinkJob, ask, list_jobs
 from logctl.client.deadline import Deadline
 from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable, UsageError
 from logctl.security.http_json import JsonService
+from logctl.services.sql.admin.answer import SqlOptions
+from logctl.services.sql.admin.flink_gateway import FlinkSession
+from logctl.services.sql.admin.flink_inputs import flink_connection
+from logctl.services.sql.admin.flink_jobs import FlinkJob, ask, list_jobs
 
 Result = Callable[[int], tuple[int, Any]]
 LOGIN = ("security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN", "sasl.username=ann", "sasl.password=env:PASSWORD")

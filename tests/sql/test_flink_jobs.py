@@ -23,12 +23,12 @@ from support.service_metrics import assert_documented
 from support.sql_oracle import CASES, FIELDS, PARTITIONS, OracleEvent, declarations, random_events
 
 from logctl.admin.contexts.session import ClusterTarget, open_session
-from logctl.admin.sql.answer import SqlOptions
-from logctl.admin.sql.flink_inputs import topic_ranges
-from logctl.admin.sql.statements import prepare
 from logctl.client.chunk_reader import ChunkReader
 from logctl.client.deadline import Deadline
 from logctl.common.errors import OperationFailed
+from logctl.services.sql.admin.answer import SqlOptions
+from logctl.services.sql.admin.flink_inputs import topic_ranges
+from logctl.services.sql.admin.statements import prepare
 
 pytestmark = [pytest.mark.java, pytest.mark.timeout(900)]  # the first test also waits for a cold JVM
 

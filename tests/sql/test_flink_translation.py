@@ -12,19 +12,19 @@ import pytest
 
 from logctl.common.errors import UsageError
 from logctl.security.sasl import jaas
-from logctl.sql.continuous.plan import QueryPlan, SqlColumn, SqlRelation
-from logctl.sql.flink.connection import FlinkConnection
-from logctl.sql.flink.ksql_expressions import TRANSLATED_FUNCTIONS
-from logctl.sql.flink.queries import FlinkProgram, insert_program
-from logctl.sql.flink.questions import FlinkQuestion, QuestionInput
-from logctl.sql.flink.results import FlinkChangelog, parse_value
-from logctl.sql.flink.sources import TopicReading
-from logctl.sql.flink.spellings import FieldSpellings
-from logctl.sql.flink.syntax import flink_text, interval
-from logctl.sql.ksql.functions import FUNCTIONS
-from logctl.sql.ksql.parsing import parse_statement
-from logctl.sql.ksql.planning import plan_query
-from logctl.sql.ksql.relations import declared_relation
+from logctl.services.sql.model.continuous.plan import QueryPlan, SqlColumn, SqlRelation
+from logctl.services.sql.model.flink.connection import FlinkConnection
+from logctl.services.sql.model.flink.ksql_expressions import TRANSLATED_FUNCTIONS
+from logctl.services.sql.model.flink.queries import FlinkProgram, insert_program
+from logctl.services.sql.model.flink.questions import FlinkQuestion, QuestionInput
+from logctl.services.sql.model.flink.results import FlinkChangelog, parse_value
+from logctl.services.sql.model.flink.sources import TopicReading
+from logctl.services.sql.model.flink.spellings import FieldSpellings
+from logctl.services.sql.model.flink.syntax import flink_text, interval
+from logctl.services.sql.model.ksql.functions import FUNCTIONS
+from logctl.services.sql.model.ksql.parsing import parse_statement
+from logctl.services.sql.model.ksql.planning import plan_query
+from logctl.services.sql.model.ksql.relations import declared_relation
 
 CONNECTION = FlinkConnection("broker:9092")
 DECLARATIONS = [

@@ -13,10 +13,10 @@ from support.sql_records import chunk_of, decoded, encoded, relation_of
 
 from logctl.client.partitioner import partition_for
 from logctl.common.errors import UsageError
-from logctl.sql.database import open_database
-from logctl.sql.formats.decoding import RowDecoder, UnreadableRecords
-from logctl.sql.formats.encoding import RowEncoder, topic_partition
-from logctl.sql.formats.json_rewriting import DocumentRewriter
+from logctl.services.sql.model.database import open_database
+from logctl.services.sql.model.formats.decoding import RowDecoder, UnreadableRecords
+from logctl.services.sql.model.formats.encoding import RowEncoder, topic_partition
+from logctl.services.sql.model.formats.json_rewriting import DocumentRewriter
 
 
 @pytest.fixture(scope="module")

@@ -13,10 +13,10 @@ import pytest
 
 from logctl.admin.records.avro_codec import AvroCodec
 from logctl.admin.records.codec import without_branch_names, zigzag
-from logctl.admin.sql.avro_columns import flat_to_json, is_flat
-from logctl.admin.sql.avro_json import avro_to_json
-from logctl.admin.sql.schema_columns import SchemaTypes
 from logctl.schemas.formats import parse
+from logctl.services.sql.admin.avro_columns import flat_to_json, is_flat
+from logctl.services.sql.admin.avro_json import avro_to_json
+from logctl.services.sql.admin.schema_columns import SchemaTypes
 from logctl.wire.record_chunk import BinaryColumn
 
 HEADER = b"\0\0\0\0\1"

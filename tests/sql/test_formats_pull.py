@@ -14,11 +14,11 @@ from confluent_kafka.serialization import SerializationContext
 from support.registry import running_registry
 from support.sql_statements import SqlOperator
 
-from logctl.admin.sql.answer import SqlOptions
-from logctl.admin.sql.statements import prepare
 from logctl.client.partitioner import partition_for
 from logctl.common.errors import UsageError
 from logctl.embedded import Node
+from logctl.services.sql.admin.answer import SqlOptions
+from logctl.services.sql.admin.statements import prepare
 
 pytestmark = pytest.mark.integration
 

@@ -19,12 +19,12 @@ from support.sql_records import decoded, encoded, relation_of
 
 from logctl.admin.contexts.session import open_session
 from logctl.admin.contexts.target import ClusterTarget
-from logctl.admin.sql.registry_schemas import registry_schemas
 from logctl.common.errors import OperationFailed, Unreachable
 from logctl.schemas.formats import parse
-from logctl.sql.database import open_database
-from logctl.sql.formats.decoding import UnreadableRecords
-from logctl.sql.formats.encoding import RowEncoder
+from logctl.services.sql.admin.registry_schemas import registry_schemas
+from logctl.services.sql.model.database import open_database
+from logctl.services.sql.model.formats.decoding import UnreadableRecords
+from logctl.services.sql.model.formats.encoding import RowEncoder
 from logctl.wire.record_chunk import BinaryColumn
 
 pytestmark = pytest.mark.integration

@@ -16,9 +16,9 @@ import pytest
 from support.ksql import RELATIONS, plan
 
 from logctl.common.errors import UsageError
-from logctl.sql.database import open_database, quote_name
-from logctl.sql.ksql.functions import FUNCTIONS
-from logctl.sql.ksql.type_rules import decimal_digits
+from logctl.services.sql.model.database import open_database, quote_name
+from logctl.services.sql.model.ksql.functions import FUNCTIONS
+from logctl.services.sql.model.ksql.type_rules import decimal_digits
 
 ROW = (
     "'o1', 'Ann-Marie 42', 7, 12.50, 2.5, 9007199254740993, true, '2024-07-01 10:30:05.123', ['b', 'a', NULL, 'b'],"

@@ -10,10 +10,16 @@ import pytest
 from support.ksql import RELATIONS, declare, plan, sink_columns
 
 from logctl.common.errors import UsageError
-from logctl.sql.ksql.parsing import parse_statement
-from logctl.sql.ksql.planning import declared_relation, plan_query, values_query
-from logctl.sql.ksql.script import lexemes, split_statements
-from logctl.sql.ksql.statements import CreateAsSelect, CreateRelation, InsertSelect, InsertValues, PushQuery
+from logctl.services.sql.model.ksql.parsing import parse_statement
+from logctl.services.sql.model.ksql.planning import declared_relation, plan_query, values_query
+from logctl.services.sql.model.ksql.script import lexemes, split_statements
+from logctl.services.sql.model.ksql.statements import (
+    CreateAsSelect,
+    CreateRelation,
+    InsertSelect,
+    InsertValues,
+    PushQuery,
+)
 
 HOUR_MS = 3_600_000
 PAID = "payments p JOIN customers c ON c.id = p.method"

@@ -6,8 +6,8 @@ import random
 
 import pytest
 
-from logctl.sql.ksql.pull_text import pull_query_text
-from logctl.sql.ksql.script import is_complete, is_question, split_statements
+from logctl.services.sql.model.ksql.pull_text import pull_query_text
+from logctl.services.sql.model.ksql.script import is_complete, is_question, split_statements
 
 ENCLOSED_SEMICOLONS = ["'a;''b'", '"a;""b"', "`a;``b`", "$$a;b$$", "$x$ $$; $x$", r"E'a\';b'", "/* ; /* ; */ ; */ x"]
 

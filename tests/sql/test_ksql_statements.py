@@ -10,10 +10,10 @@ import pytest
 from support.ksql import RELATIONS, declare
 
 from logctl.common.errors import UsageError
-from logctl.sql.continuous.plan import SqlColumn, SqlRelation
-from logctl.sql.ksql import statements as s
-from logctl.sql.ksql.parsing import MAX_STATEMENT_CHARACTERS, parse_statement
-from logctl.sql.ksql.planning import values_query
+from logctl.services.sql.model.continuous.plan import SqlColumn, SqlRelation
+from logctl.services.sql.model.ksql import statements as s
+from logctl.services.sql.model.ksql.parsing import MAX_STATEMENT_CHARACTERS, parse_statement
+from logctl.services.sql.model.ksql.planning import values_query
 
 JSON = "KAFKA_TOPIC='t', VALUE_FORMAT='JSON'"
 AVRO = "KAFKA_TOPIC='t', VALUE_FORMAT='AVRO'"

@@ -15,12 +15,12 @@ from support.filled_topics import fill
 from support.registry import running_registry
 
 from logctl.admin.contexts.session import ClusterTarget, open_session
-from logctl.admin.sql.answer import SqlOptions
-from logctl.admin.sql.question import ask
 from logctl.common.errors import OperationFailed
 from logctl.embedded import Node
 from logctl.schemas.formats import parse
-from logctl.sql.continuous.plan import SqlColumn, SqlRelation
+from logctl.services.sql.admin.adhoc_query import ask
+from logctl.services.sql.admin.answer import SqlOptions
+from logctl.services.sql.model.continuous.plan import SqlColumn, SqlRelation
 
 pytestmark = pytest.mark.integration
 

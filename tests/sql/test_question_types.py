@@ -11,11 +11,11 @@ import numpy as np
 import pytest
 
 from logctl.common.errors import UsageError
-from logctl.sql.arrow import PulledStream
-from logctl.sql.database import open_database
-from logctl.sql.questions.field_sql import rows_with_long_numbers
-from logctl.sql.questions.topic_fields import MOST_FIELDS, TopicFields
-from logctl.sql.questions.topic_rows import TopicRows, rows_view
+from logctl.services.sql.model.adhoc.field_sql import rows_with_long_numbers
+from logctl.services.sql.model.adhoc.topic_fields import MOST_FIELDS, TopicFields
+from logctl.services.sql.model.adhoc.topic_rows import TopicRows, rows_view
+from logctl.services.sql.model.arrow import PulledStream
+from logctl.services.sql.model.database import open_database
 from logctl.wire.record_chunk import BinaryColumn, RecordChunk
 
 

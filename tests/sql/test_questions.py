@@ -19,10 +19,10 @@ from support.filled_topics import fill
 from support.registry import running_registry
 
 from logctl.admin.contexts.session import ClusterTarget, open_session
-from logctl.admin.sql.answer import SqlOptions
-from logctl.admin.sql.question import ask, columns_of
 from logctl.common.errors import Cancelled, OperationFailed, UsageError
 from logctl.embedded import Node
+from logctl.services.sql.admin.adhoc_query import ask, columns_of
+from logctl.services.sql.admin.answer import SqlOptions
 
 pytestmark = pytest.mark.integration
 

@@ -15,14 +15,14 @@ from support.engines import started
 from support.sql_oracle import START_MS, OracleEvent
 from support.sql_service import PATIENCE_S, SQL_NODE_SETTINGS, SqlServiceProcess, SqlTopics
 
-from logctl.admin.sql import push
-from logctl.admin.sql.definition_store import read_definitions
 from logctl.client.deadline import Deadline
-from logctl.services.sql import inputs
-from logctl.services.sql.chains import QueryChains
-from logctl.services.sql.inputs import StepLimits
-from logctl.services.sql.query_run import QueryRun
-from logctl.sql.database import DEFAULT_MEMORY_BYTES
+from logctl.services.sql.admin import push
+from logctl.services.sql.admin.definition_store import read_definitions
+from logctl.services.sql.model.database import DEFAULT_MEMORY_BYTES
+from logctl.services.sql.server import inputs
+from logctl.services.sql.server.chains import QueryChains
+from logctl.services.sql.server.inputs import StepLimits
+from logctl.services.sql.server.query_run import QueryRun
 
 pytestmark = [pytest.mark.integration, pytest.mark.timeout(400)]
 

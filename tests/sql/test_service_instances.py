@@ -14,8 +14,8 @@ from support.sql_oracle import CASES, START_MS, OracleEvent, random_events
 from support.sql_service import PATIENCE_S, SQL_NODE_SETTINGS, SqlServiceProcess, SqlTopics
 from support.waiting import wait_until
 
-from logctl.admin.sql.definition_store import update_definitions
 from logctl.client.deadline import Deadline
+from logctl.services.sql.admin.definition_store import update_definitions
 
 pytestmark = [pytest.mark.integration, pytest.mark.timeout(600)]
 

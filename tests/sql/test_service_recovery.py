@@ -22,13 +22,13 @@ from logctl.client.positions import ranges
 from logctl.client.transaction_errors import CommitUnknown, ProducerFenced
 from logctl.client.transactions import TransactionalProducer
 from logctl.common.errors import LogctlError
-from logctl.services.sql.chains import QueryChains
-from logctl.services.sql.commits import QueryCommitter
-from logctl.services.sql.inputs import StepLimits
-from logctl.services.sql.problems import QueryProblem, problem_of
-from logctl.services.sql.query_run import QueryRun
-from logctl.services.sql.state_folder import ResultOutbox
-from logctl.sql.database import DEFAULT_MEMORY_BYTES
+from logctl.services.sql.model.database import DEFAULT_MEMORY_BYTES
+from logctl.services.sql.server.chains import QueryChains
+from logctl.services.sql.server.commits import QueryCommitter
+from logctl.services.sql.server.inputs import StepLimits
+from logctl.services.sql.server.problems import QueryProblem, problem_of
+from logctl.services.sql.server.query_run import QueryRun
+from logctl.services.sql.server.state_folder import ResultOutbox
 
 pytestmark = [pytest.mark.integration, pytest.mark.timeout(400)]
 
@@ -263,7 +263,7 @@ def test_lost_offsets_are_restored_from_current_state_and_never_start_the_query_
 
 
 def test_an_idle_query_commits_its_offsets_again(case_of, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("logctl.services.sql.commits.RENEWAL_INTERVAL_S", 0.0)
+    monkeypatch.setattr("logctl.services.sql.server.commits.RENEWAL_INTERVAL_S", 0.0)
     case = case_of(COPY)
     with case.run() as run:
         case.reset_offsets()

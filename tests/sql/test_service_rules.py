@@ -9,8 +9,12 @@ import pytest
 from support.command_runner import run_command
 
 from logctl.admin.topics.service_topics import service_content
-from logctl.services.sql.chains import QueryChains
-from logctl.services.sql.checkpoint import (
+from logctl.services.sql.model.continuous.plan import SqlRelation
+from logctl.services.sql.model.continuous.replay import StateFingerprint
+from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition
+from logctl.services.sql.model.status import STATUS_TOPIC, QueryStatus, parse_status, status_record
+from logctl.services.sql.server.chains import QueryChains
+from logctl.services.sql.server.checkpoint import (
     CommittedOffset,
     NewerCheckpoint,
     PartitionProgress,
@@ -23,13 +27,9 @@ from logctl.services.sql.checkpoint import (
     recovery_for,
     shortened,
 )
-from logctl.services.sql.inputs import next_step_bytes
-from logctl.services.sql.state_folder import ResultOutbox
-from logctl.services.sql.tables import due_status
-from logctl.sql.continuous.plan import SqlRelation
-from logctl.sql.continuous.replay import StateFingerprint
-from logctl.sql.definitions import DEFINITIONS_TOPIC, QueryDefinition
-from logctl.sql.status import STATUS_TOPIC, QueryStatus, parse_status, status_record
+from logctl.services.sql.server.inputs import next_step_bytes
+from logctl.services.sql.server.state_folder import ResultOutbox
+from logctl.services.sql.server.tables import due_status
 from logctl.wire.records import NewRecord
 
 PARTITIONS = {("a", 0): PartitionProgress(7, 2, 4), ("a", 1): PartitionProgress(0, 0)}

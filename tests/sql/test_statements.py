@@ -17,16 +17,16 @@ from support.sql_statements import LARGE, ORDERS, TOTALS, SqlOperator, order
 from logctl.admin.catalogue.cluster import HEALTH
 from logctl.admin.changes.snapshot import Topic, Wants, observe
 from logctl.admin.runner import Answer, plan_change
-from logctl.admin.sql import definition_actions, definition_store, flink_jobs
-from logctl.admin.sql.answer import SqlOptions
-from logctl.admin.sql.definition_rules import DefinitionEdit, apply_edit
-from logctl.admin.sql.statements import prepare
 from logctl.client.election import GroupElection
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.embedded import Node
-from logctl.sql.continuous.plan import SqlRelation
-from logctl.sql.definitions import DEFINITIONS_TOPIC, plan_of
-from logctl.sql.status import ELECTION_GROUP
+from logctl.services.sql.admin import definition_actions, definition_store, flink_jobs
+from logctl.services.sql.admin.answer import SqlOptions
+from logctl.services.sql.admin.definition_rules import DefinitionEdit, apply_edit
+from logctl.services.sql.admin.statements import prepare
+from logctl.services.sql.model.continuous.plan import SqlRelation
+from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, plan_of
+from logctl.services.sql.model.status import ELECTION_GROUP
 
 pytestmark = pytest.mark.integration
 

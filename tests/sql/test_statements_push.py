@@ -9,11 +9,11 @@ import pytest
 from support.sql_statements import ORDERS, SqlOperator, order
 from support.waiting import wait_until
 
-from logctl.admin.sql import push
-from logctl.admin.sql.answer import SqlAnswer, SqlOptions
-from logctl.admin.sql.statements import prepare
 from logctl.common.errors import OperationFailed
 from logctl.embedded import Node
+from logctl.services.sql.admin import push
+from logctl.services.sql.admin.answer import SqlAnswer, SqlOptions
+from logctl.services.sql.admin.statements import prepare
 
 pytestmark = pytest.mark.integration
 

@@ -11,13 +11,13 @@ import pytest
 
 from logctl.admin.causes.evidence import Unexplained
 from logctl.admin.causes.queries import findings_of_queries, query_causes
-from logctl.admin.sql.definition_rules import DefinitionEdit, apply_edit, find_cycle
-from logctl.admin.sql.new_queries import new_query_id
-from logctl.admin.sql.query_reads import service_condition
 from logctl.common.errors import OperationFailed, StalePlan
-from logctl.sql.continuous.plan import SqlColumn, SqlRelation
-from logctl.sql.definitions import QueryDefinition, SqlDefinitions, query_record, relation_record
-from logctl.sql.status import QueryStatus
+from logctl.services.sql.admin.definition_rules import DefinitionEdit, apply_edit, find_cycle
+from logctl.services.sql.admin.new_queries import new_query_id
+from logctl.services.sql.admin.query_reads import service_condition
+from logctl.services.sql.model.continuous.plan import SqlColumn, SqlRelation
+from logctl.services.sql.model.definitions import QueryDefinition, SqlDefinitions, query_record, relation_record
+from logctl.services.sql.model.status import QueryStatus
 
 NOW_MS = 1_000_000
 

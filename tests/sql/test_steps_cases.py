@@ -8,10 +8,10 @@ from support.sql_oracle import OracleEvent
 from support.sql_steps import SteppedQuery, plan_of_text
 
 from logctl.common.errors import UsageError
-from logctl.sql.continuous import keyed_state
-from logctl.sql.continuous.pipeline import QueryPipeline
-from logctl.sql.continuous.plan import TimeWindow
-from logctl.sql.database import open_database
+from logctl.services.sql.model.continuous import keyed_state
+from logctl.services.sql.model.continuous.pipeline import QueryPipeline
+from logctl.services.sql.model.continuous.plan import TimeWindow
+from logctl.services.sql.model.database import open_database
 
 HOUR_MS = 3_600_000
 COUNTS = (

@@ -8,7 +8,7 @@ import pytest
 from support.sql_oracle import CASES, OracleEvent
 from support.sql_steps import SteppedQuery, plan_of_text
 
-from logctl.sql.continuous.pipeline import QueryPipeline
+from logctl.services.sql.model.continuous.pipeline import QueryPipeline
 
 KEYS = 5000
 

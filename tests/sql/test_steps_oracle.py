@@ -7,7 +7,7 @@ import pytest
 from support.sql_oracle import CASES, PARTITIONS, random_events
 from support.sql_steps import SteppedQuery, plan_of_text
 
-from logctl.sql.continuous import keyed_state
+from logctl.services.sql.model.continuous import keyed_state
 
 
 def start(name, tmp_path, **options):

@@ -24,11 +24,11 @@ from typing import NamedTuple
 
 import pytest
 
-from logctl.admin.sql.flink_gateway import FlinkSession
 from logctl.client.deadline import Deadline
 from logctl.common.errors import UsageError
 from logctl.local.jvm import flink_jars, jdk
 from logctl.security.http_json import JsonService
+from logctl.services.sql.admin.flink_gateway import FlinkSession
 
 QUICK_JVM = "-XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-UsePerfData"
 _START_S = 180.0

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from logctl.sql.ksql.parsing import parse_statement
-from logctl.sql.ksql.planning import declared_relation, plan_query
+from logctl.services.sql.model.ksql.parsing import parse_statement
+from logctl.services.sql.model.ksql.planning import declared_relation, plan_query
 
 _DECLARATIONS = (
     "STREAM orders (id STRING KEY, customer STRING, amount INT, price DECIMAL(6,2), weight DOUBLE, big BIGINT,"

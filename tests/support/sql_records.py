@@ -6,10 +6,10 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from logctl.sql.continuous.plan import SqlColumn, SqlRelation
-from logctl.sql.database import quote_name
-from logctl.sql.formats.decoding import RowDecoder
-from logctl.sql.formats.encoding import RowEncoder
+from logctl.services.sql.model.continuous.plan import SqlColumn, SqlRelation
+from logctl.services.sql.model.database import quote_name
+from logctl.services.sql.model.formats.decoding import RowDecoder
+from logctl.services.sql.model.formats.encoding import RowEncoder
 from logctl.wire.record_chunk import BinaryColumn, RecordChunk
 
 

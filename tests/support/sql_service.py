@@ -17,7 +17,6 @@ from support.registry_process import NODE_SETTINGS
 from support.sql_oracle import FIELDS, PARTITIONS, OracleEvent, declarations
 from support.waiting import wait_until
 
-from logctl.admin.sql.definition_store import read_definitions, read_statuses
 from logctl.client.connections import Client
 from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.deadline import Deadline
@@ -26,8 +25,9 @@ from logctl.client.positions import BEGINNING, END
 from logctl.client.producer import ProduceOptions
 from logctl.client.routing import Cluster
 from logctl.client.transactions import TransactionalProducer
-from logctl.sql.definitions import QueryDefinition
-from logctl.sql.status import QueryStatus
+from logctl.services.sql.admin.definition_store import read_definitions, read_statuses
+from logctl.services.sql.model.definitions import QueryDefinition
+from logctl.services.sql.model.status import QueryStatus
 from logctl.wire.records import NewRecord
 
 PATIENCE_S = 120.0

@@ -14,10 +14,10 @@ from support.command_runner import CommandResult, run_command
 
 from logctl.admin.contexts.session import Session, open_session
 from logctl.admin.contexts.target import ClusterTarget
-from logctl.admin.sql.definition_store import read_definitions
 from logctl.client.topic_table import create_table
-from logctl.sql.definitions import QueryDefinition, SqlDefinitions
-from logctl.sql.status import STATUS_TOPIC, QueryStatus, status_record
+from logctl.services.sql.admin.definition_store import read_definitions
+from logctl.services.sql.model.definitions import QueryDefinition, SqlDefinitions
+from logctl.services.sql.model.status import STATUS_TOPIC, QueryStatus, status_record
 
 ORDERS = "CREATE STREAM orders (customer VARCHAR, amount INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON')"
 TOTALS = "CREATE TABLE totals AS SELECT customer, SUM(amount) AS total FROM orders GROUP BY customer EMIT CHANGES"

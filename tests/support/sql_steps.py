@@ -9,11 +9,11 @@ from pathlib import Path
 import numpy as np
 from support.sql_oracle import OracleEvent, declarations
 
-from logctl.sql.continuous.pipeline import QueryPipeline, StepResult
-from logctl.sql.continuous.plan import QueryPlan
-from logctl.sql.database import open_database
-from logctl.sql.ksql.parsing import parse_statement
-from logctl.sql.ksql.planning import declared_relation, plan_query
+from logctl.services.sql.model.continuous.pipeline import QueryPipeline, StepResult
+from logctl.services.sql.model.continuous.plan import QueryPlan
+from logctl.services.sql.model.database import open_database
+from logctl.services.sql.model.ksql.parsing import parse_statement
+from logctl.services.sql.model.ksql.planning import declared_relation, plan_query
 from logctl.wire.record_chunk import BinaryColumn, RecordChunk
 
 

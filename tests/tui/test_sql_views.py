@@ -10,7 +10,7 @@ from support.dashboard import dashboard
 from support.node import running_node
 from textual import events
 
-from logctl.tui.sql import question_run
+from logctl.tui.sql import adhoc_run as question_run
 
 pytestmark = pytest.mark.integration
 

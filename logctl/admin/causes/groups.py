@@ -12,7 +12,7 @@ from logctl.admin.groups.lag_verdict import PATIENCE_S
 from logctl.admin.listings.cells import counted
 from logctl.admin.listings.units import duration_text, rate_count_text, size_text
 from logctl.admin.wording import listed
-from logctl.sql.status import query_of_group
+from logctl.services.sql.model.status import query_of_group
 
 if TYPE_CHECKING:
     from logctl.admin.groups.lag import PartitionLag

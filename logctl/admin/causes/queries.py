@@ -14,11 +14,11 @@ from logctl.admin.wording import NEEDS_RIGHT
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError
-from logctl.sql.definitions import DEFINITIONS_TOPIC, QueryDefinition
-from logctl.sql.status import STALE_AFTER_MS, WATERMARK_AHEAD
+from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition
+from logctl.services.sql.model.status import STALE_AFTER_MS, WATERMARK_AHEAD
 
 if TYPE_CHECKING:
-    from logctl.admin.sql.query_reads import QueryCondition
+    from logctl.services.sql.admin.query_reads import QueryCondition
 
 SQL_CHECK: Final = "sql"
 _QUERY: Final = "query "
@@ -29,9 +29,9 @@ _QUERIES_SHOWN: Final = 10
 
 def query_findings(cluster: Cluster, deadline: Deadline, *, is_named: bool) -> list[HealthFinding] | None:
     """None: the user may not read the definitions, and has not asked for this check by name."""
-    from logctl.admin.sql.definition_rules import unreadable_hint
-    from logctl.admin.sql.definition_store import read_definitions
-    from logctl.admin.sql.query_reads import query_conditions
+    from logctl.services.sql.admin.definition_rules import unreadable_hint
+    from logctl.services.sql.admin.definition_store import read_definitions
+    from logctl.services.sql.admin.query_reads import query_conditions
 
     try:
         definitions = read_definitions(cluster, deadline)

@@ -29,7 +29,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, UsageError
 from logctl.services.mirror.model.names import mirror_names
-from logctl.sql.definitions import DEFINITIONS_TOPIC
+from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC
 
 if TYPE_CHECKING:
     from logctl.admin.connectors.status import Connector

@@ -233,11 +233,11 @@ MODULES: Final = {
     "schema-import": "logctl.admin.schemas.import_run",
     "subject": "logctl.admin.schemas.delete",
     "registry": "logctl.admin.schemas.settings",
-    "definition": "logctl.admin.sql.definition_actions",
+    "definition": "logctl.services.sql.admin.definition_actions",
     "mirror": "logctl.services.mirror.admin.actions",
     "restore": "logctl.admin.tier.restore_run",
     "repair": "logctl.admin.tier.repair",
-    "rows": "logctl.admin.sql.insert_values",
+    "rows": "logctl.services.sql.admin.insert_values",
     "vote": "logctl.admin.remote.votes",
     "certificate": "logctl.admin.remote.renewal",
 }

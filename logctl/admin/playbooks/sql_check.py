@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.playbooks.expressions import Expression, Template, shown
 from logctl.common.errors import Cancelled, OperationFailed, UsageError
-from logctl.sql.ksql.script import is_question, lexemes, split_statements
+from logctl.services.sql.model.ksql.script import is_question, lexemes, split_statements
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -90,9 +90,9 @@ def _literal(value: Any) -> str:
 def question_rows(session: Session, text: str) -> list[dict[str, Any]]:
     """The whole result, with the context's masks. An unreadable record is a failure: no condition is judged on a part
     of the records."""
-    from logctl.admin.sql.answer import SqlAnswer, SqlOptions
-    from logctl.admin.sql.result_values import row_document, unique_names
-    from logctl.admin.sql.statements import prepare
+    from logctl.services.sql.admin.answer import SqlAnswer, SqlOptions
+    from logctl.services.sql.admin.result_values import row_document, unique_names
+    from logctl.services.sql.admin.statements import prepare
 
     rows: list[tuple[Any, ...]] = []
     answer = prepare(session, text, SqlOptions(strict=True, cancelled=session.deadline.cancellation))

@@ -178,7 +178,7 @@ class DemoFeatures:
             self._commands.run(f"record produce {topic.name} --encode --key-separator |", lines)
 
     def _sql(self) -> None:
-        from logctl.sql.packages import require_sql_packages
+        from logctl.services.sql.model.packages import require_sql_packages
 
         require_sql_packages()
         self._commands.serve("sql run")

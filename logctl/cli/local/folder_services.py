@@ -122,7 +122,7 @@ def _prepare(wanted: Wanted) -> None:
 
         jars_of(KAFKA_VERSION)
     if "sql" in wanted:
-        from logctl.sql.packages import require_sql_packages
+        from logctl.services.sql.model.packages import require_sql_packages
 
         require_sql_packages()
     if "flink" in wanted:
@@ -183,9 +183,9 @@ def _cluster_options(folder: Path, kind: str, wait_s: float, *, is_running: bool
         return [*options, "--command-config", str(admin_properties(folder))]
     from logctl.admin.contexts.session import ClusterTarget, open_session
     from logctl.admin.runner import Origin, plan_change
-    from logctl.admin.sql.service_login import ServiceLogin
     from logctl.cli.shell.change import carry_out
     from logctl.cli.shell.change_flags import ChangeFlags
+    from logctl.services.sql.admin.service_login import ServiceLogin
 
     login = ServiceLogin.of(folder)
     with open_session(ClusterTarget(options[1], command_config=str(admin_properties(folder))), wait_s) as session:

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise
 from typing import Final, NamedTuple, Protocol
 
-from logctl.sql.ksql.script import Lexeme, is_question, lexemes
+from logctl.services.sql.model.ksql.script import Lexeme, is_question, lexemes
 
 _STARTS: Final = (
     "SELECT", "WITH", "FROM", "SUMMARIZE", "CREATE", "INSERT", "SHOW", "DESCRIBE", "DROP", "TERMINATE", "PAUSE",

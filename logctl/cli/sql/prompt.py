@@ -19,7 +19,7 @@ from logctl.cli.shell import output
 from logctl.cli.sql.completion import SqlNames, completions
 from logctl.cli.sql.history import PrivateHistory
 from logctl.common.errors import LogctlError
-from logctl.sql.ksql.script import is_complete
+from logctl.services.sql.model.ksql.script import is_complete
 
 _EXIT_WORDS: Final = ("exit", "quit", "\\q")
 _HELP_WORDS: Final = ("help", "?", "\\?")

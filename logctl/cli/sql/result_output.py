@@ -10,7 +10,11 @@ from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.listings.columns import Column
 from logctl.admin.listings.text import neutral, neutral_json
-from logctl.admin.sql.result_values import (
+from logctl.cli.shell import output
+from logctl.cli.shell.output import Format, Layout
+from logctl.common.errors import LogctlError, UsageError
+from logctl.common.files.spreadsheets import marked
+from logctl.services.sql.admin.result_values import (
     document_value,
     is_number_type,
     json_text,
@@ -19,13 +23,9 @@ from logctl.admin.sql.result_values import (
     unique_names,
     value_text,
 )
-from logctl.cli.shell import output
-from logctl.cli.shell.output import Format, Layout
-from logctl.common.errors import LogctlError, UsageError
-from logctl.common.files.spreadsheets import marked
 
 if TYPE_CHECKING:
-    from logctl.sql.continuous.plan import SqlColumn
+    from logctl.services.sql.model.continuous.plan import SqlColumn
 
 Rows = Sequence[Sequence[Any]]
 

@@ -16,7 +16,7 @@ from logctl.common.errors import Declined, UsageError
 
 if TYPE_CHECKING:
     from logctl.services.runtime.process import Service, ServiceMain
-    from logctl.sql.schemas import SqlSchemas
+    from logctl.services.sql.model.schemas import SqlSchemas
 
 _MAX_SESSION_TIMEOUT_S: Final = 1800
 _MIN_MEMORY_BYTES: Final = 64 << 20
@@ -71,7 +71,7 @@ def run_command(
     from logctl.admin.contexts.service_kinds import REGISTRY
     from logctl.admin.contexts.services import service_settings
     from logctl.common import folders
-    from logctl.sql.packages import require_sql_packages
+    from logctl.services.sql.model.packages import require_sql_packages
 
     require_sql_packages()
     memory_bytes = size_bytes(memory)
@@ -87,9 +87,9 @@ def run_command(
     service_settings(REGISTRY, call.target, call.approach)  # refuses an invalid URL
 
     def main(service: Service) -> None:
-        from logctl.services.sql.inputs import StepLimits
-        from logctl.services.sql.supervisor import SqlServiceSettings, serve
-        from logctl.services.sql.worker import QuerySettings
+        from logctl.services.sql.server.inputs import StepLimits
+        from logctl.services.sql.server.supervisor import SqlServiceSettings, serve
+        from logctl.services.sql.server.worker import QuerySettings
 
         queries = QuerySettings(lambda: _schemas(call), int(memory_bytes), StepLimits(idle_s=idle_s))
         serve(service, SqlServiceSettings(folder, session_timeout_s, queries))
@@ -111,7 +111,7 @@ def _refuse_masks(call: ServiceCall) -> None:
 @contextmanager
 def _schemas(call: ServiceCall) -> Iterator[SqlSchemas]:
     from logctl.admin.contexts.session import session_with
-    from logctl.admin.sql.registry_schemas import registry_schemas
+    from logctl.services.sql.admin.registry_schemas import registry_schemas
 
     with session_with(call.approach, call.target, _REGISTRY_TIMEOUT_S) as session:
         yield registry_schemas(session)

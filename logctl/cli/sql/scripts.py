@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 from logctl.common.errors import LogctlError, UsageError
 from logctl.common.files.text import STDIN, read_text, source_name
-from logctl.sql.ksql.script import split_statements
+from logctl.services.sql.model.ksql.script import split_statements
 
 SCRIPT_MAX_BYTES: Final = 4 << 20
 

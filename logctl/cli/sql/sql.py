@@ -17,7 +17,7 @@ from logctl.common.errors import UsageError
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from logctl.admin.sql.answer import SqlOptions
+    from logctl.services.sql.admin.answer import SqlOptions
 
 _MEMORY_BYTES_RANGE: Final = range(64 << 20, (1 << 50) + 1)
 
@@ -105,10 +105,10 @@ def sql_command(
       logctl sql -f views.sql
       logctl sql
     """
-    from logctl.admin.sql.answer import SqlOptions
     from logctl.cli.sql.scripts import read_statements
     from logctl.cli.sql.statement_runner import statement_runner
-    from logctl.sql.packages import require_sql_packages
+    from logctl.services.sql.admin.answer import SqlOptions
+    from logctl.services.sql.model.packages import require_sql_packages
 
     options = SqlOptions(
         strict=strict,

@@ -10,8 +10,6 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.admin.contexts.session import Session, session_with
 from logctl.admin.listings.cells import counted
-from logctl.admin.sql.answer import SqlAnswer, SqlOptions
-from logctl.admin.sql.statements import prepare
 from logctl.cli.shell import output
 from logctl.cli.shell.command import StatementOptions
 from logctl.cli.shell.exits import Exit
@@ -21,11 +19,13 @@ from logctl.cli.shell.signals import termination_as_interrupt
 from logctl.cli.sql.result_output import result_writer
 from logctl.cli.sql.scripts import ScriptStatement
 from logctl.common.errors import Cancelled, LogctlError, UsageError
-from logctl.sql.ksql.script import is_question
+from logctl.services.sql.admin.answer import SqlAnswer, SqlOptions
+from logctl.services.sql.admin.statements import prepare
+from logctl.services.sql.model.ksql.script import is_question
 
 if TYPE_CHECKING:
-    from logctl.admin.sql.create import CreateStatement
-    from logctl.sql.ksql.statements import SqlStatement
+    from logctl.services.sql.admin.create import CreateStatement
+    from logctl.services.sql.model.ksql.statements import SqlStatement
 
 _BAR_CELLS: Final = 20
 
@@ -51,7 +51,12 @@ class StatementRunner:
         parsed = [_parsed(statement) for statement in statements]
         if all(meaning is None for meaning in parsed):  # questions start sooner without KSQL's modules
             return max(map(self._run_named, statements), default=Exit.DONE)
-        from logctl.sql.ksql.statements import CreateAsSelect, CreateRelation, InsertSelect, SetOffsetReset
+        from logctl.services.sql.model.ksql.statements import (
+            CreateAsSelect,
+            CreateRelation,
+            InsertSelect,
+            SetOffsetReset,
+        )
 
         codes: list[int] = []
         creations: list[CreateStatement] = []
@@ -60,7 +65,7 @@ class StatementRunner:
                 chosen = self._flag_from_beginning if meaning.from_beginning is None else meaning.from_beginning
                 self._options = self._options._replace(from_beginning=chosen)
             elif isinstance(meaning, CreateRelation | CreateAsSelect | InsertSelect):
-                from logctl.admin.sql.create import CreateStatement
+                from logctl.services.sql.admin.create import CreateStatement
 
                 creations.append(CreateStatement(statement.text, meaning, self._options, statement.place))
             else:
@@ -79,8 +84,8 @@ class StatementRunner:
         """Consecutive definitions are one change, so that a preview can use the streams and tables before it."""
         if not creations:
             return Exit.DONE
-        from logctl.admin.sql.create import CreateDefinitions
         from logctl.cli.shell.change import change
+        from logctl.services.sql.admin.create import CreateDefinitions
 
         with self._new_session() as session:
             return change(session, CreateDefinitions(tuple(creations)), self._common.flags)
@@ -156,7 +161,7 @@ def _parsed(statement: ScriptStatement) -> SqlStatement | None:
     """None for a question, which DuckDB parses."""
     if is_question(statement.text):
         return None
-    from logctl.sql.ksql.parsing import parse_statement
+    from logctl.services.sql.model.ksql.parsing import parse_statement
 
     with statement.named_in_errors():
         return parse_statement(statement.text)

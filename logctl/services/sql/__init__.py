@@ -1,1 +1,1 @@
-"""The SQL service: runs the continuous queries of a cluster, and writes their results exactly once."""
+"""SQL over topics: ad-hoc, pull, push and continuous queries, on DuckDB or on Apache Flink."""

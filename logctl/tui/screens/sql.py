@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from textual.widget import Widget
 
     from logctl.tui.app import DashboardApp
-    from logctl.tui.sql.question_run import QuestionRun
+    from logctl.tui.sql.adhoc_run import QuestionRun
     from logctl.tui.sql.result_pane import SqlResultPane
 
 _LAST_RUN: Final = "last SQL question"
@@ -65,7 +65,7 @@ def _ask_again(dashboard: Dashboard, items: Sequence[Item]) -> None:
 
 def _copy(dashboard: Dashboard, items: Sequence[Item]) -> None:
     from logctl.admin.listings.text import neutral_json
-    from logctl.admin.sql.result_values import json_text, row_document
+    from logctl.services.sql.admin.result_values import json_text, row_document
 
     run = _last_run(dashboard)
     lines = [neutral_json(json_text(row_document(run.names, run.types, item["values"]))) for item in items]
@@ -105,8 +105,8 @@ class SqlView(ResourceView):
     def submit(self, app: DashboardApp, text: str) -> None:
         """Answer a statement that reads; open the preview of a statement that writes. Raises LogctlError."""
         from logctl.admin.changes.registry import find
-        from logctl.admin.sql.statement_kinds import single_statement, writes
-        from logctl.tui.sql.question_run import QuestionRun
+        from logctl.services.sql.admin.statement_kinds import single_statement, writes
+        from logctl.tui.sql.adhoc_run import QuestionRun
 
         self.draft = text
         if app.cluster is None or self._pane is None:

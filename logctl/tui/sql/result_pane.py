@@ -9,7 +9,7 @@ from textual.containers import Vertical
 from textual.message import Message
 
 from logctl.common.errors import LogctlError
-from logctl.tui.sql.question_run import QuestionRun
+from logctl.tui.sql.adhoc_run import QuestionRun
 from logctl.tui.widgets.table import ItemTable
 
 if TYPE_CHECKING:

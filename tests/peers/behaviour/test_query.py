@@ -8,7 +8,7 @@ from support.command_runner import CommandResult
 from support.engine_matrix import APACHE, OURS, ReferenceClients, only
 from support.eventually import settles
 
-from logctl.sql.definitions import DEFINITIONS_TOPIC
+from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC
 
 Logctl = Callable[..., CommandResult]
 

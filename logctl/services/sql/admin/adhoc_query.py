@@ -1,0 +1,240 @@
+"""Answers a question: a SELECT in DuckDB's SQL over topics, declared streams and tables, and named files.
+
+Theory of operation. Each name in FROM becomes a view over a stream of typed rows, which is fetched while DuckDB runs.
+The result goes into a table, which spills to disk, and is handed out only when it is complete. So an attempt can be
+repeated without a trace: that happens when a record does not fit the columns that the sample gave. All attempts read
+up to the same end offsets.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, closing
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import TYPE_CHECKING, Final
+
+import duckdb
+
+from logctl.client.chunk_reader import OffsetsGone
+from logctl.common.errors import OperationFailed, UsageError
+from logctl.services.sql.admin.adhoc_reads import QuestionReads
+from logctl.services.sql.admin.answer import SqlAnswer, SqlOptions, SqlRow
+from logctl.services.sql.admin.topic_source import ColumnsChanged, QuestionSource, TopicSource
+from logctl.services.sql.model.adhoc.failures import names_unknown_column, question_failure
+from logctl.services.sql.model.adhoc.pushdown import ReadBounds
+from logctl.services.sql.model.adhoc.streamed_query import run_streamed
+from logctl.services.sql.model.adhoc.syntax import QuestionSyntax, TableReference
+from logctl.services.sql.model.adhoc.topic_fields import RECORD_COLUMNS, TopicFields
+from logctl.services.sql.model.continuous.plan import SqlColumn, SqlRelation
+from logctl.services.sql.model.database import open_database, quote_name, quote_text
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+
+DeclaredRelations = Callable[[str], SqlRelation | None]
+
+_RESULT: Final = quote_name("the result")
+_BATCH_ROWS: Final = 2048
+_THREAD_BYTES: Final = 128 << 20
+"""Of the memory limit, for each of DuckDB's threads: with less, sorts and joins fail instead of spilling."""
+_MOST_DELETIONS: Final = 3
+_PYTHON_TYPES: Final = {
+    "TIMESTAMP WITH TIME ZONE": "TIMESTAMP",
+    "TIMESTAMPTZ_NS": "VARCHAR",
+    "TIMESTAMP_NS": "VARCHAR",
+    "TIME_NS": "VARCHAR",
+    "INTERVAL": "VARCHAR",
+}
+"""Python's types have no months and no nanoseconds, and DuckDB needs another package for time zones."""
+_PARQUET_TYPES: Final = {"HUGEINT": "DECIMAL(38,0)", "UHUGEINT": "DECIMAL(38,0)", "INTERVAL": "VARCHAR"}
+"""DuckDB would write these integers as doubles. Parquet's intervals have no microseconds and no sign."""
+
+
+def ask(session: Session, text: str, options: SqlOptions, declared: DeclaredRelations = lambda name: None) -> SqlAnswer:
+    """Returns when the topics have been read. `declared` gets each name in FROM as it was written.
+
+    Raises UsageError for a mistake in the question, OperationFailed, Cancelled, and the errors of the cluster."""
+    with ExitStack() as resources:
+        reads = QuestionReads(session, options)
+        partial_file = _partial_file(options.parquet_file, resources)
+        database = _open(options, partial_file, resources)
+        sources: dict[int, QuestionSource] = {}
+        try:
+            syntax = QuestionSyntax(database, text)
+            sources = _sources(reads, database, syntax, declared)
+            _compute(reads, database, syntax, sources)
+            notices = [*reads.notices, *_notices(sources)]
+            if partial_file is not None:
+                notices.append(_write_parquet(reads, database, partial_file))
+                return SqlAnswer(_columns(database, f"FROM {_RESULT}"), (), notices)
+            columns = _columns(database, _result_select(database, _PYTHON_TYPES))
+        except duckdb.Error as error:
+            is_unknown = names_unknown_column(error)
+            hints = [source.column_list() for source in sources.values()] if is_unknown else _notices(sources)
+            raise question_failure(error, list(dict.fromkeys(hints))) from None
+        return SqlAnswer(columns, _batches(database), notices, on_close=resources.pop_all().close)
+
+
+def columns_of(session: Session, topic: str, options: SqlOptions) -> tuple[SqlColumn, ...]:
+    """The fields that a sample of the topic shows, and the columns that every topic has."""
+    with ExitStack() as resources:
+        reads = QuestionReads(session, options)
+        fields = TopicFields(reads.find_topic(topic), (), needs_all=False)
+        source = TopicSource(reads, _open(options, None, resources), TableReference(topic, "", 0), fields)
+        source.sample(reads.spans(fields.topic, ReadBounds()))
+    inferred = [SqlColumn(column.name, column.type) for column in fields.all_columns()]
+    return (*inferred, *(SqlColumn(name, column_type) for name, column_type in RECORD_COLUMNS.items()))
+
+
+def _open(options: SqlOptions, partial_file: Path | None, resources: ExitStack) -> duckdb.DuckDBPyConnection:
+    try:
+        folder = resources.enter_context(TemporaryDirectory(prefix="logctl-sql-"))
+    except OSError as error:
+        message = f"cannot create a temporary folder for the query: {error}"
+        raise OperationFailed(message, "set TMPDIR to a writable folder") from None
+    database = open_database(
+        Path(folder),
+        memory_bytes=options.memory_bytes,
+        allowed_paths=[*options.allowed_files, *([] if partial_file is None else [str(partial_file)])],
+        threads=max(1, min(os.cpu_count() or 1, options.memory_bytes // _THREAD_BYTES)),
+    )
+    return resources.enter_context(database)
+
+
+def _sources(
+    reads: QuestionReads, database: duckdb.DuckDBPyConnection, syntax: QuestionSyntax, declared: DeclaredRelations
+) -> dict[int, QuestionSource]:
+    """By `TableReference.start`. Files are left to DuckDB."""
+    sources: dict[int, QuestionSource] = {}
+    fields: dict[str, TopicFields] = {}
+    for table in syntax.tables:
+        if syntax.is_string(table) and not table.function:
+            if not {table.name, os.path.abspath(table.name)} & set(reads.options.allowed_files):
+                raise UsageError(
+                    f"a query may read only files given with --allow-file, and {table.name!r} was not given",
+                    "to query a file, name it with --allow-file; to query a topic, write its name in double quotes",
+                )
+            continue
+        if not table.function and (relation := declared(table.name)) is not None:
+            from logctl.services.sql.admin.declared_source import DeclaredSource
+
+            sources[table.start] = DeclaredSource(reads, database.cursor(), table, relation, syntax)
+            continue
+        topic = reads.find_topic(table.name)
+        shared = fields.setdefault(topic, TopicFields(topic, syntax.names, syntax.needs_all_columns))
+        sources[table.start] = TopicSource(reads, database.cursor(), table, shared)
+    return sources
+
+
+def _compute(
+    reads: QuestionReads,
+    database: duckdb.DuckDBPyConnection,
+    syntax: QuestionSyntax,
+    sources: dict[int, QuestionSource],
+) -> None:
+    """Fill the result table. Each repetition follows a wider type or a new column, so the attempts come to an end."""
+    deletions = 0
+    while True:
+        try:
+            try:
+                return _attempt(reads, database.cursor(), syntax, sources)
+            except duckdb.BinderException as error:
+                only_undecided = not names_unknown_column(error)
+                if not any(source.search_fields(only_undecided=only_undecided) for source in sources.values()):
+                    raise
+        except ColumnsChanged:
+            pass
+        except OffsetsGone as gone:
+            deletions += 1
+            if gone.wanted >= gone.first or deletions > _MOST_DELETIONS or reads.options.strict:
+                raise
+            reads.skip_deleted(gone)
+
+
+def _attempt(
+    reads: QuestionReads,
+    connection: duckdb.DuckDBPyConnection,
+    syntax: QuestionSyntax,
+    sources: dict[int, QuestionSource],
+) -> None:
+    with closing(connection):
+        connection.execute("BEGIN")
+        for source in sources.values():
+            source.prepare(connection)
+        plans = {start: source.plan(f"rows {start}") for start, source in sources.items()}
+        reads.offsets_read, reads.offsets_total = 0, sum(plan.offsets for plan in plans.values())
+        question = syntax.with_views({start: f"table {start}" for start in plans})
+        statements = [f'CREATE TEMP VIEW "table {start}" AS {plan.select}' for start, plan in plans.items()]
+        statements += [f"CREATE TABLE {_RESULT} AS FROM (\n{question}\n)", "COMMIT"]
+        run_streamed(connection, statements, {f"rows {start}": plan.feed for start, plan in plans.items()}, reads.turn)
+        reads.turn()
+
+
+def _notices(sources: dict[int, QuestionSource]) -> list[str]:
+    return list(dict.fromkeys(notice for source in sources.values() for notice in source.notices()))
+
+
+# ---- the result ------------------------------------------------------------------------------------------------------
+
+
+def _columns(database: duckdb.DuckDBPyConnection, select: str) -> list[SqlColumn]:
+    result = database.sql(select)
+    return [SqlColumn(name, str(column_type)) for name, column_type in zip(result.columns, result.types, strict=True)]
+
+
+def _result_select(database: duckdb.DuckDBPyConnection, *casts: dict[str, str]) -> str:
+    """With some types replaced, also inside of lists and structs. Each of `casts` replaces the result's own types."""
+    values = []
+    for name, column_type, _ in _columns(database, f"FROM {_RESULT}"):
+        value = quote_name(name)
+        for replaced in dict.fromkeys(_with_types(column_type, replacements) for replacements in casts):
+            value = value if replaced == column_type else f"CAST({value} AS {replaced})"
+        values.append(f"{value} AS {quote_name(name)}")
+    return f"SELECT {', '.join(values)} FROM {_RESULT}"
+
+
+def _with_types(column_type: str, replacements: dict[str, str]) -> str:
+    pattern = rf""""[^"]*"|'[^']*'|\b(?:{"|".join(replacements)})\b(?! \w)"""
+    return re.sub(pattern, lambda found: replacements.get(found[0], found[0]), column_type)
+
+
+def _batches(database: duckdb.DuckDBPyConnection) -> Iterator[list[SqlRow]]:
+    """A FLOAT goes through its shortest text, since Python would widen 0.1 to 0.10000000149011612."""
+    casts = [_PYTHON_TYPES | {"FLOAT": float_type} for float_type in ("VARCHAR", "DOUBLE")]
+    try:
+        database.execute(_result_select(database, *casts))
+        while rows := database.fetchmany(_BATCH_ROWS):
+            yield rows
+    except duckdb.Error as error:
+        raise question_failure(error) from None
+
+
+def _partial_file(target: Path | None, resources: ExitStack) -> Path | None:
+    """Where the Parquet file is written before it gets its name. Raises UsageError before anything is read."""
+    if target is None:
+        return None
+    try:
+        folder = resources.enter_context(TemporaryDirectory(prefix=".logctl-", dir=target.absolute().parent))
+    except OSError as error:
+        raise UsageError(f"the Parquet file {target} cannot be written: {error.strerror}") from None
+    return Path(folder, "result.parquet")
+
+
+def _write_parquet(reads: QuestionReads, database: duckdb.DuckDBPyConnection, partial_file: Path) -> str:
+    """Returns a notice with the number of rows that the file holds."""
+    target, path = reads.options.parquet_file, quote_text(str(partial_file))
+    assert target is not None
+    options = "FORMAT parquet, COMPRESSION zstd, USE_TMP_FILE false, ROW_GROUP_SIZE 32768"
+    copy = f"COPY ({_result_select(database, _PARQUET_TYPES)}) TO {path} ({options})"
+    run_streamed(database.cursor(), [copy], {}, reads.turn)
+    [(rows,)] = database.execute(f"SELECT count(*) FROM {_RESULT}").fetchall()
+    try:
+        with partial_file.open("rb") as written:
+            os.fsync(written.fileno())
+        partial_file.replace(target)
+    except OSError as error:
+        raise OperationFailed(f"the Parquet file {target} cannot be written: {error.strerror}") from None
+    return f"wrote {rows:,} {'row' if rows == 1 else 'rows'} to {target}"

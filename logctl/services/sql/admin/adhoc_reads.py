@@ -1,0 +1,198 @@
+"""What the tables of one question share: the offsets at its start, the masks, the registry, progress, cancelling."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+from collections.abc import Iterator, Mapping
+from contextlib import closing
+from functools import cached_property
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+import numpy as np
+
+from logctl.client.chunk_reader import ChunkReader, OffsetsGone
+from logctl.client.deadline import Deadline
+from logctl.client.names import check_name, near_names, unknown_topics
+from logctl.client.positions import Position, PositionKind, Range, TopicPartition, list_offsets, ranges, resolve
+from logctl.client.routing import refusal
+from logctl.common.errors import Cancelled, OperationFailed
+from logctl.services.sql.admin.answer import SqlOptions
+from logctl.services.sql.admin.masking import chunk_masker
+from logctl.services.sql.model.adhoc.pushdown import ReadBounds
+from logctl.wire import errors
+from logctl.wire.record_chunk import BinaryColumn, RecordChunk
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+    from logctl.services.sql.model.schemas import MaskedSchemas, SqlSchemas
+
+TopicSpans = Mapping[TopicPartition, Range]
+
+_FIRST_FETCH_BYTES: Final = 64 << 10
+"""Raised with each poll, so that a question with LIMIT fetches little."""
+_FETCH_BYTES: Final = 16 << 20
+"""DuckDB plans a query for each chunk, which takes as long as converting a MiB."""
+_POLL_S: Final = 0.2
+_LATEST: Final = -1
+_KEPT_BLOCK_BYTES: Final = 31 << 20
+
+
+class RecordParts(NamedTuple):
+    """The parts of records that are copied out of the batches. `json_only`: values are only parsed, never shown."""
+
+    keys: bool = True
+    values: bool = True
+    headers: bool = False
+    json_only: bool = False
+
+
+class MaskedChunk(NamedTuple):
+    """`key_ids`: with masks, a stand-in for each key that is equal where the keys are, and hides their content.
+    `schemas`: of the values that masks have turned into JSON."""
+
+    chunk: RecordChunk
+    key_ids: BinaryColumn | None
+    schemas: MaskedSchemas | None = None
+
+
+class QuestionReads:
+    """Raises UsageError for masking rules that cannot be used."""
+
+    def __init__(self, session: Session, options: SqlOptions) -> None:
+        self.options = options
+        self.notices: dict[str, None] = {}
+        """An ordered set."""
+        self.offsets_read = 0
+        self.offsets_total = 0
+        self._session = session
+        self._masked = chunk_masker(session, options, lambda: self.schemas)
+        self._secret = os.urandom(16)
+        self._held: dict[str, dict[TopicPartition, Range]] = {}
+        self._high_watermarks: dict[TopicPartition, int] = {}
+        self._reported = (0, 0)
+        # glibc keeps freed blocks up to the largest size that it has seen freed. Without this block, each chunk's
+        # buffers go back to the kernel, and their page faults cost a tenth of a question.
+        np.empty(_KEPT_BLOCK_BYTES, np.uint8)
+
+    @cached_property
+    def schemas(self) -> SqlSchemas:
+        from logctl.services.sql.admin.registry_schemas import registry_schemas
+
+        return registry_schemas(self._session.renewed())
+
+    @cached_property
+    def has_registry(self) -> bool:
+        from logctl.admin.records.record_view import record_view
+
+        return record_view().connect(self._session.renewed()).schemas.has_registry
+
+    @property
+    def has_masks(self) -> bool:
+        return self._masked is not None
+
+    def turn(self) -> None:
+        """Report progress. Raises Cancelled."""
+        if self._session.deadline.cancelled or (self.options.cancelled and self.options.cancelled.is_set()):
+            raise Cancelled("the query was cancelled")
+        if (progress := (self.offsets_read, max(self.offsets_read, self.offsets_total))) != self._reported:
+            self._reported = progress
+            self.options.on_progress(*progress)
+
+    def find_topic(self, name: str, *, in_any_case: bool = True) -> str:
+        """The topic of this name, or the only one whose name differs by case. Fixes its end offsets. Raises
+        OperationFailed, AccessDenied and UsageError."""
+        if name in self._held:
+            return name
+        check_name(name)
+        cluster, deadline = self._session.cluster, self._deadline()
+        [entry] = cluster.refresh(deadline, [name]).topics
+        if entry.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
+            existing = [topic.name for topic in cluster.refresh(deadline, None).topics]
+            alike = [topic for topic in existing if topic.lower() == name.lower() and topic != name]
+            if len(alike) == 1 and in_any_case:
+                return self.find_topic(alike[0], in_any_case=False)
+            if alike or near_names(name, existing):
+                raise unknown_topics([name], existing)
+            raise OperationFailed(f"topic {name} does not exist", "run `logctl topic list` to see the topics")
+        if entry.error_code not in (errors.NONE, errors.LEADER_NOT_AVAILABLE):
+            raise refusal(f"topic {name}", entry.error_code)
+        places = [(name, number) for number in range(len(entry.partitions))]
+        # Asked for first, so that only an open transaction leaves a last stable offset below its high watermark.
+        self._high_watermarks |= list_offsets(cluster, dict.fromkeys(places, _LATEST), False, deadline)
+        self._held[name] = ranges(cluster, places, True, deadline)
+        return name
+
+    def note_open_transactions(self, topic: str, bounds: ReadBounds) -> None:
+        """Add a notice if an open transaction holds back records within the bounds."""
+        stopped = [
+            (place[1], end)
+            for place, (_, end) in self._held[topic].items()
+            if bounds.has_partition(place[1])
+            and max(end, bounds.offsets.lowest) < min(self._high_watermarks[place], bounds.offsets.highest + 1)
+        ]
+        if stopped:
+            others = f" and in {len(stopped) - 1:,} more of the partitions" if len(stopped) > 1 else ""
+            where = f"in partition {stopped[0][0]} at offset {stopped[0][1]}{others}"
+            advice = "the result lacks all later records; repeat the query when the transaction has ended"
+            self.notices[f"topic {topic}: reading stopped at an open transaction {where}; {advice}"] = None
+
+    def partition_count(self, topic: str) -> int:
+        return len(self._held[topic])
+
+    def spans(self, topic: str, bounds: ReadBounds) -> dict[TopicPartition, Range]:
+        """The offsets to read. Timestamps need not ascend, so only the earliest time shortens a span."""
+        held = {place: span for place, span in self._held[topic].items() if bounds.has_partition(place[1])}
+        starts = {place: span.first for place, span in held.items()}
+        if bounds.times_ms.lowest > 0 and held:
+            earliest = Position(PositionKind.TIME, bounds.times_ms.lowest)
+            starts = resolve(self._session.cluster, earliest, held, True, self._deadline())
+        spans = {
+            place: Range(max(first, starts[place], bounds.offsets.lowest), min(end, bounds.offsets.highest + 1))
+            for place, (first, end) in held.items()
+        }
+        return {place: span for place, span in spans.items() if span.first < span.end}
+
+    def skip_deleted(self, gone: OffsetsGone) -> None:
+        """Begin at the first offsets that the topic has now."""
+        held = self._held[gone.partition[0]]
+        for place, now in ranges(self._session.cluster, held, True, self._deadline()).items():
+            held[place] = held[place]._replace(first=max(held[place].first, now.first))
+        self.notices[f"{gone.message}; the result lacks those records"] = None
+
+    def chunks(
+        self, spans: TopicSpans, parts: RecordParts, *, is_sample: bool = False, with_key_ids: bool = False
+    ) -> Iterator[MaskedChunk]:
+        """A sample does not count as progress."""
+        reader = ChunkReader(
+            self._session.cluster,
+            spans,
+            with_keys=parts.keys,
+            with_values=parts.values,
+            with_headers=parts.headers,
+            pads_json=parts.json_only and self._masked is None,
+            timeout_s=self._session.timeout_s,
+            fetch_bytes=_FIRST_FETCH_BYTES,
+        )
+        with closing(reader):
+            while not reader.is_finished:
+                self.turn()
+                before = sum(reader.positions.values())
+                polled = reader.poll(_POLL_S)
+                if not is_sample:
+                    self.offsets_read += sum(reader.positions.values()) - before
+                    reader.fetch_bytes = min(_FETCH_BYTES, 16 * reader.fetch_bytes)
+                for _, chunk in polled:
+                    if self._masked is None:
+                        yield MaskedChunk(chunk, None)
+                    else:
+                        masked, schemas = self._masked.mask(chunk)
+                        yield MaskedChunk(masked, self._key_ids(chunk.keys) if with_key_ids else None, schemas)
+
+    def _key_ids(self, keys: BinaryColumn) -> BinaryColumn:
+        return BinaryColumn.from_list(
+            [key and hashlib.blake2s(key, key=self._secret, digest_size=16).digest() for key in keys.to_list()]
+        )
+
+    def _deadline(self) -> Deadline:
+        return Deadline(self._session.timeout_s)

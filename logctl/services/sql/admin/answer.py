@@ -1,0 +1,78 @@
+"""The options of a SQL statement, and its answer: columns, rows in batches, and notices. No heavy imports."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
+from pathlib import Path
+from typing import Any, NamedTuple, Self
+
+from logctl.services.sql.model.continuous.plan import SqlColumn
+
+SqlRow = tuple[Any, ...]
+
+
+class SqlOptions(NamedTuple):
+    """`strict`: an unreadable record is an error. `masks`: masking rules beside the context's, which always hold.
+    `memory_bytes`: DuckDB's limit. `parquet_file`: the rows of a question go there, and the answer has none.
+    `allowed_files`: the files that a question may read. `from_beginning`: SET 'auto.offset.reset'; None if it was not
+    set. `on_progress(records_read, records_total)` is called on the caller's thread. `cancelled`: set it from any
+    thread to stop a question that has not returned its answer yet; `ask` then raises Cancelled."""
+
+    strict: bool = False
+    masks: tuple[str, ...] = ()
+    memory_bytes: int = 256 << 20
+    parquet_file: Path | None = None
+    allowed_files: tuple[str, ...] = ()
+    engine: str = "logctl"
+    from_beginning: bool | None = None
+    on_progress: Callable[[int, int], None] = lambda records_read, records_total: None
+    cancelled: threading.Event | None = None
+
+
+class SqlAnswer:
+    """Use it as a context manager. `notices`: sentences for stderr, complete after the last batch; the list that is
+    passed in is kept, so the source of the batches can append to it. `is_endless`: a push query.
+
+    Values are exact: None, bool, int, float, Decimal, str, bytes, date, time, datetime, timedelta, UUID, list, dict."""
+
+    def __init__(
+        self,
+        columns: Sequence[SqlColumn],
+        batches: Iterable[list[SqlRow]] = (),
+        notices: list[str] | None = None,
+        *,
+        on_cancel: Callable[[], None] = lambda: None,
+        on_close: Callable[[], None] = lambda: None,
+        is_endless: bool = False,
+    ) -> None:
+        self.columns = tuple(columns)
+        self.notices = [] if notices is None else notices
+        self.is_endless = is_endless
+        self.is_cancelled = False
+        self._batches = iter(batches)
+        self._on_cancel = on_cancel
+        self._on_close = on_close
+
+    def batches(self) -> Iterator[list[SqlRow]]:
+        """The rows, once. A push query gives empty lists while it waits. Ends early after `cancel`."""
+        while not self.is_cancelled and (batch := next(self._batches, None)) is not None:
+            yield batch
+
+    def cancel(self) -> None:
+        """From any thread."""
+        self.is_cancelled = True
+        self._on_cancel()
+
+    def close(self) -> None:
+        try:
+            if isinstance(self._batches, Generator):
+                self._batches.close()
+        finally:
+            self._on_close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.close()

@@ -1,0 +1,251 @@
+"""Plans DROP, and the pause, resumption, termination and restart of continuous queries."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from copy import deepcopy
+from typing import TYPE_CHECKING, NamedTuple
+
+from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.snapshot import Snapshot, Topic
+from logctl.admin.listings.cells import counted
+from logctl.admin.topics.changes import DeleteTopics
+from logctl.admin.wording import listed
+from logctl.client.deadline import now_ms
+from logctl.common.errors import OperationFailed, UsageError
+from logctl.services.sql.admin import new_queries
+from logctl.services.sql.admin.answer import SqlOptions
+from logctl.services.sql.admin.definition_plans import (
+    PlannedStatement,
+    edit_plan,
+    pause_plan,
+    sequence_of,
+    stop_plans,
+    submit_plan,
+)
+from logctl.services.sql.admin.definition_rules import DefinitionEdit, apply_edit, find_queries, find_relation, label
+from logctl.services.sql.admin.definition_store import read_definitions, read_statuses
+from logctl.services.sql.admin.new_queries import QueryStart
+from logctl.services.sql.admin.query_positions import committed_offsets
+from logctl.services.sql.admin.query_rights import grant_plan, refuse_author_without_rights, revoke_plan
+from logctl.services.sql.model.continuous.plan import SqlRelation
+from logctl.services.sql.model.definitions import QUERY_PREFIX, RELATION_PREFIX, QueryDefinition, SqlDefinitions
+from logctl.services.sql.model.ksql.statements import DropStatement
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+
+
+class DropRelation(NamedTuple):
+    """The query that was created together with the relation ends with it. Any other query prevents the drop."""
+
+    statement: DropStatement
+
+    def check(self) -> None:
+        """The parser has checked the statement."""
+
+    def resolve(self, session: Session) -> PlannedStatement:
+        name, kind = self.statement.name, self.statement.kind
+        title = f"drop {kind.lower()} {name}"
+        definitions = read_definitions(session.cluster, session.deadline)
+        is_known = name in definitions.relations or RELATION_PREFIX + name in definitions.unreadable
+        if self.statement.if_exists and not is_known:
+            return PlannedStatement(Plan(title, notes=(f"{kind.lower()} {name} does not exist",)))
+        relation = find_relation(definitions, name)
+        if relation.kind != kind:
+            raise OperationFailed(f"{name} is a {relation.kind.lower()}", f"write DROP {relation.kind}")
+        own = [query for query in definitions.writers_of(name) if not query.is_insert]
+        edit = DefinitionEdit(dropped_relations=(relation,), terminated_queries=tuple(query.id for query in own))
+        apply_edit(deepcopy(definitions), edit)
+        plans = [*stop_plans(session.cluster, own, session.deadline), edit_plan(edit, definitions)]
+        if self.statement.deletes_topic:
+            plans.append(_topic_deletion(session, relation, definitions))
+        plans.append(revoke_plan(session.cluster, edit.terminated_queries, definitions, session.deadline))
+        return PlannedStatement(sequence_of(title, plans))
+
+
+def _topic_deletion(session: Session, relation: SqlRelation, definitions: SqlDefinitions) -> Plan:
+    name = relation.topic
+    others = [label(other) for other in definitions.relations.values() if other.topic == name and other != relation]
+    if others:
+        raise OperationFailed(
+            f"cannot delete topic {name}, which is also the topic of {listed(others)}",
+            "leave DELETE TOPIC out of the DROP statement",
+        )
+    if (topic := new_queries.find_topic(session, name)) is None:
+        return Plan("", warnings=(f"topic {name} has been deleted already",))
+    new_queries.refuse_reserved_topic(session, name, topic)
+    return DeleteTopics((name,)).plan(Snapshot(topics={name: topic}))
+
+
+class QuerySelection(NamedTuple):
+    """`words`: ids of queries, or names of the streams and tables that the queries write to."""
+
+    words: tuple[str, ...] = ()
+    is_all: bool = False
+
+    def check(self) -> None:
+        if self.is_all == bool(self.words):
+            raise UsageError("give either query ids or --all", "`logctl query list` shows the queries")
+
+    def chosen(self, definitions: SqlDefinitions) -> list[QueryDefinition]:
+        if self.is_all:
+            return sorted(definitions.queries.values(), key=lambda query: query.id)
+        return list({query.id: query for word in self.words for query in find_queries(definitions, word)}.values())
+
+
+def _title(verb: str, ids: Sequence[str]) -> str:
+    return f"{verb} query {ids[0]}" if len(ids) == 1 else f"{verb} {len(ids)} queries"
+
+
+class PauseQueries(NamedTuple):
+    selection: QuerySelection
+    is_paused: bool
+
+    def check(self) -> None:
+        self.selection.check()
+
+    def resolve(self, session: Session) -> PlannedStatement:
+        queries = self.selection.chosen(read_definitions(session.cluster, session.deadline))
+        if self.is_paused and (of_flink := [query.id for query in queries if query.engine == "flink"]):
+            raise UsageError(
+                f"cannot pause {listed(of_flink)}: Flink cannot pause the queries that it runs",
+                "repeat the command, and name only queries that do not run on Flink",
+            )
+        due = [query for query in queries if query.is_paused != self.is_paused]
+        state = "already paused" if self.is_paused else "not paused"
+        notes = [f"query {query.id} is {state}" for query in queries if query not in due]
+        return PlannedStatement(
+            sequence_of(
+                _title("pause" if self.is_paused else "resume", [query.id for query in queries]),
+                [pause_plan(query, self.is_paused) for query in due],
+                notes if queries else ["the cluster has no continuous queries"],
+                [] if self.is_paused else new_queries.service_warnings(session, due),
+            )
+        )
+
+
+class TerminateQueries(NamedTuple):
+    """`keeps_job`: Flink is not asked to stop the job."""
+
+    selection: QuerySelection
+    if_exists: bool = False
+    keeps_job: bool = False
+
+    def check(self) -> None:
+        self.selection.check()
+
+    def resolve(self, session: Session) -> PlannedStatement:
+        definitions = read_definitions(session.cluster, session.deadline)
+        unreadable = [key.removeprefix(QUERY_PREFIX) for key in definitions.unreadable if key.startswith(QUERY_PREFIX)]
+        ids = [*sorted(definitions.queries), *unreadable] if self.selection.is_all else []
+        notes = ["the cluster has no continuous queries"] if self.selection.is_all and not ids else []
+        for word in self.selection.words:
+            try:
+                ids += [word] if word in unreadable else [query.id for query in find_queries(definitions, word)]
+            except OperationFailed:
+                if not self.if_exists:
+                    raise
+                notes.append(f"query {word} does not exist")
+        ids = list(dict.fromkeys(ids))
+        queries = [definitions.queries[query_id] for query_id in ids if query_id in definitions.queries]
+        stops = [] if self.keeps_job else stop_plans(session.cluster, queries, session.deadline)
+        kept = [query.id for query in queries if self.keeps_job and query.engine == "flink"]
+        warnings = [f"the Flink job of query {query_id} is not stopped, and may go on writing" for query_id in kept]
+        plans = [*stops, edit_plan(DefinitionEdit(terminated_queries=tuple(ids)), definitions)]
+        plans.append(revoke_plan(session.cluster, ids, definitions, session.deadline))
+        return PlannedStatement(sequence_of(_title("terminate", ids), plans, notes, warnings))
+
+
+class RestartQuery(NamedTuple):
+    """Replaces a query by a query with the same statement, a new id and no state."""
+
+    word: str
+    start: QueryStart
+
+    def check(self) -> None:
+        """The catalogue has checked the arguments."""
+
+    def resolve(self, session: Session) -> PlannedStatement:
+        new_queries.refuse_copy_under_masks(session, SqlOptions())
+        definitions = read_definitions(session.cluster, session.deadline)
+        old, *others = find_queries(definitions, self.word)
+        if others:
+            ids = listed([query.id for query in (old, *others)], 5)
+            hint = "name one continuous query by its id"
+            raise UsageError(f"several continuous queries write to {label(old.sink)}: {ids}", hint)
+        refuse_author_without_rights(session.cluster, [old], session.deadline)
+        self._refuse_running(session, old)
+        new_queries.existing_topic(session, old.sink.topic)
+        topics = {name: new_queries.existing_topic(session, name) for name in old.input_topics}
+        offsets = new_queries.start_offsets(session, old.inputs, topics, from_end=self.start == "latest")
+        warnings = [_consequence(old, self.start)]
+        if self.start == "committed":
+            offsets, lost = _after_commits(session, old, topics, offsets)
+            warnings += lost
+        new = old._replace(
+            id=new_queries.new_query_id(old.sink, old.is_insert),
+            start_offsets=offsets,
+            topic_ids=new_queries.topic_ids(topics),
+            is_paused=False,
+            flink_job_id=None,
+            created_ms=now_ms(),
+        )
+        edit = DefinitionEdit(new_queries=(new,), terminated_queries=(old.id,))
+        apply_edit(deepcopy(definitions), edit)
+        grant = grant_plan(session.cluster, [new], session.deadline)
+        plans = [*stop_plans(session.cluster, [old], session.deadline), grant, edit_plan(edit, definitions)]
+        plans += [submit_plan(new)] if new.engine == "flink" else []
+        warnings += new_queries.service_warnings(session, [new])
+        return PlannedStatement(sequence_of(f"restart query {old.id}", plans, (), warnings))
+
+    def _refuse_running(self, session: Session, query: QueryDefinition) -> None:
+        """A step that the old query commits after this plan would repeat or overwrite results of the new query."""
+        if query.engine == "flink":
+            if self.start == "committed":
+                raise UsageError(
+                    f"query {query.id} cannot restart from its committed offsets: "
+                    "the offsets that a Flink job commits may be behind its results, so records could be read twice",
+                    "restart the query with --from earliest or --from latest",
+                )
+            return
+        status = read_statuses(session.cluster, session.deadline).get(query.id)
+        if status and not status.is_stale(now_ms()) and status.state not in ("failed", "paused"):
+            raise OperationFailed(
+                f"query {query.id} is {status.state}, and only a query that has stopped can be restarted",
+                f"run `logctl query pause {query.id}`, and wait until `logctl query list` shows it as paused",
+            )
+
+
+def _consequence(query: QueryDefinition, start: QueryStart) -> str:
+    sink = label(query.sink)
+    if start == "earliest":
+        is_stream = query.sink.kind == "STREAM"
+        effect = "will hold duplicate results" if is_stream else "keeps its old rows for keys that get no new result"
+        return (
+            "the restarted query computes its results again from the records still in its input topics; "
+            f"{sink} {effect}"
+        )
+    skipped = "skips the records that it has not read yet, and " if start == "latest" else ""
+    return (
+        f"the restarted query {skipped}starts without state: aggregates and stream joins leave out all earlier "
+        f"records, and new results are written after the old results in {sink}"
+    )
+
+
+def _after_commits(
+    session: Session, query: QueryDefinition, topics: dict[str, Topic], firsts: dict[str, tuple[int, ...]]
+) -> tuple[dict[str, tuple[int, ...]], list[str]]:
+    """The offsets behind the last committed step, and a warning for each topic that no longer has them."""
+    whole = new_queries.table_topics(query.inputs, is_skipping=True)
+    committed = committed_offsets(session.cluster, [query], session.deadline)[query.id]
+    ids, offsets, warnings = new_queries.topic_ids(topics), dict(firsts), []
+    for name in (name for name in topics if name not in whole):
+        if query.topic_ids.get(name) != ids.get(name):
+            warnings.append(f"topic {name} was deleted and created again, so the SQL query reads it from its beginning")
+            continue
+        wanted = [committed.get((name, n), query.start_offset(name, n)) for n in range(len(firsts[name]))]
+        offsets[name] = tuple(map(max, wanted, firsts[name]))
+        if gone := sum(offsets[name]) - sum(wanted):
+            warnings.append(f"the SQL query skips {counted(gone, 'unread offset')} that topic {name} no longer has")
+    return offsets, warnings

@@ -1,0 +1,403 @@
+"""Plans CREATE STREAM, CREATE TABLE and INSERT INTO ... SELECT: the topics to create, and the new definitions.
+
+Several statements are planned on a draft of the definitions, so that a statement can use the relations of earlier
+statements. They are written in one transaction. A statement whose definition exists already changes nothing.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, cast
+
+from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.snapshot import Snapshot, Topic, Wants, observe
+from logctl.admin.listings.cells import counted
+from logctl.admin.topics.changes import CreateTopic
+from logctl.client.deadline import now_ms
+from logctl.client.names import check_name
+from logctl.client.positions import ranges
+from logctl.common.errors import OperationFailed, UsageError
+from logctl.services.sql.admin import new_queries
+from logctl.services.sql.admin.answer import SqlOptions
+from logctl.services.sql.admin.definition_plans import (
+    PlannedStatement,
+    edit_plan,
+    observe_jobs,
+    sequence_of,
+    submit_plan,
+)
+from logctl.services.sql.admin.definition_rules import (
+    DefinitionEdit,
+    apply_edit,
+    find_relation,
+    label,
+    refuse_unreadable,
+)
+from logctl.services.sql.admin.definition_store import read_definitions
+from logctl.services.sql.admin.query_reads import UNASSIGNED, query_conditions
+from logctl.services.sql.admin.query_rights import grant_plan, refuse_author_without_rights
+from logctl.services.sql.admin.registry_schemas import registry_schemas
+from logctl.services.sql.model.continuous.limits import check_plan as check_step_limits
+from logctl.services.sql.model.continuous.plan import QueryPlan, SqlExpression, SqlRelation
+from logctl.services.sql.model.definitions import RELATION_PREFIX, QueryDefinition, QueryEngine, plan_of
+from logctl.services.sql.model.formats.rules import check_formats, check_writable
+from logctl.services.sql.model.ksql.planning import declared_relation, plan_query
+from logctl.services.sql.model.ksql.relations import is_declared_by
+from logctl.services.sql.model.ksql.statements import CreateAsSelect, CreateRelation, InsertSelect, WithProperties
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+
+Creation = CreateRelation | CreateAsSelect | InsertSelect
+_INHERITED_SETTINGS: Final = ("retention.ms", "max.message.bytes")
+
+
+class CreateStatement(NamedTuple):
+    """`options` are those in force at this statement. `place`: where a script has it, for messages."""
+
+    text: str
+    statement: Creation
+    options: SqlOptions
+    place: str = ""
+
+
+class CreateDefinitions(NamedTuple):
+    statements: tuple[CreateStatement, ...]
+
+    def check(self) -> None:
+        for _, statement, options, _ in self.statements:
+            if options.strict and not isinstance(statement, CreateRelation):
+                raise UsageError(
+                    "--strict does not apply to a continuous query, which counts and skips unreadable records",
+                    "leave out --strict; `logctl query describe` shows the number of unreadable records",
+                )
+
+    def resolve(self, session: Session) -> PlannedStatement:
+        draft = _DefinitionDraft(session)
+        for statement in self.statements:
+            try:
+                draft.add(statement)
+            except (UsageError, OperationFailed) as error:
+                if not statement.place:
+                    raise
+                kind = UsageError if isinstance(error, UsageError) else OperationFailed
+                raise kind(f"{statement.place}: {error.message}", error.hint) from None
+        return PlannedStatement(draft.plan(self._title()))
+
+    def _title(self) -> str:
+        if len(self.statements) != 1:
+            return f"apply {counted(len(self.statements), 'statement')}"
+        statement = self.statements[0].statement
+        if isinstance(statement, InsertSelect):
+            return f"start a continuous query that writes to {statement.name}"
+        return f"create {statement.kind.lower()} {statement.name}"
+
+
+class _DefinitionDraft:
+    """The definitions and the topics as they will be after the statements so far."""
+
+    def __init__(self, session: Session) -> None:
+        self._session = session
+        self._definitions = read_definitions(session.cluster, session.deadline)
+        self._new_topics: dict[str, CreateTopic] = {}
+        self._relations: list[SqlRelation] = []
+        self._queries: list[QueryDefinition] = []
+        self._unsubmitted: list[QueryDefinition] = []
+        self._repeated: list[tuple[QueryDefinition, bool]] = []  # and whether the statement has IF NOT EXISTS
+        self._notes: list[str] = []
+        self._warnings: list[str] = []
+
+    def add(self, entry: CreateStatement) -> None:
+        statement = entry.statement
+        if isinstance(statement, CreateRelation):
+            self._declare(statement)
+        elif isinstance(statement, CreateAsSelect):
+            self._create_as(entry, statement)
+        else:
+            self._insert_into(entry, statement)
+
+    def plan(self, title: str) -> Plan:
+        self._check_repeated_queries()
+        cluster, deadline = self._session.cluster, self._session.deadline
+        refuse_author_without_rights(cluster, [*self._unsubmitted, *self._queries], deadline)
+        snapshot = Snapshot(cluster.cluster_id)
+        plans = [
+            *(topic.plan(snapshot) for topic in self._new_topics.values()),
+            grant_plan(cluster, [*self._queries, *(query for query, _ in self._repeated)], deadline),
+            edit_plan(DefinitionEdit(tuple(self._relations), tuple(self._queries)), self._definitions),
+            *(submit_plan(query) for query in (*self._unsubmitted, *self._queries) if query.engine == "flink"),
+        ]
+        warnings = [*self._warnings, *new_queries.service_warnings(self._session, self._queries)]
+        return sequence_of(title, plans, self._notes, warnings)
+
+    # -- statements ----------------------------------------------------------------------------------------------------
+
+    def _declare(self, statement: CreateRelation) -> None:
+        existing = self._existing(statement.name)
+        if existing is not None and is_declared_by(existing, statement):
+            self._keep(existing, statement, is_same=True)
+            self._warn_about_newer_schema(existing, statement)
+            return
+        relation = declared_relation(statement, registry_schemas(self._session))
+        if existing is not None:
+            self._keep(existing, statement, is_same=False)
+            return
+        check_name(relation.topic)
+        check_formats(relation)
+        if not self._use_topic(relation, statement.properties):
+            if statement.properties.partitions is None:
+                self._refuse_missing_topic(relation.topic)
+            new_queries.refuse_reserved_topic(self._session, relation.topic, None)
+            self._new_topics[relation.topic] = CreateTopic(
+                relation.topic, statement.properties.partitions, statement.properties.replicas, _settings(relation)
+            )
+        self._commit(relation)
+
+    def _warn_about_newer_schema(self, existing: SqlRelation, statement: CreateRelation) -> None:
+        kept = f"{label(existing)} keeps its existing columns"
+        try:
+            if declared_relation(statement, registry_schemas(self._session)) != existing:
+                advice = f"to use the latest schema, DROP and CREATE the {existing.kind.lower()}"
+                self._warnings.append(f"{kept}, which differ from the latest schema in the registry; {advice}")
+        except UsageError as error:
+            self._warnings.append(f"{kept}, which cannot be compared with the latest schema: {error.message}")
+
+    def _create_as(self, entry: CreateStatement, statement: CreateAsSelect) -> None:
+        existing = self._existing(statement.name)
+        if existing is not None and statement.name in statement.select.input_names:
+            self._keep(existing, statement, is_same=False)
+            return
+        plan = self._plan_query(entry, statement)
+        if existing is not None:
+            same = self._same_query(plan, entry.options, is_insert=False, is_tolerant=statement.if_not_exists)
+            self._keep(existing, statement, is_same=same is not None)
+            return
+        query = self._new_query(entry, plan)
+        self._commit(plan.sink, query)
+        self._prepare_sink(query, plan, statement.properties)
+
+    def _insert_into(self, entry: CreateStatement, statement: InsertSelect) -> None:
+        find_relation(self._definitions, statement.name)
+        plan = self._plan_query(entry, statement)
+        if (same := self._same_query(plan, entry.options, is_insert=True, is_tolerant=False)) is not None:
+            self._notes.append(f"query {same.id} already writes the rows of this SELECT to {label(plan.sink)}")
+            return
+        if plan.sink.topic not in self._new_topics:
+            topic = new_queries.existing_topic(self._session, plan.sink.topic)
+            new_queries.refuse_reserved_topic(self._session, topic.name, topic)
+        self._commit(None, self._new_query(entry, plan))
+
+    def _existing(self, name: str) -> SqlRelation | None:
+        refuse_unreadable(self._definitions, RELATION_PREFIX + name)
+        return self._definitions.relations.get(name)
+
+    def _keep(self, existing: SqlRelation, statement: CreateRelation | CreateAsSelect, *, is_same: bool) -> None:
+        """Raises OperationFailed unless the statement accepts the relation that exists."""
+        if not (is_same or statement.if_not_exists):
+            lacks_query = isinstance(statement, CreateAsSelect) and not self._definitions.writers_of(existing.name)
+            difference = "and no query writes to it" if lacks_query else "with another definition"
+            raise OperationFailed(
+                f"{label(existing)} already exists, {difference}",
+                f"DESCRIBE EXTENDED shows the existing definition; to replace {label(existing)}, DROP it first",
+            )
+        self._notes.append(f"{label(existing)} already exists")
+        if not is_same:
+            self._warnings.append(f"the statement is skipped: {label(existing)} exists with a different definition")
+        elif (shape := self._shape(existing.topic)) is None:
+            self._warnings.append(f"the topic {existing.topic} of {label(existing)} does not exist")
+        elif difference := _difference(existing.topic, shape, statement.properties):
+            self._warnings.append(difference)
+
+    def _commit(self, relation: SqlRelation | None, query: QueryDefinition | None = None) -> None:
+        edit = DefinitionEdit(() if relation is None else (relation,), () if query is None else (query,))
+        apply_edit(self._definitions, edit)
+        self._relations += edit.new_relations
+        self._queries += edit.new_queries
+
+    # -- queries -------------------------------------------------------------------------------------------------------
+
+    def _plan_query(self, entry: CreateStatement, statement: CreateAsSelect | InsertSelect) -> QueryPlan:
+        new_queries.refuse_copy_under_masks(self._session, entry.options)
+        names = (*statement.select.input_names, *([statement.name] if isinstance(statement, InsertSelect) else ()))
+        plan = plan_query(statement, {name: find_relation(self._definitions, name) for name in names})
+        if entry.options.engine == "flink":
+            from logctl.services.sql.admin.flink_jobs import check_plan
+
+            check_plan(plan)
+        else:
+            check_step_limits(plan)
+        check_writable(plan.sink)
+        return plan
+
+    def _same_query(
+        self, plan: QueryPlan, options: SqlOptions, *, is_insert: bool, is_tolerant: bool
+    ) -> QueryDefinition | None:
+        """The query with the same plan. A query that never got its Flink job is submitted. `is_tolerant`: the
+        statement has IF NOT EXISTS."""
+        writers = (query for query in self._definitions.writers_of(plan.sink.name) if query.is_insert == is_insert)
+        alike = [query for query in writers if _meaning(plan_of(query)) == _meaning(plan)]
+        query = min(alike, key=lambda query: query.engine != options.engine, default=None)
+        if query is None:
+            return None
+        if query.engine != options.engine:
+            problem = (
+                f"query {query.id} already runs this statement on the SQL engine '{query.engine}', "
+                f"not on '{options.engine}'"
+            )
+            removal = "terminate the query" if is_insert else f"DROP {label(plan.sink)}"
+            hint = (
+                f"to leave the existing query as it is, use --engine {query.engine}; "
+                f"to run the statement with --engine {options.engine}, {removal} first"
+            )
+            self._object(problem, hint, is_tolerant)
+        elif query not in (*self._queries, *self._unsubmitted):
+            is_unsubmitted = query.engine == "flink" and query.flink_job_id is None
+            if is_unsubmitted and not observe_jobs(self._session.cluster, (query.id,), self._session.deadline).states:
+                self._unsubmitted.append(query)
+            else:
+                self._repeated.append((query, is_tolerant))
+        return query
+
+    def _check_repeated_queries(self) -> None:
+        """A lost Flink job is not submitted again unasked: the new job would write its results a second time."""
+        queries = [query for query, _ in self._repeated]
+        conditions = query_conditions(self._session.cluster, queries, self._session.deadline)
+        for query, is_tolerant in self._repeated:
+            state, problem, advice, *_ = conditions[query.id]
+            is_flink = query.engine == "flink"
+            if state == "failed" or (is_flink and state in (UNASSIGNED, "waiting")):
+                sentence = f"query {query.id} exists, but does not run: {problem}"
+                self._object(
+                    sentence, advice or "`logctl query list` shows the state of each query", is_tolerant or not is_flink
+                )
+            elif is_flink and state == "unknown":
+                self._warnings.append(f"query {query.id} exists, but whether it is running is unknown: {problem}")
+
+    def _object(self, problem: str, advice: str, is_warning: bool) -> None:
+        if not is_warning:
+            raise OperationFailed(problem, advice)
+        self._warnings.append(f"{problem}; {advice}")
+
+    def _new_query(self, entry: CreateStatement, plan: QueryPlan) -> QueryDefinition:
+        session, from_end = self._session, entry.options.from_beginning is False
+        names = dict.fromkeys(relation.topic for relation in plan.inputs)
+        topics = {name: new_queries.existing_topic(session, name) for name in names if name not in self._new_topics}
+        if from_end and plan.source.kind == "TABLE":
+            self._warnings.append(
+                f"{label(plan.source)} is read from its beginning: auto.offset.reset 'latest' applies only to streams"
+            )
+        query = QueryDefinition(
+            new_queries.new_query_id(plan.sink, isinstance(entry.statement, InsertSelect)),
+            entry.text,
+            plan.inputs,
+            plan.sink,
+            new_queries.start_offsets(session, plan.inputs, topics, from_end=from_end),
+            new_queries.topic_ids(topics),
+            cast(QueryEngine, entry.options.engine),
+            created_ms=now_ms(),
+        )
+        if query.engine == "flink":
+            observe_jobs(session.cluster, (), session.deadline)  # raises before any change if no gateway answers
+        return query
+
+    # -- topics --------------------------------------------------------------------------------------------------------
+
+    def _prepare_sink(self, query: QueryDefinition, plan: QueryPlan, properties: WithProperties) -> None:
+        """A new topic has the partitions, the replicas and some settings of the source's topic."""
+        name, source = plan.sink.topic, plan.source.topic
+        check_name(name)
+        new_queries.refuse_reserved_topic(self._session, name, None)
+        if query.engine == "flink":
+            properties = _with_flink_partitions(plan, properties)
+        if self._use_topic(plan.sink, properties):
+            if name not in self._new_topics:
+                self._warn_about_used_topic(plan.sink, new_queries.existing_topic(self._session, name))
+            return
+        partitions, replicas = self._shape(source) or (None, None)
+        settings = _settings(plan.sink) | {"message.timestamp.type": "CreateTime"}
+        for setting, value in self._settings_of(source).items():
+            if setting in _INHERITED_SETTINGS and (plan.sink.kind == "STREAM" or setting != "retention.ms"):
+                settings[setting] = value
+        brokers = len(self._session.cluster.brokers)
+        if properties.replicas is None and replicas is not None and replicas > brokers:
+            self._warnings.append(
+                f"topic {name} gets only {counted(brokers, 'replica')} instead of the {replicas} of its source topic "
+                f"{source}, because too few brokers are running. When the brokers are back, run "
+                f"`logctl reassign execute --replication-factor {name}={replicas}`"
+            )
+            replicas = brokers
+        self._new_topics[name] = CreateTopic(
+            name, properties.partitions or partitions, properties.replicas or replicas, settings
+        )
+
+    def _shape(self, name: str) -> tuple[int | None, int | None] | None:
+        """Partitions and replicas; None if the topic neither exists nor will be created."""
+        if name in self._new_topics:
+            return self._new_topics[name].partitions, self._new_topics[name].replication_factor
+        topic = new_queries.find_topic(self._session, name)
+        return None if topic is None else (len(topic.partitions), topic.replication_factor)
+
+    def _settings_of(self, name: str) -> dict[str, str]:
+        """Those made on the topic itself, as far as the user may see them."""
+        if name in self._new_topics:
+            return dict(self._new_topics[name].configs)
+        topic = observe(self._session.cluster, Wants((name,), configs=True), self._session.deadline).topics.get(name)
+        return (topic.configs if topic else None) or {}
+
+    def _use_topic(self, relation: SqlRelation, properties: WithProperties) -> bool:
+        """Whether the relation's topic is there. Raises OperationFailed if the topic contradicts the statement."""
+        shape = self._shape(relation.topic)
+        if shape is not None and (difference := _difference(relation.topic, shape, properties)):
+            hint = "remove PARTITIONS and REPLICAS from the CREATE statement, or name another topic in KAFKA_TOPIC"
+            raise OperationFailed(difference, hint)
+        return shape is not None
+
+    def _refuse_missing_topic(self, name: str) -> None:
+        try:
+            new_queries.existing_topic(self._session, name)
+        except OperationFailed as error:
+            near = f"{error.hint} Otherwise " if error.hint.endswith("?") else ""
+            raise OperationFailed(error.message, f"{near}add PARTITIONS to WITH (...) to create the topic") from None
+
+    def _warn_about_used_topic(self, sink: SqlRelation, topic: Topic) -> None:
+        session = self._session
+        partitions = [(topic.name, partition.number) for partition in topic.partitions]
+        if any(end > first for first, end in ranges(session.cluster, partitions, False, session.deadline).values()):
+            self._warnings.append(f"topic {topic.name} already holds records, which will become part of {label(sink)}")
+        if sink.kind == "TABLE" and self._settings_of(topic.name).get("cleanup.policy") != "compact":
+            self._warnings.append(
+                f"topic {topic.name} does not set cleanup.policy=compact, so retention may delete rows of {label(sink)}"
+            )
+
+
+def _settings(relation: SqlRelation) -> dict[str, str]:
+    """Also a table of windows is only compacted: retention would delete the results for old records at once."""
+    return {"cleanup.policy": "compact" if relation.kind == "TABLE" else "delete"}
+
+
+def _difference(topic: str, shape: Sequence[int | None], properties: WithProperties) -> str:
+    wanted = (properties.partitions, properties.replicas)
+    for noun, actual, number in zip(("partition", "replica"), shape, wanted, strict=True):
+        if actual is not None and number not in (None, actual):
+            return f"topic {topic} has {counted(actual, noun)}, but the CREATE statement needs {number}"
+    return ""
+
+
+def _with_flink_partitions(plan: QueryPlan, properties: WithProperties) -> WithProperties:
+    from logctl.services.sql.admin.flink_jobs import required_partitions
+
+    required = required_partitions(plan)
+    if required is not None and properties.partitions not in (None, required):
+        raise UsageError(
+            f"on Flink, the topic of {label(plan.sink)} must have exactly {counted(required, 'partition')}",
+            "leave out PARTITIONS",
+        )
+    return replace(properties, partitions=required or properties.partitions)
+
+
+def _meaning(part: Any) -> Any:
+    """A plan without its syntax trees, which differ with the layout of the statement."""
+    if isinstance(part, SqlExpression):
+        return part.sql, part.type
+    return tuple(map(_meaning, part)) if isinstance(part, tuple) else part

@@ -1,0 +1,180 @@
+"""Plans that change definitions, and the observed states of streams, tables, queries and Flink jobs.
+
+The definitions of a plan change in one step, which is one transaction. Topics are created before that step and deleted
+after it. A step is also `about` the resources that it depends on, so the executor skips it when they have failed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from typing import Any, Final, NamedTuple
+
+from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
+from logctl.admin.topics.changes import merged
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.services.sql.admin.definition_rules import DefinitionEdit, label
+from logctl.services.sql.admin.definition_store import read_definitions
+from logctl.services.sql.model.continuous.plan import RelationKind, SqlRelation
+from logctl.services.sql.model.definitions import QUERY_PREFIX, QueryDefinition, SqlDefinitions, query_document
+
+QUERY: Final = "query"
+FLINK_JOB: Final = "flink-job"
+_RUNNING: Final = {"running": True}
+_UNREADABLE: Final = {"unreadable": True}
+
+
+class PlannedStatement(NamedTuple):
+    """The operation of a plan that was made while its statement was resolved."""
+
+    planned: Plan
+
+    def check(self) -> None:
+        """The statement has been checked."""
+
+    def wants(self) -> Wants:
+        return self.planned.wants
+
+    def plan(self, snapshot: Snapshot) -> Plan:
+        return self.planned
+
+
+def relation_resource(relation: SqlRelation) -> Resource:
+    return Resource(relation.kind.lower(), relation.name)
+
+
+def columns_text(relation: SqlRelation) -> str:
+    key = " PRIMARY KEY" if relation.kind == "TABLE" else " KEY"
+    return ", ".join(f"{column.name} {column.type}{key * column.is_key}" for column in relation.columns)
+
+
+def relation_state(relation: SqlRelation) -> dict[str, Any]:
+    fields = relation._asdict() | {"columns": columns_text(relation)}
+    return {name: value for name, value in fields.items() if value is not None and name not in ("name", "kind")}
+
+
+def query_state(query: QueryDefinition) -> dict[str, Any]:
+    """The part of the observed state that never changes."""
+    return {"statement": " ".join(query.statement.split()), "engine": query.engine}
+
+
+def sequence_of(title: str, plans: Sequence[Plan], notes: Iterable[str] = (), warnings: Iterable[str] = ()) -> Plan:
+    """One plan after the other. Each step depends on the steps before it."""
+    steps: list[Step] = []
+    for step in (step for plan in plans for step in plan.steps):
+        steps.append(step._replace(about=tuple(dict.fromkeys((*step.about, *(steps[-1].about if steps else ()))))))
+    return Plan(
+        title,
+        tuple(change for plan in plans for change in plan.changes),
+        tuple(steps),
+        tuple(notes),
+        tuple(dict.fromkeys((*(warning for plan in plans for warning in plan.warnings), *warnings))),
+        wants=merged([plan.wants for plan in plans]),
+    )
+
+
+def edit_plan(edit: DefinitionEdit, definitions: SqlDefinitions) -> Plan:
+    """`definitions`: before the edit. The end of a query cannot be undone, because its state is deleted."""
+    changes = (
+        *(Change(Resource(QUERY, name), _identity(definitions, name), None) for name in edit.terminated_queries),
+        *(Change(relation_resource(old), relation_state(old), None) for old in edit.dropped_relations),
+        *(Change(relation_resource(new), None, relation_state(new)) for new in edit.new_relations),
+        *(Change(Resource(QUERY, query.id), None, query_state(query)) for query in edit.new_queries),
+    )
+    if not changes:
+        return Plan("")
+    undo = None
+    if not edit.terminated_queries:
+        back = DefinitionEdit(
+            edit.dropped_relations, (), edit.new_relations[::-1], tuple(query.id for query in edit.new_queries)
+        )
+        undo = Undo("definition.edit", _sentence(back), back.arguments(), _risk(back))
+    resources = tuple(change.resource for change in changes)
+    step = Step("definition.edit", _sentence(edit), edit.arguments(), _risk(edit), resources, undo)
+    return Plan("", changes, (step,), wants=Wants(looks=resources))
+
+
+def _identity(definitions: SqlDefinitions, query_id: str) -> dict[str, Any]:
+    return query_state(definitions.queries[query_id]) if query_id in definitions.queries else _UNREADABLE
+
+
+def _risk(edit: DefinitionEdit) -> Risk:
+    return Risk.DESTRUCTIVE if edit.terminated_queries else Risk.DISRUPTIVE if edit.dropped_relations else Risk.SAFE
+
+
+def _sentence(edit: DefinitionEdit) -> str:
+    parts = (
+        *(f"terminate query {query_id} and delete its state" for query_id in edit.terminated_queries),
+        *(f"drop {label(relation)}" for relation in edit.dropped_relations),
+        *(f"create {label(relation)} on topic {relation.topic}" for relation in edit.new_relations),
+        *(f"start query {query.id}" for query in edit.new_queries),
+    )
+    return ", ".join(parts)
+
+
+def pause_plan(query: QueryDefinition, is_paused: bool) -> Plan:
+    resource = Resource(QUERY, query.id)
+
+    def act(paused: bool) -> Undo:
+        verb, risk = ("pause", Risk.DISRUPTIVE) if paused else ("resume", Risk.SAFE)
+        return Undo(f"definition.{verb}", f"{verb} query {query.id}", {"id": query.id}, risk)
+
+    step = Step(*act(is_paused), about=(resource,), undo=act(not is_paused))
+    change = Change(resource, {"paused": not is_paused}, {"paused": is_paused})
+    return Plan("", (change,), (step,), wants=Wants(looks=(resource,)))
+
+
+def submit_plan(query: QueryDefinition) -> Plan:
+    resource = Resource(FLINK_JOB, query.id)
+    sentence, undo = f"submit query {query.id} to Flink", _stop_job(query)
+    step = Step("definition.submit_job", sentence, {"id": query.id}, about=(resource,), undo=undo)
+    return Plan("", (Change(resource, None, _RUNNING),), (step,), wants=Wants(looks=(resource,)))
+
+
+def stop_plans(cluster: Cluster, queries: Iterable[QueryDefinition], deadline: Deadline) -> list[Plan]:
+    """For the queries that have a running Flink job. Flink is asked only if one of them has that engine."""
+    of_flink = {query.id: query for query in queries if query.engine == "flink"}
+    running = observe_jobs(cluster, tuple(of_flink), deadline).states if of_flink else {}
+    plans = []
+    for query_id in running:
+        resource = Resource(FLINK_JOB, query_id)
+        step = Step(*_stop_job(of_flink[query_id]), about=(resource,))
+        plans.append(Plan("", (Change(resource, _RUNNING, None),), (step,), wants=Wants(looks=(resource,))))
+    return plans
+
+
+def _stop_job(query: QueryDefinition) -> Undo:
+    sentence = f"stop the Flink job of query {query.id}"
+    return Undo("definition.stop_job", sentence, {"query": query_document(query)}, Risk.DESTRUCTIVE)
+
+
+# -- observers ---------------------------------------------------------------------------------------------------------
+
+
+def observe_streams(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+    return _relations(cluster, names, deadline, "STREAM")
+
+
+def observe_tables(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+    return _relations(cluster, names, deadline, "TABLE")
+
+
+def _relations(cluster: Cluster, names: Sequence[str], deadline: Deadline, kind: RelationKind) -> ObservedStates:
+    relations = read_definitions(cluster, deadline).relations.values()
+    return ObservedStates({r.name: relation_state(r) for r in relations if r.name in names and r.kind == kind}, {})
+
+
+def observe_queries(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+    definitions = read_definitions(cluster, deadline)
+    states: dict[str, State] = {name: _UNREADABLE for name in names if QUERY_PREFIX + name in definitions.unreadable}
+    for query in (definitions.queries[name] for name in names if name in definitions.queries):
+        states[query.id] = query_state(query) | {"paused": query.is_paused}
+    return ObservedStates(states, {})
+
+
+def observe_jobs(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+    from logctl.services.sql.admin.flink_jobs import list_jobs
+
+    jobs = list_jobs(cluster, deadline)
+    return ObservedStates({name: _RUNNING for name in names if name in jobs and not jobs[name].has_ended}, {})

@@ -1,0 +1,214 @@
+"""The rules that the definitions of a cluster obey together. Pure.
+
+A statement is checked when it is planned, and again under the writer's fence: other commands may have run in between.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from itertools import chain
+from typing import Any, Final, NamedTuple
+
+from logctl.admin.wording import listed
+from logctl.client.names import near_names
+from logctl.common.errors import OperationFailed, StalePlan
+from logctl.services.sql.model.continuous.plan import SqlRelation
+from logctl.services.sql.model.definitions import (
+    DEFINITIONS_TOPIC,
+    QUERY_PREFIX,
+    RELATION_PREFIX,
+    QueryDefinition,
+    SqlDefinitions,
+    query_document,
+    query_from,
+    query_record,
+    relation_document,
+    relation_from,
+    relation_record,
+    retirement_record,
+)
+
+DefinitionRecord = tuple[bytes, bytes | None]
+_NO_RELATION_HINT: Final = (
+    "run SHOW STREAMS or SHOW TABLES to list the names; to use a topic, first declare a stream over it with "
+    "CREATE STREAM name (columns) WITH (KAFKA_TOPIC='topic', VALUE_FORMAT='JSON')"
+)
+
+
+class DefinitionEdit(NamedTuple):
+    """What one transaction changes. Removals come before additions."""
+
+    new_relations: tuple[SqlRelation, ...] = ()
+    new_queries: tuple[QueryDefinition, ...] = ()
+    dropped_relations: tuple[SqlRelation, ...] = ()
+    terminated_queries: tuple[str, ...] = ()
+
+    def arguments(self) -> dict[str, Any]:
+        return {
+            "new_relations": [relation_document(relation) for relation in self.new_relations],
+            "new_queries": [query_document(query) for query in self.new_queries],
+            "dropped_relations": [relation_document(relation) for relation in self.dropped_relations],
+            "terminated_queries": list(self.terminated_queries),
+        }
+
+    @classmethod
+    def from_arguments(cls, arguments: Mapping[str, Any]) -> DefinitionEdit:
+        return cls(
+            tuple(map(relation_from, arguments["new_relations"])),
+            tuple(map(query_from, arguments["new_queries"])),
+            tuple(map(relation_from, arguments["dropped_relations"])),
+            tuple(map(str, arguments["terminated_queries"])),
+        )
+
+
+def label(relation: SqlRelation) -> str:
+    """'stream ORDERS'."""
+    return f"{relation.kind.lower()} {relation.name}"
+
+
+def apply_edit(definitions: SqlDefinitions, edit: DefinitionEdit) -> list[DefinitionRecord]:
+    """Change `definitions`, and return the records of the change. Parts that are in place already give no record.
+    Raises OperationFailed or StalePlan for an edit that breaks a rule; `definitions` is of no use then."""
+    if edit.new_queries and all(query.id in definitions.queries for query in edit.new_queries):
+        return []  # the transaction has been committed before
+    records = []
+    for record in chain(_removals(definitions, edit), _additions(definitions, edit)):
+        definitions.apply(*record)  # the next record is checked against this one
+        records.append(record)
+    return records
+
+
+def _removals(definitions: SqlDefinitions, edit: DefinitionEdit) -> Iterator[DefinitionRecord]:
+    for query_id in edit.terminated_queries:
+        if query_id in definitions.queries or QUERY_PREFIX + query_id in definitions.unreadable:
+            yield (QUERY_PREFIX + query_id).encode(), None
+            yield retirement_record(query_id)
+        elif edit.new_queries:
+            raise _stale(f"query {query_id} has been terminated")
+    for relation in edit.dropped_relations:
+        if relation.name in definitions.relations:
+            _check_drop(definitions, relation)
+            yield (RELATION_PREFIX + relation.name).encode(), None
+
+
+def _additions(definitions: SqlDefinitions, edit: DefinitionEdit) -> Iterator[DefinitionRecord]:
+    sinks = {query.sink.name for query in edit.new_queries}
+    for relation in edit.new_relations:
+        refuse_unreadable(definitions, RELATION_PREFIX + relation.name)
+        existing = definitions.relations.get(relation.name)
+        if existing is None:
+            yield relation_record(relation)
+        elif existing != relation or relation.name in sinks:
+            raise _stale(f"{label(existing)} has been created")
+    for query in edit.new_queries:
+        _check_query(definitions, query)
+        yield query_record(query)
+
+
+def _stale(event: str) -> StalePlan:
+    hint = "check the definitions with SHOW STREAMS, SHOW TABLES and SHOW QUERIES, then repeat the command"
+    return StalePlan(f"the planned SQL change is out of date: in the meantime, {event} by another command", hint)
+
+
+def refuse_unreadable(definitions: SqlDefinitions, key: str) -> None:
+    if key in definitions.unreadable:
+        raise OperationFailed(
+            f"the record with key {key} in topic {DEFINITIONS_TOPIC} cannot be read: {definitions.unreadable[key]}",
+            unreadable_hint(key),
+        )
+
+
+def unreadable_hint(key: str) -> str:
+    removal = f"write a tombstone for the key {key} to topic {DEFINITIONS_TOPIC} to remove the stream or table"
+    if key.startswith(QUERY_PREFIX):
+        removal = f"run `logctl query terminate {key.removeprefix(QUERY_PREFIX)}`"
+    return f"use the version of logctl that stored the SQL definition, or {removal}"
+
+
+def _check_drop(definitions: SqlDefinitions, relation: SqlRelation) -> None:
+    if definitions.relations[relation.name] != relation:
+        raise _stale(f"{label(relation)} has been dropped and created again")
+    for key in definitions.unreadable:
+        if key.startswith(QUERY_PREFIX):  # the query may use the relation
+            refuse_unreadable(definitions, key)
+    readers, writers = definitions.readers_of(relation.name), definitions.writers_of(relation.name)
+    if readers or writers:
+        uses = [*(f"query {query.id} reads it" for query in readers), *(f"query {q.id} writes to it" for q in writers)]
+        ids = " ".join(dict.fromkeys(query.id for query in (*readers, *writers)))
+        raise OperationFailed(
+            f"cannot drop {label(relation)}: {listed(uses, 5)}", f"first run `logctl query terminate {ids}`"
+        )
+
+
+def _check_query(definitions: SqlDefinitions, query: QueryDefinition) -> None:
+    if query.id in definitions.retired_ids:
+        raise _stale(f"query {query.id} has been created and terminated")
+    for relation in (*query.inputs, query.sink):
+        if definitions.relations.get(relation.name) != relation:
+            raise _stale(f"{label(relation)} has been dropped")
+    if cycle := find_cycle(definitions.queries.values(), query):
+        raise OperationFailed(
+            f"the query would read its own results: topic {' -> '.join(cycle)}",
+            "write the results to a topic that the query does not read, directly or through other queries",
+        )
+    for other in definitions.queries.values():
+        if other.sink.topic != query.sink.topic:
+            continue
+        if (other.statement, other.inputs, other.sink) == (query.statement, query.inputs, query.sink):
+            raise OperationFailed(
+                f"query {other.id} runs the same statement, and a second query would write each result twice",
+                f"to replace the query, first run `logctl query terminate {other.id}`",
+            )
+        if "TABLE" in (other.sink.kind, query.sink.kind):
+            raise OperationFailed(
+                f"query {other.id} writes to topic {query.sink.topic}, and only one query may write to a table's topic",
+                "name another result topic for the new query with the KAFKA_TOPIC property",
+            )
+
+
+def find_cycle(queries: Iterable[QueryDefinition], new: QueryDefinition) -> list[str]:
+    """The topics on a way from an input of `new` back to that input; empty if there is none. Topics count, not names:
+    two streams may share a topic."""
+    sinks: dict[str, list[str]] = {}
+    for query in queries:
+        for topic in query.input_topics:
+            sinks.setdefault(topic, []).append(query.sink.topic)
+    previous: dict[str, str | None] = {new.sink.topic: None}
+    reached = [new.sink.topic]
+    for topic in reached:
+        if topic in new.input_topics:
+            way = [topic]
+            while (before := previous[way[-1]]) is not None:
+                way.append(before)
+            return [topic, *reversed(way)]
+        for sink in sinks.get(topic, ()):
+            if sink not in previous:
+                previous[sink] = topic
+                reached.append(sink)
+    return []
+
+
+def find_relation(definitions: SqlDefinitions, name: str) -> SqlRelation:
+    """Raises OperationFailed."""
+    refuse_unreadable(definitions, RELATION_PREFIX + name)
+    if name in definitions.relations:
+        return definitions.relations[name]
+    near = [other for other in definitions.relations if other.upper() == name.upper()]
+    near = near or near_names(name, definitions.relations)
+    spellings = {other: other if other.isupper() and other.isidentifier() else f"`{other}`" for other in near}
+    meant = (f"the {definitions.relations[other].kind.lower()} {spelling}" for other, spelling in spellings.items())
+    hint = f"did you mean {' or '.join(meant)}?" if near else _NO_RELATION_HINT
+    raise OperationFailed(f"there is no stream or table {name}", hint)
+
+
+def find_queries(definitions: SqlDefinitions, word: str) -> list[QueryDefinition]:
+    """The query with this id, or else the queries that write to the stream or table of this name. Raises
+    OperationFailed."""
+    for name in (word, word.upper()):
+        refuse_unreadable(definitions, QUERY_PREFIX + name)
+        if found := [definitions.queries[name]] if name in definitions.queries else definitions.writers_of(name):
+            return found
+    near = near_names(word.upper(), [*definitions.queries, *(q.sink.name for q in definitions.queries.values())])
+    meant = (f"the query {one}" if one in definitions.queries else f"the query that writes to {one}" for one in near)
+    hint = f"did you mean {' or '.join(dict.fromkeys(meant))}?" if near else "`logctl query list` lists the queries"
+    raise OperationFailed(f"no query has the id {word} or writes to a stream or table of that name", hint)

@@ -1,0 +1,116 @@
+"""INSERT INTO ... VALUES as a change. Records cannot be taken back, and only the step itself can verify its write.
+
+The plan holds the statement, not its records: encoding may register a schema, which a preview must not do.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any, Final, NamedTuple
+
+import duckdb
+
+from logctl.admin.changes.executor import ExplainedOutcomes, Outcomes
+from logctl.admin.changes.operation import Change, Plan, Step
+from logctl.admin.changes.snapshot import BY_STEP, Wants
+from logctl.admin.contexts.session import Session
+from logctl.admin.listings.cells import counted
+from logctl.client.deadline import Deadline, now_ms
+from logctl.client.producer import ProduceOptions, Producer
+from logctl.client.routing import Cluster
+from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError
+from logctl.services.sql.admin.definition_plans import PlannedStatement, relation_resource, relation_state
+from logctl.services.sql.admin.definition_rules import find_relation, label
+from logctl.services.sql.admin.definition_store import read_definitions
+from logctl.services.sql.admin.new_queries import existing_topic, refuse_reserved_topic
+from logctl.services.sql.admin.registry_schemas import registry_schemas
+from logctl.services.sql.model.continuous.plan import SqlRelation
+from logctl.services.sql.model.database import open_database
+from logctl.services.sql.model.definitions import relation_document, relation_from
+from logctl.services.sql.model.formats.encoding import RowEncoder, topic_partition
+from logctl.services.sql.model.ksql.parsing import parse_statement
+from logctl.services.sql.model.ksql.planning import values_query
+from logctl.services.sql.model.ksql.statements import InsertValues
+
+_TABLE: Final = "inserted"
+
+
+class InsertRows(NamedTuple):
+    text: str
+    statement: InsertValues
+
+    def check(self) -> None:
+        """The parser has checked the statement."""
+
+    def resolve(self, session: Session) -> PlannedStatement:
+        definitions = read_definitions(session.cluster, session.deadline)
+        relation = find_relation(definitions, self.statement.name)
+        refuse_reserved_topic(session, relation.topic, existing_topic(session, relation.topic))
+        with _evaluated(self.statement, relation):
+            pass  # a value that its column cannot hold is refused before the preview
+        resource, rows = relation_resource(relation), counted(len(self.statement.rows), "row")
+        sentence = f"write {rows} to {label(relation)} (topic {relation.topic})"
+        arguments = {"relation": relation_document(relation), "statement": self.text}
+        computed = definitions.writers_of(relation.name) if relation.kind == "TABLE" else []
+        return PlannedStatement(
+            Plan(
+                f"insert into {label(relation)}",
+                (Change(resource, relation_state(relation), {BY_STEP: True}),),
+                (Step("rows.insert", sentence, arguments, about=(resource,)),),
+                warnings=tuple(
+                    f"query {query.id} computes the rows of {label(relation)}; it does not see the rows that "
+                    "INSERT INTO ... VALUES writes to the table, and may overwrite them"
+                    for query in computed
+                ),
+                wants=Wants(looks=(resource,)),
+            )
+        )
+
+
+@contextmanager
+def _evaluated(statement: InsertValues, relation: SqlRelation) -> Iterator[duckdb.DuckDBPyConnection]:
+    """A database with the rows in `_TABLE`. Raises UsageError."""
+    select = values_query(statement, relation, now_ms())
+    with TemporaryDirectory(prefix="logctl-sql-") as folder, open_database(Path(folder), threads=1) as database:
+        try:
+            database.execute(f"CREATE TABLE {_TABLE} AS {select}")
+        except duckdb.Error as error:
+            reason = str(error).partition("\n")[0]
+            hint = f"run DESCRIBE on {label(relation)} to see its column types"
+            raise UsageError(f"the values do not fit {label(relation)}: {reason}", hint) from None
+        yield database
+
+
+def _insert(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+    relation, statement = relation_from(arguments["relation"]), parse_statement(arguments["statement"])
+    if not isinstance(statement, InsertValues):
+        raise ValueError("the saved plan to insert rows is invalid: its SQL statement is not INSERT INTO ... VALUES")
+    if dry:
+        return {}
+    assert cluster.opened_with is not None
+    target, approach = cluster.opened_with
+    session = Session(cluster, deadline, deadline.timeout_s, target=target, approach=approach)
+    count = len(existing_topic(session, relation.topic).partitions)
+    with _evaluated(statement, relation) as database:
+        records = RowEncoder(relation, registry_schemas(session)).encode(database, _TABLE)
+    producer = Producer(cluster, relation.topic, ProduceOptions(timeout_s=deadline.timeout_s, input_unit="row"), now_ms)
+    producer.open(deadline)
+    for number, record in enumerate(records, 1):
+        producer.add(record, number, topic_partition(relation, record.key, count))
+    producer.flush()
+    tally, resource = producer.tally, relation_resource(relation)
+    if tally.acknowledged != len(records):
+        kind = DeadlineExceeded if tally.unknown else OperationFailed
+        message = f"{tally.acknowledged} of {counted(len(records), 'row')} were written: {'; '.join(tally.failures)}"
+        hint = f"check which rows are in topic {relation.topic}, and insert only the missing rows to avoid duplicates"
+        raise kind(message, hint if len(records) > 1 else "")
+    outcomes = ExplainedOutcomes([resource])
+    outcomes.seen[resource] = {"rows": len(records)}
+    outcomes.sentences[resource] = f"wrote {counted(len(records), 'row')} to {label(relation)}"
+    return outcomes
+
+
+ACTIONS: Final = {"insert": _insert}

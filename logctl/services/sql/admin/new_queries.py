@@ -1,0 +1,119 @@
+"""What creating a query and restarting a query have in common: its id, its start offsets, and who will run it."""
+
+from __future__ import annotations
+
+import re
+import secrets
+from collections.abc import Collection, Mapping, Sequence
+from contextlib import suppress
+from typing import TYPE_CHECKING, Final, Literal
+
+from logctl.admin.changes.snapshot import Topic, topics_of
+from logctl.admin.groups.groups import describe
+from logctl.admin.topics.service_topics import local_service_topics, service_content
+from logctl.client.coordinators import Coordinators
+from logctl.client.deadline import now_ms
+from logctl.client.names import unknown_topics
+from logctl.client.positions import ranges
+from logctl.common.errors import AccessDenied, Declined, UsageError
+from logctl.services.sql.admin.answer import SqlOptions
+from logctl.services.sql.admin.definition_store import read_statuses
+from logctl.services.sql.admin.masking import masking_rules
+from logctl.services.sql.admin.query_reads import START_SERVICE
+from logctl.services.sql.model.continuous.plan import SqlRelation
+from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition
+from logctl.services.sql.model.status import ELECTION_GROUP, STATUS_TOPIC
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+
+QueryStart = Literal["earliest", "latest", "committed"]
+_NAME_IN_ID_MAX: Final = 40
+_PATIENCE_S: Final = 5.0
+
+
+def new_query_id(sink: SqlRelation, is_insert: bool) -> str:
+    """'CTAS_TOTALS_3F9A1C'. The id is random, so that it differs also from the ids of a deleted definitions topic."""
+    prefix = "INSERTQUERY" if is_insert else "CSAS" if sink.kind == "STREAM" else "CTAS"
+    name = re.sub("[^A-Z0-9]+", "_", sink.name.upper())[:_NAME_IN_ID_MAX]
+    return f"{prefix}_{name}_{secrets.token_hex(3).upper()}"
+
+
+def find_topic(session: Session, name: str) -> Topic | None:
+    topics, failures = topics_of(session.cluster, session.cluster.refresh(session.deadline, (name,)))
+    for failure in failures.values():
+        raise failure
+    return topics.get(name)
+
+
+def existing_topic(session: Session, name: str) -> Topic:
+    """Raises OperationFailed, with similar names."""
+    if (topic := find_topic(session, name)) is None:
+        raise unknown_topics([name], [other.name for other in session.cluster.refresh(session.deadline, None).topics])
+    return topic
+
+
+def refuse_reserved_topic(session: Session, name: str, topic: Topic | None) -> None:
+    """Raises Declined for a topic that holds the state of brokers or of a service."""
+    content = service_content(name, local_service_topics(session.cluster.cluster_id))
+    if content or name in (DEFINITIONS_TOPIC, STATUS_TOPIC) or name.startswith("__") or (topic and topic.internal):
+        held = f"holds {content.text}" if content else "is an internal topic"
+        raise Declined(f"topic {name} {held}, so SQL statements do not change it", "name another topic")
+
+
+def refuse_copy_under_masks(session: Session, options: SqlOptions) -> None:
+    if masking_rules(session, options):
+        raise Declined(
+            "cannot start a continuous query while masking rules apply: its result topic would hold unmasked values",
+            "start the continuous query in a context without masking rules, or view masked results with "
+            "SELECT ... EMIT CHANGES",
+        )
+
+
+def start_offsets(
+    session: Session, inputs: Sequence[SqlRelation], topics: Mapping[str, Topic], *, from_end: bool
+) -> dict[str, tuple[int, ...]]:
+    """For the input topics that are in `topics`. A table is always read from its beginning: all its rows count."""
+    whole = table_topics(inputs, is_skipping=from_end)
+    partitions = [(name, partition.number) for name, topic in topics.items() for partition in topic.partitions]
+    held = ranges(session.cluster, partitions, True, session.deadline)
+    return {
+        name: tuple(
+            held[name, partition.number].end if from_end and name not in whole else held[name, partition.number].first
+            for partition in topic.partitions
+        )
+        for name, topic in topics.items()
+    }
+
+
+def table_topics(inputs: Sequence[SqlRelation], *, is_skipping: bool) -> set[str]:
+    """Raises UsageError if a stream that is to skip records shares its topic with a table."""
+    whole = {relation.topic for relation in inputs if relation.kind == "TABLE"}
+    for relation in inputs:
+        if is_skipping and relation.kind == "STREAM" and relation.topic in whole:
+            raise UsageError(
+                f"the query cannot skip earlier records of stream {relation.name}: the query also reads the stream's "
+                f"topic {relation.topic} as a table, which needs all records",
+                "use SET 'auto.offset.reset' = 'earliest' for a new query, or --from earliest to restart a query",
+            )
+    return whole
+
+
+def topic_ids(topics: Mapping[str, Topic]) -> dict[str, str]:
+    return {name: topic.id_text for name, topic in topics.items() if any(topic.topic_id)}
+
+
+def service_warnings(session: Session, queries: Collection[QueryDefinition]) -> list[str]:
+    """A warning if one of the queries needs the SQL service, and no instance of the service is seen."""
+    if all(query.engine != "logctl" for query in queries):
+        return []
+    patience = session.deadline.at_most(min(_PATIENCE_S, session.deadline.left_s / 2))
+    groups = describe(Coordinators(session.cluster), {ELECTION_GROUP: None}, patience)
+    if ELECTION_GROUP in groups.groups and groups.groups[ELECTION_GROUP].members:
+        return []
+    with suppress(AccessDenied):
+        if any(not status.is_stale(now_ms()) for status in read_statuses(session.cluster, session.deadline).values()):
+            return []
+    for failure in groups.failures.values():
+        return [f"cannot check whether the SQL service, which the query needs, is running: {failure.message}"]
+    return [f"no SQL service runs for this cluster, so the query gives no results yet: {START_SERVICE}"]

@@ -1,0 +1,210 @@
+"""SELECT ... EMIT CHANGES or EMIT FINAL, in this process: with the user's login and masks, and state in memory.
+
+Streams are read from their end, unless the options say otherwise. A table whose rows matter for the result (it is
+joined, filtered or grouped) is read from its beginning, and its earlier records give no output.
+
+The progress of the service's queries is not known here. Over a topic that they write, the watermark rises only when the
+topic has been read to its end, and only to the settled time.
+"""
+
+from __future__ import annotations
+
+import time
+from collections import Counter
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from contextlib import ExitStack
+from functools import cache
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import TYPE_CHECKING, Final
+
+import duckdb
+
+from logctl.admin.listings.cells import counted
+from logctl.admin.records.masks import MASK
+from logctl.client.chunk_reader import ChunkReader
+from logctl.client.deadline import Deadline
+from logctl.client.positions import TopicPartition, ranges
+from logctl.client.routing import METADATA_MAX_AGE_S
+from logctl.common.errors import OperationFailed
+from logctl.services.sql.admin.answer import SqlAnswer, SqlOptions, SqlRow
+from logctl.services.sql.admin.masking import chunk_masker, masking_rules
+from logctl.services.sql.admin.new_queries import existing_topic, start_offsets
+from logctl.services.sql.admin.registry_schemas import registry_schemas
+from logctl.services.sql.model.continuous.event_time import NO_TIME, SettledTime
+from logctl.services.sql.model.continuous.pipeline import QueryPipeline, StepResult
+from logctl.services.sql.model.continuous.plan import QueryPlan
+from logctl.services.sql.model.database import open_database
+from logctl.wire.record_chunk import RecordChunk
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+
+IDLE_AFTER_S: Final = 3.0
+_POLL_S: Final = 0.2
+_FETCH_BYTES: Final = 2 << 20
+_FROM_THE_END: Final = "waiting for new records; SET 'auto.offset.reset' = 'earliest' also reads the existing records"
+_FAILED_ROW: Final = "failed row"
+_FAILED_EXPRESSION: Final = "a SQL expression caused an overflow, a bad cast or a division by zero"
+
+
+def _affected(count: int, noun: str) -> str:
+    """A failed row stays in the result."""
+    if noun == _FAILED_ROW:
+        return f"the query used NULL for a failed calculation in {counted(count, 'row')}"
+    return f"{counted(count, noun)} left out"
+
+
+def push_query(
+    session: Session, plan: QueryPlan, options: SqlOptions, limit: int | None = None, derived: Collection[str] = ()
+) -> SqlAnswer:
+    """`derived`: the topics that continuous queries write. The start offsets are fixed when this returns."""
+    with ExitStack() as resources:
+        folder = resources.enter_context(TemporaryDirectory(prefix="logctl-sql-"))
+        database = resources.enter_context(open_database(Path(folder), memory_bytes=options.memory_bytes))
+        mask = MASK if masking_rules(session, options) else None
+        run = _PushRun(session, plan, options, QueryPipeline(database, plan, registry_schemas(session), mask), derived)
+        resources.callback(run.close)
+        close = resources.pop_all().close
+    return SqlAnswer(plan.sink.columns, run.batches(limit), run.notices, on_close=close, is_endless=True)
+
+
+class _PushRun:
+    def __init__(
+        self, session: Session, plan: QueryPlan, options: SqlOptions, pipeline: QueryPipeline, derived: Collection[str]
+    ) -> None:
+        self.notices = [] if options.from_beginning is not None else [_FROM_THE_END]
+        self._session = session
+        self._plan = plan
+        self._options = options
+        self._pipeline = pipeline
+        self._masked = chunk_masker(session, options, cache(lambda: registry_schemas(session)))
+        self._left_out: Counter[str] = Counter()
+        self._announced: Counter[str] = Counter()
+        right = plan.join.right if plan.join else None
+        self._table = right.topic if right and right.kind == "TABLE" and right.topic != plan.source.topic else None
+        self._derived = {relation.topic for relation in plan.inputs if relation.topic in derived} - {self._table}
+        self._time, self._settled_ms = SettledTime(IDLE_AFTER_S), NO_TIME
+        starts, self._history = self._start_offsets()
+        self._reader = self._new_reader({partition: (start, None) for partition, start in starts.items()})
+        self._moved = {partition: (start, time.monotonic()) for partition, start in starts.items()}
+        """The position of each partition, and since when it has been there."""
+        self._metadata_age = Deadline(METADATA_MAX_AGE_S)
+
+    def _start_offsets(self) -> tuple[dict[TopicPartition, int], dict[TopicPartition, tuple[int, int]]]:
+        """Where the output begins, and the earlier records that the state needs."""
+        session, plan, from_end = self._session, self._plan, not self._options.from_beginning
+        topics = {relation.topic: existing_topic(session, relation.topic) for relation in plan.inputs}
+        offsets = start_offsets(session, plan.inputs, topics, from_end=from_end)
+        starts = {(topic, number): start for topic, each in offsets.items() for number, start in enumerate(each)}
+        if not (from_end and plan.source.kind == "TABLE"):
+            return starts, {}
+        held = ranges(session.cluster, starts, True, session.deadline)
+        needs_rows = plan.where is not None or bool(plan.group_by or plan.aggregates)
+        return {partition: span.end for partition, span in held.items()}, dict(held) if needs_rows else {}
+
+    def _new_reader(self, spans: Mapping[TopicPartition, tuple[int, int | None]]) -> ChunkReader:
+        return ChunkReader(self._session.cluster, spans, timeout_s=self._session.timeout_s, fetch_bytes=_FETCH_BYTES)
+
+    def batches(self, limit: int | None) -> Iterator[list[SqlRow]]:
+        steps = self._steps()
+        try:
+            while limit != 0 and not (self._options.cancelled and self._options.cancelled.is_set()):
+                rows = next(steps)[:limit]
+                limit = None if limit is None else limit - len(rows)
+                yield rows
+        except duckdb.OutOfMemoryException:
+            raise OperationFailed(
+                "the SQL query's state exceeds its memory limit", "raise the query's memory limit with --memory"
+            ) from None
+        except duckdb.Error as error:
+            raise OperationFailed(f"the query has failed: {str(error).partition(chr(10))[0]}") from None
+        finally:
+            self.notices += [
+                f"{_affected(count, noun)} in all"
+                for noun, count in self._left_out.items()
+                if count > self._announced[noun]
+            ]
+
+    def _steps(self) -> Iterator[list[SqlRow]]:
+        """Endless. No step takes long, so the caller can stop between any two."""
+        history = self._new_reader(self._history)
+        while not history.is_finished:
+            self._step(history.poll(_POLL_S))
+            yield []
+        history.close()
+        while True:
+            if self._metadata_age.expired:
+                self._add_new_partitions()
+            polled = self._reader.poll(_POLL_S)
+            if self._table is not None and any(topic != self._table for topic, _ in polled):
+                self._step([entry for entry in polled if entry[0] == self._table])
+                yield from self._read_table_to_its_end()
+                polled = [entry for entry in polled if entry[0] != self._table]
+            yield self._step(polled, self._idle_partitions())
+
+    def _read_table_to_its_end(self) -> Iterator[list[SqlRow]]:
+        reader = self._reader
+        partitions = [partition for partition in reader.positions if partition[0] == self._table]
+        held = ranges(self._session.cluster, partitions, True, Deadline(self._session.timeout_s))
+        reader.pause(self._plan.source.topic)
+        while any(reader.positions[partition] < span.end for partition, span in held.items()):
+            yield self._step(reader.poll(_POLL_S))
+        reader.resume(self._plan.source.topic)
+
+    def _add_new_partitions(self) -> None:
+        session = self._session.renewed()
+        for relation in self._plan.inputs:
+            partitions = existing_topic(session, relation.topic).partitions
+            self._reader.add({(relation.topic, partition.number): (0, None) for partition in partitions})
+        self._metadata_age = Deadline(METADATA_MAX_AGE_S)
+
+    def _idle_partitions(self) -> list[TopicPartition]:
+        """The partitions that have been at their end for a while. Only windows and joins depend on them."""
+        if self._plan.window is None and self._plan.join is None:
+            return []
+        now_s, positions = time.monotonic(), self._reader.positions
+        for partition, position in positions.items():
+            if partition not in self._moved or self._moved[partition][0] != position:
+                self._moved[partition] = position, now_s
+        quiet = [partition for partition, (_, since_s) in self._moved.items() if now_s - since_s >= IDLE_AFTER_S]
+        if not quiet:
+            return []
+        # The caller may not have polled for that long, so the end offsets come from the leaders.
+        held = ranges(self._session.cluster, quiet, False, Deadline(self._session.timeout_s))
+        return [partition for partition in quiet if positions[partition] >= held[partition].end]
+
+    def _step(self, polled: Sequence[tuple[str, RecordChunk]], idle: Sequence[TopicPartition] = ()) -> list[SqlRow]:
+        if not polled and not idle:
+            return []
+        chunks = {topic: [self._masked.mask(chunk)[0] if self._masked else chunk] for topic, chunk in polled}
+        now_s, positions, ends = time.monotonic(), self._reader.positions, self._reader.end_offsets
+        derived = {partition: 0 for partition in positions if partition[0] in self._derived}
+        if all(partition in ends and positions[partition] >= ends[partition] for partition in derived):
+            self._settled_ms = self._time.settled_ms(now_s)
+        limit_ms = self._settled_ms if derived or any(topic != self._table for topic, _ in idle) else None
+        result = self._pipeline.step(chunks, positions, idle, watermark_limit_ms=limit_ms, derived_offsets=derived)
+        self._time.note(now_s, result.highest_ms)
+        self._account(result)
+        return self._pipeline.rows()
+
+    def _account(self, result: StepResult) -> None:
+        """The first records of each kind are reported at once, and the totals at the end."""
+        first = result.first_unreadable
+        where = f"partition {first.partition} of {first.topic}, offset {first.offset}: {first.reason}" if first else ""
+        reasons = {
+            "unreadable record": (result.unreadable, f"the first is in {where}"),
+            _FAILED_ROW: (result.failed_rows, _FAILED_EXPRESSION),
+            "late record": (result.late, "the window's grace period had ended"),
+        }
+        for noun, (count, reason) in reasons.items():
+            if count and self._options.strict and noun != "late record":
+                effect = "" if noun == _FAILED_ROW else " would be left out of the query's result"
+                raise OperationFailed(f"{counted(count, noun)}{effect}: {reason}", "leave out --strict")
+            if count and not self._left_out[noun]:
+                self.notices.append(f"{_affected(count, noun)}: {reason}")
+                self._announced[noun] = count
+            self._left_out[noun] += count
+
+    def close(self) -> None:
+        self._reader.close()

@@ -1,0 +1,75 @@
+"""How far continuous queries have read: their committed offsets and their lag."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from logctl.admin.changes.snapshot import topics_of
+from logctl.admin.groups.changes import observe_groups, place
+from logctl.admin.groups.groups import GroupSelection
+from logctl.admin.groups.lag import lag_of_groups
+from logctl.client.deadline import Deadline
+from logctl.client.positions import TopicPartition, ranges
+from logctl.client.routing import Cluster
+from logctl.services.sql.model.definitions import QueryDefinition
+
+
+class QueryPosition(NamedTuple):
+    """`offset`: the next offset to read. `end`: the last stable offset."""
+
+    topic: str
+    partition: int
+    offset: int
+    end: int
+    lag: int
+
+
+def committed_offsets(
+    cluster: Cluster, queries: Sequence[QueryDefinition], deadline: Deadline
+) -> dict[str, dict[TopicPartition, int]]:
+    """By query id; empty for a query that has not committed a step."""
+    groups = observe_groups(cluster, tuple(query.group_id for query in queries), deadline)
+    for failure in groups.failures.values():
+        raise failure
+    offsets = {group: state["offsets"] for group, state in groups.states.items() if state}
+    return {
+        query.id: {place(name): offset for name, offset in offsets.get(query.group_id, {}).items()} for query in queries
+    }
+
+
+def query_positions(
+    cluster: Cluster, queries: Sequence[QueryDefinition], deadline: Deadline
+) -> dict[str, list[QueryPosition]]:
+    """By query id, without the queries whose topics are gone. A partition without a commit is at its start offset."""
+    topics, _ = topics_of(cluster, cluster.refresh(deadline, {t for query in queries for t in query.input_topics}))
+    queries = [query for query in queries if topics.keys() >= set(query.input_topics)]
+    if not queries:
+        return {}
+    committed = committed_offsets(cluster, queries, deadline)
+    only_markers = _only_markers_left(cluster, [query for query in queries if committed[query.id]], deadline)
+    partitions = {name: [(name, entry.number) for entry in topic.partitions] for name, topic in topics.items()}
+    held = ranges(cluster, [partition for each in partitions.values() for partition in each], True, deadline)
+
+    def position(query: QueryDefinition, partition: TopicPartition) -> QueryPosition:
+        offset, end = committed[query.id].get(partition, query.start_offset(*partition)), held[partition].end
+        lag = 0 if (query.group_id, *partition, offset, end) in only_markers else max(0, end - offset)
+        return QueryPosition(*partition, offset, end, lag)
+
+    return {
+        query.id: [position(query, partition) for topic in query.input_topics for partition in partitions[topic]]
+        for query in queries
+    }
+
+
+def _only_markers_left(cluster: Cluster, queries: Sequence[QueryDefinition], deadline: Deadline) -> set[object]:
+    """(group, topic, partition, offset, end) where no record lies between the offset and the end."""
+    if not queries:
+        return set()
+    found = lag_of_groups(cluster, GroupSelection(tuple(query.group_id for query in queries)), deadline)
+    return {
+        (lag.group.name, entry.topic, entry.partition, entry.committed, entry.end)
+        for lag in found.groups
+        for entry in lag.partitions
+        if entry.read_all
+    }

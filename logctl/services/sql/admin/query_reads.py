@@ -1,0 +1,211 @@
+"""The state and the figures of continuous queries, from their definitions, the status topic and Flink."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Mapping, Sequence
+from fnmatch import fnmatchcase
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from logctl.admin.contexts.record_settings import record_settings
+from logctl.admin.listings.units import duration_text
+from logctl.client.deadline import Deadline
+from logctl.client.names import is_pattern
+from logctl.client.routing import Cluster
+from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed
+from logctl.services.sql.admin.definition_rules import find_queries, unreadable_hint
+from logctl.services.sql.admin.definition_store import read_definitions, read_statuses
+from logctl.services.sql.admin.flink_topics import CurrentTopics
+from logctl.services.sql.admin.query_listing import DescribedQuery, ListedQueryPosition
+from logctl.services.sql.admin.query_positions import QueryPosition, query_positions
+from logctl.services.sql.model.definitions import QUERY_PREFIX, QueryDefinition, SqlDefinitions
+from logctl.services.sql.model.status import WATERMARK_AHEAD, QueryStatus, skip_advice
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+    from logctl.services.sql.admin.flink_jobs import FlinkJob
+
+START_SERVICE: Final = "start the SQL service with `logctl sql run`"
+UNASSIGNED: Final = "unassigned"
+_AHEAD_MAX_MS: Final = 3_600_000
+"""The default of message.timestamp.after.max.ms."""
+_PATIENCE_S: Final = 5.0
+_FLINK_STATES: Final = {"RUNNING": "running", "RESTARTING": "waiting", "FAILING": "waiting", "FAILED": "failed"}
+
+
+class QueryCondition(NamedTuple):
+    """`status`: the service's last report, which may be old."""
+
+    state: str
+    problem: str | None = None
+    advice: str | None = None
+    instance: str | None = None
+    status: QueryStatus | None = None
+
+
+def query_conditions(
+    cluster: Cluster, queries: Sequence[QueryDefinition], deadline: Deadline
+) -> dict[str, QueryCondition]:
+    """By id. The state is unknown if the user may not read the status topic, or if Flink does not answer."""
+    conditions: dict[str, QueryCondition] = {}
+    if of_service := [query for query in queries if query.engine == "logctl"]:
+        try:
+            statuses, now_ms = read_statuses(cluster, deadline), int(time.time() * 1000)
+            conditions |= {query.id: service_condition(query, statuses.get(query.id), now_ms) for query in of_service}
+        except AccessDenied as error:
+            conditions |= {query.id: _unknown(error) for query in of_service}
+    if of_flink := [query for query in queries if query.engine == "flink"]:
+        from logctl.services.sql.admin.flink_jobs import list_jobs
+
+        try:
+            jobs = list_jobs(cluster, deadline.at_most(min(_PATIENCE_S, deadline.left_s / 2)), is_patient=False)
+            conditions |= {query.id: _job_condition(query, jobs.get(query.id)) for query in of_flink}
+        except Cancelled:
+            raise
+        except LogctlError as error:
+            conditions |= {query.id: _unknown(error) for query in of_flink}
+        conditions |= _lost_topic_conditions(cluster, of_flink, conditions, deadline)
+    return conditions
+
+
+def _unknown(error: LogctlError) -> QueryCondition:
+    return QueryCondition("unknown", error.message, error.hint or None)
+
+
+def service_condition(query: QueryDefinition, status: QueryStatus | None, now_ms: int) -> QueryCondition:
+    """Pure. A failure stays visible after its service has gone."""
+    if status is None or status.is_stale(now_ms):
+        if query.is_paused:
+            return QueryCondition("paused", status=status)
+        if status is not None and status.state == "failed":
+            return QueryCondition("failed", status.problem, status.advice, status=status)
+        return QueryCondition(UNASSIGNED, "no SQL service runs the query", START_SERVICE, status=status)
+    state: str = status.state
+    if query.is_paused and state not in ("paused", "failed"):
+        state = "pausing"
+    elif not query.is_paused and state == "paused":
+        state = "starting"
+    problem, advice = status.problem, status.advice
+    if not problem and (ahead_ms := (status.watermark_ms or 0) - now_ms) > _AHEAD_MAX_MS and _has_late_records(query):
+        problem = f"{WATERMARK_AHEAD} by {duration_text(ahead_ms)}, so new records are dropped as late"
+        advice = f"an input record has a time in the future: {skip_advice(query.id)}"
+    return QueryCondition(state, problem, advice, status.instance or None, status)
+
+
+def _has_late_records(query: QueryDefinition) -> bool:
+    """Whether the query has windows or joins two streams. Planning the statement would need the extra `sql`."""
+    is_stream_join = [relation.kind for relation in query.inputs] == ["STREAM", "STREAM"]
+    return is_stream_join or (query.sink.window_size_ms is not None and query.inputs[0].window_size_ms is None)
+
+
+def _job_condition(query: QueryDefinition, job: FlinkJob | None) -> QueryCondition:
+    restart = f"submit a new job with `logctl query restart {query.id} --from earliest`"
+    if job is None:
+        return QueryCondition(UNASSIGNED, "Flink has no job for the query", restart)
+    state = _FLINK_STATES.get(job.state, UNASSIGNED if job.has_ended else "starting")
+    if state in ("running", "starting"):
+        return QueryCondition(state, instance=f"Flink job {job.id}")
+    advice = "see Flink's log for why the query's job is not running" + (f"; {restart}" if job.has_ended else "")
+    return QueryCondition(state, f"the Flink job is {job.state}", advice, f"Flink job {job.id}")
+
+
+def _lost_topic_conditions(
+    cluster: Cluster, queries: Sequence[QueryDefinition], of_jobs: Mapping[str, QueryCondition], deadline: Deadline
+) -> dict[str, QueryCondition]:
+    """Flink calls a job RUNNING while it waits for a deleted topic, or uses another topic of the same name."""
+    names = {query.id: (*query.input_topics, query.sink.topic) for query in queries}
+    current, conditions = CurrentTopics(cluster, {name for each in names.values() for name in each}, deadline), {}
+    for query in queries:
+        if lost := current.first_lost(names[query.id], query.topic_ids):
+            problem = lost.problem("result" if lost.name == query.sink.topic else "input")
+            repair = "check the topic's partitions and settings" if lost.is_replaced else f"create topic {lost.name}"
+            advice = (
+                f"run `logctl query terminate {query.id}`; or {repair}, and run "
+                f"`logctl query restart {query.id} --from earliest`"
+            )
+            conditions[query.id] = QueryCondition("failed", problem, advice, of_jobs[query.id].instance)
+    return conditions
+
+
+def select_queries(definitions: SqlDefinitions, words: Sequence[str]) -> list[QueryDefinition]:
+    """By id, by the name of the sink, or by a shell pattern for either; all without words. Raises OperationFailed."""
+    chosen = {} if words else dict(definitions.queries)
+    for word in words:
+        if is_pattern(word):
+            found = [
+                query
+                for query in definitions.queries.values()
+                if any(fnmatchcase(name.upper(), word.upper()) for name in (query.id, query.sink.name))
+            ]
+        else:
+            found = find_queries(definitions, word)
+        chosen.update((query.id, query) for query in found)
+    return sorted(chosen.values(), key=lambda query: (query.sink.name, query.id))
+
+
+def read_queries(session: Session, words: Sequence[str]) -> tuple[list[DescribedQuery], dict[str, LogctlError]]:
+    """The selected queries, and why others could not be read."""
+    definitions = read_definitions(session.cluster, session.deadline)
+    errors: dict[str, LogctlError] = {
+        key.removeprefix(QUERY_PREFIX): OperationFailed(
+            f"the stored query definition with key {key} cannot be read: {why}", unreadable_hint(key)
+        )
+        for key, why in definitions.unreadable.items()
+        if key.startswith(QUERY_PREFIX) and not words
+    }
+    return described_queries(session, select_queries(definitions, words)), errors
+
+
+def described_queries(session: Session, queries: Sequence[QueryDefinition]) -> list[DescribedQuery]:
+    cluster, deadline = session.cluster, session.deadline
+    conditions = query_conditions(cluster, queries, deadline)
+    positions: dict[str, list[QueryPosition]] = {}
+    try:
+        if queries:
+            positions = query_positions(cluster, queries, deadline.at_most(_PATIENCE_S))
+    except Cancelled:
+        raise
+    except LogctlError as error:
+        session.front_end.warn(f"the lag of the continuous SQL queries is unknown: {error.message}")
+    is_masked = bool(record_settings(session.target, session.approach).masks)
+    return [_item(query, conditions[query.id], positions.get(query.id), is_masked) for query in queries]
+
+
+def _item(
+    query: QueryDefinition, condition: QueryCondition, positions: list[QueryPosition] | None, is_masked: bool
+) -> DescribedQuery:
+    status = condition.status
+    first_unreadable = status.first_unreadable if status else None
+    if first_unreadable and is_masked:
+        first_unreadable = first_unreadable.partition(": ")[0]  # the reason may quote a value
+    return {
+        "name": query.id,
+        "sink": query.sink.name,
+        "engine": query.engine,
+        "state": condition.state,
+        "lag": None if positions is None else sum(position.lag for position in positions),
+        "records_per_s": status.records_per_s if status and condition.instance else None,
+        "late": status.late if status else None,
+        "unreadable": status.unreadable if status else None,
+        "failed_rows": status.failed_rows if status else None,
+        "problem": condition.problem,
+        "statement": query.statement,
+        "inputs": [relation.name for relation in query.inputs],
+        "sink_topic": query.sink.topic,
+        "group": query.group_id,
+        "instance": condition.instance,
+        "created_ms": query.created_ms,
+        "reported_ms": status.updated_ms if status else None,
+        "read": status.read if status else None,
+        "written": status.written if status else None,
+        "first_unreadable": first_unreadable,
+        "state_rows": status.state_rows if status else None,
+        "watermark_ms": status.watermark_ms if status else None,
+        "advice": condition.advice,
+        "positions": [_position_item(position) for position in positions or ()],
+    }
+
+
+def _position_item(position: QueryPosition) -> ListedQueryPosition:
+    topic, partition, offset, end, lag = position
+    return {"topic": topic, "partition": partition, "offset": offset, "end": end, "lag": lag}

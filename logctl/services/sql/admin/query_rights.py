@@ -1,0 +1,306 @@
+"""The rights that a continuous query needs: its author must have them, and the SQL service's principal is granted them.
+
+The service runs every query with one login, and any client with Write on the definitions topic can write a definition
+without this check. The service's ACLs are therefore the limit of what an author can reach. They are granted only in the
+plan of an administrator, never because a definition exists, and they end with the last query that needs them.
+
+With allow.everyone.if.no.acl.found=true, the first ACL of a resource locks all others out, and the removal of its last
+ACL lets everyone in. Neither is done unless that setting is known to be false.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
+from typing import Any, Final, NamedTuple
+
+from logctl.admin.access import acls
+from logctl.admin.access.access_settings import ALLOW_WITHOUT_ACL, AuthorizerSettings, read_settings
+from logctl.admin.access.acl_explanations import AccessCase, explain
+from logctl.admin.access.acl_rules import ANYWHERE, Filter, Rule, code_of, rule_from
+from logctl.admin.access.sql_service import (
+    SERVICE_PRINCIPAL,
+    SERVICE_USER,
+    definition_writers,
+    open_condition,
+    open_definitions_warnings,
+)
+from logctl.admin.access.users import list_users
+from logctl.admin.changes.executor import ExplainedOutcomes, Outcomes
+from logctl.admin.changes.operation import Change, Plan, Risk, Undo
+from logctl.admin.changes.snapshot import Resource, Wants
+from logctl.admin.wording import listed
+from logctl.client.deadline import Deadline
+from logctl.client.names import legal
+from logctl.client.routing import Cluster
+from logctl.common.errors import AccessDenied, OperationFailed
+from logctl.services.sql.admin.definition_store import read_definitions
+from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QUERY_PREFIX, QueryDefinition, SqlDefinitions
+from logctl.services.sql.model.status import STATUS_TOPIC
+from logctl.wire import errors
+
+_NOTHING: Final = Plan("")
+
+
+class ClusterAccess(NamedTuple):
+    """All ACLs of a cluster, and what counts besides them."""
+
+    rules: Sequence[Rule]
+    settings: AuthorizerSettings
+
+    def rules_on(self, rule: Rule) -> list[Rule]:
+        """The ACLs of any principal that apply to the rule's resource."""
+        on_resource = Filter(resources=((rule.resource_type, rule.resource_name),), pattern_type="match")
+        return [other for other in self.rules if on_resource.matches(other)]
+
+
+def service_rule(operation: str, resource_type: str, name: str, pattern_type: str = "literal") -> Rule:
+    return Rule(SERVICE_PRINCIPAL, ANYWHERE, resource_type, name, pattern_type, operation, "allow")
+
+
+def service_rules(queries: Iterable[QueryDefinition]) -> list[Rule]:
+    """The ACLs for the queries that the service runs. A definition that a client wrote directly may name the topic '*',
+    or write to an internal topic, which no statement can: these get no ACL."""
+    rights = (right for query in queries if query.engine == "logctl" for right in query.topic_rights)
+    return [
+        service_rule(operation, "topic", topic)
+        for operation, topic in dict.fromkeys(rights)
+        if legal(topic)
+        if operation == "read" or not (topic.startswith("__") or topic in (DEFINITIONS_TOPIC, STATUS_TOPIC))
+    ]
+
+
+def refuse_author_without_rights(cluster: Cluster, queries: Collection[QueryDefinition], deadline: Deadline) -> None:
+    """Raises AccessDenied unless this login may read the queries' inputs and write their results. A cluster that does
+    not report authorized operations refuses nothing here."""
+    from logctl.wire.messages.metadata import MetadataRequest, MetadataRequestTopic
+
+    if not (rights := dict.fromkeys(right for query in queries for right in query.topic_rights)):
+        return
+    topics = [MetadataRequestTopic(name=name) for name in sorted({topic for _, topic in rights})]
+    request = MetadataRequest(topics, allow_auto_topic_creation=False, include_topic_authorized_operations=True)
+    allowed = {
+        found.name: 0 if found.error_code == errors.TOPIC_AUTHORIZATION_FAILED else found.topic_authorized_operations
+        for found in cluster.ask(request, deadline).topics
+    }
+    if lacking := [(operation, topic) for operation, topic in rights if _lacks(allowed.get(topic, -1), operation)]:
+        named = ", ".join(f"{operation.title()} on topic {topic}" for operation, topic in lacking)
+        raise AccessDenied(
+            f"the author of a continuous query needs the rights that the query uses, and this login lacks {named}",
+            "ask an administrator to grant these rights with `logctl acl grant`, or to define the query",
+        )
+
+
+def _lacks(authorized_operations: int, operation: str) -> bool:
+    """A negative value means that the broker has not reported the operations."""
+    return authorized_operations >= 0 and not authorized_operations >> code_of("operation", operation) & 1
+
+
+# -- granting ----------------------------------------------------------------------------------------------------------
+
+
+def grant_plan(cluster: Cluster, queries: Collection[QueryDefinition], deadline: Deadline) -> Plan:
+    """Grants the service what it lacks for these queries. For an author who may not grant, the plan only warns. It also
+    warns of result topics that are more open than their inputs."""
+    plan = _service_grant(cluster, queries, deadline)
+    with suppress(AccessDenied, OperationFailed):  # the ACLs are hidden from this login, or the cluster has none
+        if queries and (rules := acls.list_rules(cluster, Filter(), deadline)):
+            access = ClusterAccess(rules, read_settings(cluster, deadline))
+            warnings = open_result_warnings(queries, access, has_service=_knows_service(cluster, rules, deadline))
+            return plan._replace(warnings=(*plan.warnings, *warnings))
+    return plan
+
+
+def open_result_warnings(queries: Iterable[QueryDefinition], access: ClusterAccess, *, has_service: bool) -> list[str]:
+    """A warning for each query that copies records which not everyone may read to a topic without any ACL."""
+    if access.settings.allow_without_acl is False:
+        return []
+    warnings, exposing = [], set[str]()
+    for query in queries:
+        write = service_rule("write", "topic", query.sink.topic)
+        closed = [topic for topic in query.input_topics if topic in exposing or _is_closed(topic, access)]
+        if not closed or access.rules_on(write):
+            continue
+        exposing.add(query.sink.topic)
+        is_service = has_service and query.engine == "logctl"
+        write = write if is_service else write._replace(principal="User:NAME")
+        command = _commands([write, write._replace(operation="read")])  # other queries may read the result
+        warnings.append(
+            f"the result topic {query.sink.topic} has no ACL: {open_condition(access.settings.allow_without_acl)}, "
+            f"everyone can read there what the query takes from topic {listed(closed)}; to close the result topic, run "
+            f"{command}{'' if is_service else ' for the login that runs the query'}"
+        )
+    return warnings
+
+
+def _is_closed(topic: str, access: ClusterAccess) -> bool:
+    """Whether the topic has ACLs, and these do not let everyone read."""
+    everyone = AccessCase("User:*", "", "read", "topic", topic)
+    has_rules = bool(access.rules_on(service_rule("read", "topic", topic)))
+    return has_rules and not explain(access.rules, everyone, access.settings).allowed
+
+
+def _service_grant(cluster: Cluster, queries: Collection[QueryDefinition], deadline: Deadline) -> Plan:
+    if not (needed := service_rules(queries)):
+        return _NOTHING
+    try:
+        access = _managed_access(cluster, deadline)
+    except AccessDenied:
+        warning = (
+            f"this login cannot check or grant the rights of the SQL service, which needs {_text(needed)}; without "
+            "them the query waits, and `logctl query describe` shows the command for an administrator"
+        )
+        return Plan("", warnings=(warning,))
+    if access is None:
+        return _NOTHING
+    missing, warnings = missing_rules(needed, access)
+    if missing and not _may_alter_acls(cluster, deadline):
+        warning = f"the query waits until an administrator grants the SQL service its rights: {_commands(missing)}"
+        return Plan("", warnings=(*warnings, warning))
+    plan = granting(missing, access, warnings)
+    arguments = {"rules": [rule._asdict() for rule in missing], "queries": [query.id for query in queries]}
+    undo = Undo("definition.revoke", _revocation(missing), arguments, Risk.DISRUPTIVE)
+    return plan._replace(steps=tuple(step._replace(undo=undo) for step in plan.steps))
+
+
+def missing_rules(needed: Iterable[Rule], access: ClusterAccess) -> tuple[list[Rule], list[str]]:
+    """The rules that are to be granted, and a warning for each right that a grant cannot safely give."""
+    missing, warnings = [], []
+    for rule in needed:
+        case = AccessCase(rule.principal, "", rule.operation, rule.resource_type, rule.resource_name)
+        answer = explain(access.rules, case, access.settings)
+        if answer.allowed:
+            continue
+        if denials := [f"'{other}'" for other in answer.rules if other.permission == "deny"]:
+            warnings.append(f"the SQL service needs {_text([rule])}, which the ACL {listed(denials)} denies")
+        if access.settings.allow_without_acl is None and not access.rules_on(rule):
+            warnings.append(
+                f"the SQL service is not granted {_text([rule])}: the brokers do not show {ALLOW_WITHOUT_ACL}, and if "
+                f"it is true, a first ACL locks all others out; if it is false, run {_commands([rule])}"
+            )
+        elif rule not in access.rules:
+            missing.append(rule)
+    return missing, warnings
+
+
+def granting(rules: Sequence[Rule], access: ClusterAccess, warnings: Sequence[str]) -> Plan:
+    """The plan that adds these missing rules of the service."""
+    if not rules:
+        return Plan("", warnings=tuple(warnings))
+    step = acls.granting(rules)
+    step = step._replace(sentence=f"grant the SQL service ({SERVICE_PRINCIPAL}) {_text(rules)}")
+    if writers := definition_writers(access.rules):
+        warnings = [*warnings, f"{listed(writers)} may write definitions, and so can use the SQL service's new rights"]
+    warnings = [*warnings, *open_definitions_warnings([*access.rules, *rules], access.settings.allow_without_acl)]
+    changes = tuple(Change(resource, None, {"permission": "allow"}) for resource in step.about)
+    return Plan("", changes, (step,), warnings=tuple(warnings), wants=Wants(looks=step.about))
+
+
+def _managed_access(cluster: Cluster, deadline: Deadline) -> ClusterAccess | None:
+    """None for a cluster without ACLs, or without the service's principal. Raises AccessDenied."""
+    try:
+        rules = acls.list_rules(cluster, Filter(), deadline)
+    except OperationFailed:
+        return None
+    return ClusterAccess(rules, read_settings(cluster, deadline)) if _knows_service(cluster, rules, deadline) else None
+
+
+def _knows_service(cluster: Cluster, rules: Iterable[Rule], deadline: Deadline) -> bool:
+    """Whether the service's principal has an ACL, or is a SCRAM user. Raises AccessDenied."""
+    if any(rule.principal == SERVICE_PRINCIPAL for rule in rules):
+        return True
+    try:
+        return bool(list_users(cluster, deadline, [SERVICE_USER]).users)
+    except OperationFailed:
+        return False
+
+
+def _may_alter_acls(cluster: Cluster, deadline: Deadline) -> bool:
+    from logctl.wire.messages.describe_cluster import DescribeClusterRequest
+
+    try:
+        response = cluster.ask(DescribeClusterRequest(include_cluster_authorized_operations=True), deadline)
+    except OperationFailed:  # before Apache Kafka 2.8; the step will show
+        return True
+    return not _lacks(response.cluster_authorized_operations, "alter")
+
+
+# -- revoking ----------------------------------------------------------------------------------------------------------
+
+
+def revoke_plan(cluster: Cluster, ended: Collection[str], definitions: SqlDefinitions, deadline: Deadline) -> Plan:
+    """Removes the service's ACLs that only the queries with these ids need. `definitions`: before their end."""
+    used = service_rules(definitions.queries[query_id] for query_id in ended if query_id in definitions.queries)
+    if not (unused := [rule for rule in used if not _users_of(rule, definitions, ended)]):
+        return _NOTHING
+    warning = f"this login cannot revoke rights of the SQL service: an ACL for {_text(unused)} stays"
+    try:
+        access = _managed_access(cluster, deadline)
+    except AccessDenied:
+        return Plan("", warnings=(warning,))
+    if access is None or not (unused := [rule for rule in unused if rule in access.rules]):
+        return _NOTHING
+    if not _may_alter_acls(cluster, deadline):
+        return Plan("", warnings=(warning,))
+    kept = {rule: reason for rule in unused if (reason := _opens_topic(rule, unused, access))}
+    warnings = tuple(f"the ACL '{rule}' is kept: {reason}" for rule, reason in kept.items())
+    if not (going := [rule for rule in unused if rule not in kept]):
+        return Plan("", warnings=warnings)
+    plan = acls.revoking(going, None)
+    [step] = plan.steps
+    arguments = {**step.arguments, "queries": [*ended]}
+    step = step._replace(action="definition.revoke", sentence=_revocation(going), arguments=arguments)
+    return plan._replace(steps=(step,), warnings=warnings)
+
+
+def revoke_unused(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+    """The action that removes ACLs of the service. Other queries may have come to need them since the plan."""
+    rules = [rule_from(fields) for fields in arguments["rules"]]
+    if dry:
+        return {}
+    definitions = read_definitions(cluster, deadline)
+    access = ClusterAccess(acls.list_rules(cluster, Filter(), deadline), read_settings(cluster, deadline))
+    users = {rule: _users_of(rule, definitions, arguments["queries"]) for rule in rules}
+    unused = [rule for rule in rules if not users[rule]]
+    outcomes, going = ExplainedOutcomes(), []
+    for rule in rules:
+        reason = f"it is needed by query {listed(users[rule])}" if users[rule] else _opens_topic(rule, unused, access)
+        if reason:
+            resource = Resource("acl", str(rule))
+            outcomes[resource], outcomes.seen[resource] = None, {"permission": rule.permission}
+            outcomes.sentences[resource] = f"kept the ACL '{rule}': {reason}"
+        else:
+            going.append(rule._asdict())
+    outcomes.update(acls.revoke(cluster, {"rules": going}, deadline, False))
+    return outcomes
+
+
+def _users_of(rule: Rule, definitions: SqlDefinitions, ended: Collection[str]) -> list[str]:
+    """The other queries that need the rule. A query that this version cannot read may need any rule."""
+    users = [query.id for query in definitions.queries.values() if rule in service_rules([query])]
+    users += [key.removeprefix(QUERY_PREFIX) for key in definitions.unreadable if key.startswith(QUERY_PREFIX)]
+    return [query_id for query_id in users if query_id not in ended]
+
+
+def _opens_topic(rule: Rule, going: Collection[Rule], access: ClusterAccess) -> str:
+    """Why the removal of these rules may open the rule's topic to everyone; empty if it cannot."""
+    if access.settings.allow_without_acl is False or any(other not in going for other in access.rules_on(rule)):
+        return ""
+    return f"without any ACL, {rule.resource} is open to everyone if {ALLOW_WITHOUT_ACL}=true"
+
+
+def _revocation(rules: Iterable[Rule]) -> str:
+    return f"revoke from the SQL service ({SERVICE_PRINCIPAL}) {_text(rules)}, unless another query needs the right"
+
+
+def _text(rules: Iterable[Rule]) -> str:
+    """'Read on topic orders, Write on topic totals'."""
+    return ", ".join(f"{rule.operation.title().replace('-', '')} on {rule.resource}" for rule in rules)
+
+
+def _commands(rules: Iterable[Rule]) -> str:
+    return ", ".join(
+        f"`logctl acl grant --principal {rule.principal} --operation {rule.operation} --{rule.resource_type} "
+        f"{rule.resource_name}{' --pattern prefixed' * (rule.pattern_type == 'prefixed')}`"
+        for rule in rules
+    )

@@ -1,0 +1,217 @@
+"""The schemas of the session's registry for SQL: their columns, their data as JSON, and payloads for rows."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable, Collection, Sequence
+from functools import cached_property, lru_cache
+from typing import TYPE_CHECKING, Any, Final
+
+from logctl.admin.contexts.service_kinds import REGISTRY
+from logctl.admin.contexts.services import service_of
+from logctl.admin.records.schemas import RecordSchemas, RegisteredCodec, UnknownSubject, UnusableSchema
+from logctl.common.errors import OperationFailed
+from logctl.services.sql.admin.schema_columns import (
+    DECLARED_TYPES,
+    QUESTION_TYPES,
+    SchemaTypes,
+    as_columns,
+    with_text_at,
+    with_types,
+)
+from logctl.services.sql.model.continuous.plan import DataFormat, SqlColumn
+from logctl.services.sql.model.formats.column_types import ColumnType, row_type
+from logctl.services.sql.model.formats.rules import ANONYMOUS_KEY, ANONYMOUS_VALUE, is_unwrapped
+from logctl.services.sql.model.schemas import DecodedColumn, FieldPath, SqlSchemas
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+    from logctl.schemas.avro.types import AvroType
+    from logctl.wire.record_chunk import BinaryColumn
+
+_HEADER_BYTES: Final = 5
+_SCHEMAS_KEPT: Final = 256
+_ROWS_AT_ONCE_MIN: Final = 2000
+"""Fewer records are decoded in less time than DuckDB needs to plan a statement."""
+_FORMATS: Final[dict[str, DataFormat]] = {"AVRO": "AVRO", "PROTOBUF": "PROTOBUF", "JSON": "JSON_SR"}
+
+
+def registry_schemas(session: Session) -> SqlSchemas:
+    """The registry is looked for when the first schema is needed, which raises NoService if there is none. The result
+    may be used by several threads."""
+    return _RegistrySchemas(session)
+
+
+class _SchemaReader:
+    """`to_json` takes a payload with its schema id, and raises ValueError."""
+
+    def __init__(self, registered: RegisteredCodec) -> None:
+        self._registered = registered
+        self._messages: dict[Any, None] = {}
+        self.to_json: Callable[[bytes], str] = _json_text
+        codec: Any = registered.codec
+        if registered.schema_type == "AVRO":
+            from logctl.services.sql.admin.avro_json import avro_to_json
+
+            self.to_json = avro_to_json(registered.schema.root, codec)
+        elif registered.schema_type == "PROTOBUF":
+            from logctl.services.sql.admin.protobuf_json import ProtobufDocuments
+
+            documents = ProtobufDocuments(codec)
+            self.to_json, self._messages = documents.to_json, documents.seen
+
+    @cached_property
+    def flat_avro(self) -> AvroType | None:
+        from logctl.services.sql.admin.avro_columns import is_flat
+
+        schema = self._registered.schema
+        return schema.root if self._registered.schema_type == "AVRO" and is_flat(schema.root) else None
+
+    def root_type(self) -> ColumnType:
+        """For Protobuf, the fields of the messages that records have used so far."""
+        if not self._messages:
+            return _root_type(self._registered)
+        fields: dict[str, ColumnType] = {}
+        for message in list(self._messages):
+            for name, member in SchemaTypes().of_message(message).fields():
+                fields[name] = member if fields.get(name, member) == member else ColumnType("JSON")
+        return ColumnType("STRUCT", tuple(fields.values()), tuple(fields))
+
+
+class _RegistrySchemas:
+    def __init__(self, session: Session) -> None:
+        self._session = session
+        self._schemas = RecordSchemas()
+        self._lock = threading.Lock()
+        self._reader = lru_cache(_SCHEMAS_KEPT)(lambda schema_id: _SchemaReader(self._registry().of_id(schema_id)))
+
+    def _registry(self) -> RecordSchemas:
+        with self._lock:
+            if not self._schemas.has_registry:
+                session = self._session.renewed()
+                self._schemas.use_registry(service_of(session.cluster, REGISTRY, session.deadline), session.timeout_s)
+        return self._schemas
+
+    def columns_of_id(self, schema_id: int, as_text: Collection[FieldPath] = ()) -> tuple[SqlColumn, ...]:
+        """A schema that is not a record has no fields."""
+        root = with_text_at(self._reader(schema_id).root_type(), as_text)
+        return as_columns(root, "", QUESTION_TYPES) if root.kind == "STRUCT" else ()
+
+    def columns_of_subject(self, subject: str) -> tuple[DataFormat, tuple[SqlColumn, ...]] | None:
+        if (latest := self._latest(subject)) is None:
+            return None
+        anonymous = ANONYMOUS_KEY if subject.endswith("-key") else ANONYMOUS_VALUE
+        return _FORMATS[latest.schema_type], as_columns(_root_type(latest), anonymous, DECLARED_TYPES)
+
+    def to_json(self, payloads: BinaryColumn) -> DecodedColumn:
+        at_once = self._at_once(payloads) if len(payloads.is_present) >= _ROWS_AT_ONCE_MIN else None
+        if at_once is not None and (at_once.is_present == payloads.is_present).all():
+            return DecodedColumn(at_once, {})
+        rows, errors = payloads.to_list(), {}
+        for row, document in enumerate(() if at_once is None else at_once.to_list()):
+            rows[row] = document or rows[row]
+        by_header: dict[bytes, Callable[[bytes], str]] = {}
+        for row, payload in enumerate(rows):
+            if payload is None or len(payload) < _HEADER_BYTES or payload[0]:
+                continue
+            if (to_json := by_header.get(header := payload[:_HEADER_BYTES])) is None:
+                to_json = by_header[header] = self._converter(int.from_bytes(header))
+            try:
+                rows[row] = to_json(payload).encode()
+            except ValueError as error:
+                rows[row], errors[row] = None, str(error)
+            except RecursionError:
+                rows[row], errors[row] = None, "the record's key or value is nested too deeply to decode"
+        return DecodedColumn(payloads.from_list(rows) if by_header or at_once else payloads, errors)
+
+    def _at_once(self, payloads: BinaryColumn) -> BinaryColumn | None:
+        """The documents of the most frequent schema, if that is a flat Avro schema."""
+        import numpy as np
+
+        has_header = payloads.is_present & (np.diff(payloads.bounds) >= _HEADER_BYTES)
+        headers = payloads.data[payloads.bounds[:-1][has_header, None] + np.arange(_HEADER_BYTES)]
+        ids = headers.astype(np.int64) @ (256 ** np.arange(_HEADER_BYTES)[::-1])
+        known, counts = np.unique(ids[headers[:, 0] == 0], return_counts=True)
+        if counts.max(initial=0) < _ROWS_AT_ONCE_MIN:
+            return None
+        schema_id = int(known[counts.argmax()])
+        try:
+            root = self._reader(schema_id).flat_avro
+        except UnusableSchema:
+            return None
+        if root is None:
+            return None
+        from logctl.services.sql.admin.avro_columns import flat_to_json
+
+        has_header[has_header] = ids == schema_id
+        return flat_to_json(root, payloads, has_header)
+
+    def _converter(self, schema_id: int) -> Callable[[bytes], str]:
+        try:
+            return self._reader(schema_id).to_json
+        except UnusableSchema as error:
+            reason = error.message
+
+        def refuse(payload: bytes) -> str:
+            raise ValueError(reason)
+
+        return refuse
+
+    def encoder(self, subject: str, data_format: DataFormat, columns: Sequence[SqlColumn]) -> Callable[[str], bytes]:
+        """The subject's latest schema is kept if it has the columns, so that the topic's other consumers see no change.
+        The function raises ValueError for a row that the schema cannot hold."""
+        from logctl.admin.schemas.client import SchemaSource
+        from logctl.services.sql.admin import row_payloads
+        from logctl.services.sql.admin.row_schemas import schema_text
+
+        row, unwrapped = row_type(columns), is_unwrapped(columns, data_format)
+        name = "Key" if subject.endswith("-key") else "Value"
+        schema_type = next(schema_type for schema_type, known in _FORMATS.items() if known == data_format)
+        source = SchemaSource(schema_type, schema_text(row.members[0] if unwrapped else row, data_format, name))
+        latest = self._latest(subject)
+        if latest is not None and latest.has_rules:
+            raise OperationFailed(
+                f"the schema of subject {subject} has rules, such as field encryption, that logctl SQL cannot apply",
+                "write the rows to a topic whose schema has no Schema Registry rules",
+            )
+        if latest is not None and latest.schema_type == schema_type and not _has_text(latest, source.text):
+            root = with_types(_root_type(latest), DECLARED_TYPES)
+            for is_field in (True, False) if unwrapped else (False,):
+                if row_payloads.is_writable_as(row.members[0] if is_field else row, root):
+                    return row_payloads.foreign_payloads(latest, row, root, is_unwrapped=is_field)
+        return row_payloads.own_payloads(self._registry().register(subject, source), row, is_unwrapped=unwrapped)
+
+    def _latest(self, subject: str) -> RegisteredCodec | None:
+        try:
+            return self._registry().of_subject(subject)
+        except UnknownSubject:
+            return None
+
+
+def _root_type(registered: RegisteredCodec) -> ColumnType:
+    """For Protobuf, that of the first message."""
+    if registered.schema_type == "AVRO":
+        return SchemaTypes().of_avro(registered.schema.root)
+    if registered.schema_type == "JSON":
+        return SchemaTypes().of_json_schema(registered.schema.root)
+    codec: Any = registered.codec
+    try:
+        return SchemaTypes().of_message(codec.indexed_class(b"\0")[0].DESCRIPTOR)
+    except ValueError:
+        raise UnusableSchema(f"the Protobuf schema with the id {registered.id} defines no message") from None
+
+
+def _has_text(registered: RegisteredCodec, text: str) -> bool:
+    from logctl.schemas.formats import InvalidSchema, parse
+
+    try:
+        return bool(parse(registered.schema_type, text).text == registered.schema.text)
+    except InvalidSchema:
+        return False
+
+
+def _json_text(payload: bytes) -> str:
+    try:
+        return payload[_HEADER_BYTES:].decode()
+    except UnicodeDecodeError:
+        raise ValueError("the JSON text after the schema id is not UTF-8") from None

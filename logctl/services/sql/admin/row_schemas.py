@@ -1,0 +1,166 @@
+"""The Avro, Protobuf or JSON schema of columns, in which every value may be null, and the Avro data of a row. Pure."""
+
+from __future__ import annotations
+
+import json
+import struct
+from base64 import b64decode
+from collections.abc import Callable
+from datetime import date, datetime, time, timedelta
+from typing import Any, Final
+
+from logctl.admin.records.codec import zigzag
+from logctl.services.sql.admin.schema_columns import CONNECT_DECIMAL, DECIMAL_MESSAGE
+from logctl.services.sql.model.continuous.plan import DataFormat
+from logctl.services.sql.model.formats.column_types import ColumnType
+
+_AVRO: Final = {
+    "BOOLEAN": "boolean",
+    "INTEGER": "int",
+    "BIGINT": "long",
+    "DOUBLE": "double",
+    "VARCHAR": "string",
+    "BLOB": "bytes",
+    "DATE": {"type": "int", "logicalType": "date"},
+    "TIME": {"type": "long", "logicalType": "time-micros"},
+    "TIMESTAMP": {"type": "long", "logicalType": "timestamp-micros"},
+}
+_JSON_SCHEMA: Final[dict[str, dict[str, str]]] = {
+    "BOOLEAN": {"type": "boolean"},
+    "INTEGER": {"type": "integer", "connect.type": "int32"},
+    "BIGINT": {"type": "integer", "connect.type": "int64"},
+    "DOUBLE": {"type": "number", "connect.type": "float64"},
+    "VARCHAR": {"type": "string"},
+    "BLOB": {"type": "string", "contentEncoding": "base64"},
+    "DATE": {"type": "string", "format": "date"},
+    "TIME": {"type": "string", "format": "time"},
+    "TIMESTAMP": {"type": "string", "format": "date-time"},
+}
+_PROTOBUF: Final = {
+    "BOOLEAN": ("bool",),
+    "INTEGER": ("int32",),
+    "BIGINT": ("int64",),
+    "DOUBLE": ("double",),
+    "VARCHAR": ("string",),
+    "BLOB": ("bytes",),
+    "DATE": (".google.type.Date", "google/type/date.proto"),
+    "TIME": (".google.type.TimeOfDay", "google/type/timeofday.proto"),
+    "TIMESTAMP": (".google.protobuf.Timestamp", "google/protobuf/timestamp.proto"),
+    "DECIMAL": (f".{DECIMAL_MESSAGE}", "confluent/meta.proto", "confluent/type/decimal.proto"),
+}
+"""The type, and the files that it needs."""
+_EPOCH: Final = datetime(1970, 1, 1)
+_MICROSECOND: Final = timedelta(microseconds=1)
+_DOUBLE: Final = struct.Struct("<d")
+
+
+def schema_text(root: ColumnType, data_format: DataFormat, name: str) -> str:
+    """`root`: the STRUCT of the columns, or the type of an unwrapped column. `name`: of the record or message."""
+    if data_format == "AVRO":
+        return json.dumps(_avro_type(root, f"logctl.{name}"))
+    if data_format == "JSON_SR":
+        return json.dumps({"title": name} | _json_schema(root))
+    imports: set[str] = set()
+    message = _message(root, name, imports)
+    head = ['syntax = "proto3";', "package logctl;", *(f'import "{file}";' for file in sorted(imports))]
+    return "\n".join((*head, message))
+
+
+def _avro_type(column_type: ColumnType, full_name: str) -> Any:
+    kind = column_type.kind
+    if kind == "STRUCT":
+        fields = [
+            {"name": name, "type": ["null", _avro_type(member, f"{full_name}.{name}_")], "default": None}
+            for name, member in column_type.fields()
+        ]
+        return {"type": "record", "name": full_name, "fields": fields}
+    if column_type.is_nested:
+        member = ["null", _avro_type(column_type.members[0], full_name)]
+        return {"type": kind.lower(), "items" if kind == "ARRAY" else "values": member}
+    size = {"precision": column_type.precision, "scale": column_type.scale}
+    return {"type": "bytes", "logicalType": "decimal", **size} if kind == "DECIMAL" else _AVRO[kind]
+
+
+def _json_schema(column_type: ColumnType) -> dict[str, Any]:
+    """Objects are closed, so that adding a column is a compatible change."""
+    members = [_json_schema(member) for member in column_type.members]
+    members = [member | {"type": [member["type"], "null"]} for member in members]
+    if column_type.kind == "STRUCT":
+        properties = dict(zip(column_type.names, members, strict=True))
+        return {"type": "object", "properties": properties, "additionalProperties": False}
+    if column_type.kind == "MAP":
+        return {"type": "object", "additionalProperties": members[0]}
+    if column_type.kind == "ARRAY":
+        return {"type": "array", "items": members[0]}
+    if column_type.kind == "DECIMAL":
+        parameters = {"connect.decimal.precision": str(column_type.precision), "scale": str(column_type.scale)}
+        return {"type": "number", "title": CONNECT_DECIMAL, "connect.parameters": parameters}
+    return _JSON_SCHEMA[column_type.kind]
+
+
+def _message(struct_type: ColumnType, name: str, imports: set[str]) -> str:
+    lines = []
+    for number, (field, member) in enumerate(struct_type.fields(), 1):
+        item, option = member.members[0] if member.kind in ("ARRAY", "MAP") else member, ""
+        if item.kind == "STRUCT":
+            item_name = f"Struct{number}"
+            lines.append(_message(item, item_name, imports))
+        else:
+            item_name, *files = _PROTOBUF[item.kind]
+            imports.update(files)
+        if item.kind == "DECIMAL":
+            size = {"precision": item.precision, "scale": item.scale}
+            parameters = ", ".join(f'{{key: "{key}", value: "{value}"}}' for key, value in size.items())
+            option = f" [(confluent.field_meta) = {{params: [{parameters}]}}]"
+        declared = {"ARRAY": "repeated {}", "MAP": "map<string, {}>"}.get(member.kind, "optional {}")
+        lines.append(f"{declared.format(item_name)} {field} = {number}{option};")
+    return "\n".join((f"message {name} {{", *lines, "}"))
+
+
+def avro_writer(column_type: ColumnType) -> Callable[[Any], bytes]:
+    """Writes a value in the schema of `schema_text`. Numbers with a fraction are given as their text."""
+    kind = column_type.kind
+    if kind == "DECIMAL":
+        return lambda text: _decimal(str(text), column_type.scale)
+    if not column_type.is_nested:
+        return _SCALAR_WRITERS[kind]
+    members = [avro_writer(member) for member in column_type.members]
+
+    def optional(write: Callable[[Any], bytes], value: Any) -> bytes:
+        return b"\0" if value is None else b"\2" + write(value)
+
+    def block(items: list[bytes]) -> bytes:
+        return zigzag(len(items)) + b"".join(items) + b"\0" if items else b"\0"
+
+    if kind == "ARRAY":
+        return lambda items: block([optional(members[0], item) for item in items])
+    if kind == "MAP":
+        return lambda items: block([_sized(key.encode()) + optional(members[0], item) for key, item in items.items()])
+    return lambda fields: b"".join(map(optional, members, fields.values()))
+
+
+def _sized(data: bytes) -> bytes:
+    return zigzag(len(data)) + data
+
+
+def _decimal(text: str, scale: int) -> bytes:
+    whole, _, fraction = text.partition(".")
+    unscaled = int(whole + fraction.ljust(scale, "0"))
+    return _sized(unscaled.to_bytes(unscaled.bit_length() // 8 + 1, signed=True))
+
+
+def _microseconds(moment: datetime) -> bytes:
+    return zigzag((moment - _EPOCH) // _MICROSECOND)
+
+
+_SCALAR_WRITERS: Final[dict[str, Callable[[Any], bytes]]] = {
+    "BOOLEAN": lambda value: b"\1" if value else b"\0",
+    "INTEGER": zigzag,
+    "BIGINT": zigzag,
+    "DOUBLE": lambda text: _DOUBLE.pack(float(text)),
+    "VARCHAR": lambda text: _sized(text.encode()),
+    "BLOB": lambda text: _sized(b64decode(text)),
+    "DATE": lambda text: zigzag((date.fromisoformat(text) - _EPOCH.date()).days),
+    "TIME": lambda text: _microseconds(datetime.combine(_EPOCH, time.fromisoformat(text))),
+    "TIMESTAMP": lambda text: _microseconds(datetime.fromisoformat(text.removesuffix("Z"))),
+}

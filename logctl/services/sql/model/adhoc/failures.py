@@ -1,0 +1,63 @@
+"""DuckDB's errors as errors for the operator."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from typing import Final
+
+import duckdb
+
+from logctl.common.errors import LogctlError, OperationFailed, UsageError
+
+_UNKNOWN_COLUMN: Final = re.compile(
+    r"Referenced (column|table) .* (was )?not found|Could not find key|does not have a column|"
+    r"does not exist on (left|right) side|in EXCLUDE list not found|No matching columns"
+)
+_UNKNOWN_FUNCTION: Final = re.compile(r"Function with name (\w+) does not exist")
+_MISTAKES: Final = (duckdb.ProgrammingError, duckdb.NotSupportedError)
+_TYPOGRAPHIC_QUOTE: Final = re.compile("[\u2018-\u201f]")
+_LONGEST_MESSAGE: Final = 600
+
+
+def names_unknown_column(error: Exception) -> bool:
+    return isinstance(error, duckdb.BinderException) and _UNKNOWN_COLUMN.search(str(error)) is not None
+
+
+def question_failure(error: Exception, remarks: Sequence[str] = ()) -> LogctlError:
+    """`remarks`: about the types of fields, which may explain the error."""
+    text = str(error)
+    if isinstance(error, duckdb.OutOfMemoryException) or "Out of Memory Error" in text:
+        return OperationFailed(
+            "the query needs more memory than its limit, or more temporary disk space than is free",
+            "raise the query's memory limit with --memory, or select fewer columns and rows",
+        )
+    if isinstance(error, duckdb.PermissionException):
+        return UsageError(
+            f"a query may read only files given with --allow-file: {_sentence(text).partition(' - ')[0]}",
+            "to let the query read a file, name the file with --allow-file",
+        )
+    if (unknown := _UNKNOWN_FUNCTION.search(text)) and _is_ksql_function(name := unknown[1].upper()):
+        return UsageError(
+            f"{name} is a KSQL function, but a SELECT without EMIT runs in DuckDB and accepts only DuckDB's functions",
+            f"replace {name} with a DuckDB function, such as strftime(epoch_ms(ROWTIME), '%H:%M') for a time as text; "
+            "or, to use KSQL's functions, add EMIT CHANGES to a SELECT from a declared stream or table",
+        )
+    if isinstance(error, _MISTAKES):
+        if _TYPOGRAPHIC_QUOTE.search(_sentence(text)):
+            remarks = ["SQL does not take typographic quotes: write 'text' and \"name\"", *remarks]
+        return UsageError(_sentence(text), "; ".join(remarks))
+    return OperationFailed(f"the query failed: {_sentence(text)}", "; ".join(remarks))
+
+
+def _is_ksql_function(name: str) -> bool:
+    from logctl.services.sql.model.ksql.functions import AGGREGATES, FUNCTIONS
+
+    return name in FUNCTIONS or name in AGGREGATES
+
+
+def _sentence(text: str) -> str:
+    """On one line, without the error's class, the list of all overloads, and the excerpt of the rewritten question."""
+    text = re.split(r"\n\s*(?:LINE \d+:|Candidate functions:|Candidate bindings:)", text)[0]
+    text = re.sub(r"^[A-Z][A-Za-z ]* Error: ", "", text)
+    return "; ".join(filter(None, map(str.strip, text.splitlines())))[:_LONGEST_MESSAGE]

@@ -1,0 +1,142 @@
+"""Decodes the new records of one input and gives each row its place in time.
+
+The stages of a step pass rows with these columns:
+
+    l, r           structs with the columns of the source and the joined relation, so that `l."NAME"` finds a field
+    _time_ms       ROWTIME
+    _arrival_ms    the higher of the partition's stream time and the watermark when the record was read; only the
+                   watermark for a record that a query has written
+    _order         stream time, partition, offset: follows the offsets of a partition, and merges partitions by time
+    _is_tombstone  the record's value is null
+    _key           only for a table: identifies the row
+
+Rows lack `_arrival_ms` and `_order` if the query needs neither.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from logctl.services.sql.model.continuous.event_time import EventTime
+from logctl.services.sql.model.continuous.plan import QueryPlan, SqlRelation
+from logctl.services.sql.model.continuous.step_tables import StepTables
+from logctl.services.sql.model.database import quote_name
+from logctl.services.sql.model.formats.decoding import RowDecoder
+
+if TYPE_CHECKING:
+    from logctl.services.sql.model.schemas import SqlSchemas
+    from logctl.wire.record_chunk import RecordChunk
+
+ORDER_TYPE: Final = "STRUCT(t BIGINT, p INTEGER, o BIGINT)"
+
+
+class FirstUnreadable(NamedTuple):
+    topic: str
+    partition: int
+    offset: int
+    reason: str
+
+
+class LoadedInput(NamedTuple):
+    records: int = 0
+    rows: int = 0
+    unreadable: int = 0
+    first_unreadable: FirstUnreadable | None = None
+
+
+class QueryInput:
+    """`side`: "l" or "r". After `load`, the table or subquery `table` has the new rows."""
+
+    def __init__(
+        self, tables: StepTables, plan: QueryPlan, side: str, schemas: SqlSchemas | None, mask: str | None
+    ) -> None:
+        self.side = side
+        self.relation = plan.inputs["lr".index(side)]
+        self._tables = tables
+        self._decoder = RowDecoder(self.relation, schemas, mask)
+        self._fields = _used_fields(plan, self.relation)
+        self._key_fields = _key_fields(self.relation)
+        self.row_type = _struct_type(self._fields)
+        self.key_type = _struct_type(self._key_fields)
+        self._condition = "_key IS NOT NULL" if self.relation.kind == "TABLE" else "true"
+        self._needs_stream_time = _needs_stream_time(plan)
+        self.table = f"step_input_{side}" if self._needs_stream_time else self._decoded()
+
+    def load(
+        self, chunks: Sequence[RecordChunk], time: EventTime, derived_offsets: Mapping[tuple[str, int], int]
+    ) -> LoadedInput:
+        """Also advances the stream times. A table's records without a key are left out and count as failed."""
+        records = sum(chunk.rows for chunk in chunks)
+        if not records:
+            return LoadedInput()
+        unreadable = self._decoder.decode(self._tables.database, chunks, f"step_decoded_{self.side}")
+        times_ms = time.stream_times_ms[self.side]
+        rows = records - unreadable.count
+        if self._needs_stream_time:
+            derived = {number: at for (topic, number), at in derived_offsets.items() if topic == self.relation.topic}
+            readable, rows = rows, self._tables.fill(self.table, self._query(times_ms, time.watermark_ms, derived))
+            self._tables.failed_rows += readable - rows
+        highest = f"SELECT ROWPARTITION, max(ROWTIME) FROM step_decoded_{self.side} WHERE {self._condition} GROUP BY 1"
+        for partition, time_ms in self._tables.database.execute(highest).fetchall():
+            times_ms[partition] = max(time_ms, times_ms.get(partition, time_ms))
+        if not unreadable.count:
+            return LoadedInput(records, rows)
+        first = FirstUnreadable(self.relation.topic, unreadable.partition, unreadable.offset, unreadable.reason)
+        return LoadedInput(records, rows, unreadable.count, first)
+
+    def _query(self, times_ms: dict[int, int], watermark_ms: int, derived_offsets: dict[int, int]) -> str:
+        before = f"{_by_partition(times_ms)}[ROWPARTITION]"
+        running = "max(ROWTIME) OVER (PARTITION BY ROWPARTITION ORDER BY ROWOFFSET ROWS UNBOUNDED PRECEDING)"
+        columns = [f"{{'t': greatest({before}, {running}), 'p': ROWPARTITION, 'o': ROWOFFSET}} AS _order"]
+        if self.relation.kind == "TABLE":
+            columns.append(f"{_struct(self._key_fields)} AS _key")
+        arrival = f"greatest(_order.t, {watermark_ms})"
+        if derived_offsets:
+            is_derived = f"_order.o >= {_by_partition(derived_offsets)}[_order.p]"
+            arrival = f"CASE WHEN {is_derived} THEN {watermark_ms} ELSE {arrival} END"
+        return f"SELECT *, {arrival} AS _arrival_ms FROM {self._decoded(*columns)}"
+
+    def _decoded(self, *more_columns: str) -> str:
+        columns = [f"{_struct(self._fields)} AS {self.side}", "_is_tombstone", "ROWTIME AS _time_ms", *more_columns]
+        return f"(SELECT {', '.join(columns)} FROM step_decoded_{self.side} AS decoded WHERE {self._condition})"
+
+
+def _by_partition(numbers: dict[int, int]) -> str:
+    return f"MAP({list(numbers)}::INTEGER[], {list(numbers.values())}::BIGINT[])"
+
+
+def _needs_stream_time(plan: QueryPlan) -> bool:
+    """Only plain aggregates over a stream depend neither on time nor on order."""
+    if plan.window or plan.join or plan.source.kind == "TABLE" or not (plan.group_by or plan.aggregates):
+        return True
+    return any(call.function.endswith("_BY_OFFSET") for call in plan.aggregates)
+
+
+def _used_fields(plan: QueryPlan, relation: SqlRelation) -> dict[str, str]:
+    """Leaves out the columns whose names occur in no expression: joins keep these fields in the state."""
+    expressions = [*plan.outputs, *plan.group_by, plan.where, *(call.argument for call in plan.aggregates)]
+    if plan.join is not None:
+        expressions += [plan.join.left_key, plan.join.right_key]
+    text = " ".join(expression.sql for expression in expressions if expression is not None)
+    fields = {"ROWTIME": "BIGINT"}
+    optional = {"ROWPARTITION": "INTEGER", "ROWOFFSET": "BIGINT"} | {c.name: c.type for c in relation.columns}
+    if relation.window_size_ms is not None:
+        fields |= {"WINDOWSTART": "BIGINT", "WINDOWEND": "BIGINT"}
+    return fields | {name: field_type for name, field_type in optional.items() if quote_name(name)[1:-1] in text}
+
+
+def _key_fields(relation: SqlRelation) -> dict[str, str]:
+    fields = {column.name: column.type for column in relation.key_columns}
+    if not fields:
+        return {"_key": "BLOB"}
+    return fields if relation.window_size_ms is None else fields | {"WINDOWSTART": "BIGINT"}
+
+
+def _struct(fields: dict[str, str]) -> str:
+    values = (f"{quote_name(name)} := decoded.{quote_name(name)}" for name in fields)
+    return f"struct_pack({', '.join(values)})"
+
+
+def _struct_type(fields: dict[str, str]) -> str:
+    return f"STRUCT({', '.join(f'{quote_name(name)} {field_type}' for name, field_type in fields.items())})"

@@ -1,0 +1,59 @@
+"""Filter and projection: the last stage of a query without aggregates."""
+
+from __future__ import annotations
+
+from logctl.services.sql.model.continuous.inputs import QueryInput
+from logctl.services.sql.model.continuous.keyed_state import KeyedState
+from logctl.services.sql.model.continuous.output import StepOutput
+from logctl.services.sql.model.continuous.plan import QueryPlan
+from logctl.services.sql.model.continuous.step_tables import StepTables, evaluate
+
+
+class RowProjection:
+    """Without WHERE each record gives one, and a null value stays null. With WHERE a stream loses its null values, and
+    a table keeps the keys that pass as state: a key gets a tombstone when it no longer passes."""
+
+    def __init__(self, tables: StepTables, plan: QueryPlan, source: QueryInput, output: StepOutput) -> None:
+        self._tables = tables
+        self._where = plan.where
+        self._output = output
+        self._window = "NULL::BIGINT" if plan.source.window_size_ms is None else 'l."WINDOWSTART"'
+        self._passing: KeyedState | None = None
+        if plan.source.kind == "TABLE" and plan.where is not None:
+            self._passing = KeyedState(tables, "state_passing_keys", {"_key": source.key_type}, {})
+        self.states = [] if self._passing is None else [self._passing]
+
+    def step(self, rows: str | None, previous_watermark_ms: int, watermark_ms: int) -> None:
+        if rows is None:
+            return
+        carried = ["_time_ms", "_order", "_is_tombstone", "_window_ms"]
+        rows = f"SELECT *, {self._window} AS _window_ms FROM {rows}"
+        if self._passing is not None:
+            carried.append("_key")
+        elif self._where is not None:
+            rows += " WHERE NOT _is_tombstone"
+        keeps_rejected = self._passing is not None
+        evaluated = evaluate(f"({rows})", self._output.expressions, carried, self._where, keeps_rejected=keeps_rejected)
+        has_failed = "_has_failed AND NOT _is_tombstone AS _has_failed"
+        if not self._tables.fill("step_projected", f"SELECT * REPLACE ({has_failed}) FROM ({evaluated})"):
+            return
+        self._tables.count_faults("step_projected")
+        if self._passing is None:
+            self._output.fill("(FROM step_projected WHERE _passes)", "_order")
+        else:
+            self._filter_table(self._passing)
+
+    def _filter_table(self, passing: KeyedState) -> None:
+        passing.take("step_projected", "step_passed")
+        self._tables.fill(
+            "step_filtered",
+            """SELECT * EXCLUDE (_is_present) REPLACE (NOT _is_present AS _is_tombstone),
+                coalesce(lag(_is_present) OVER by_key, _passed, false) AS _was_present,
+                lead(true, 1, false) OVER by_key AS _is_replaced
+            FROM (SELECT *, _passes AND NOT _is_tombstone AS _is_present FROM step_projected)
+                LEFT JOIN (SELECT _key AS _passed_key, true AS _passed FROM step_passed)
+                ON _key IS NOT DISTINCT FROM _passed_key
+            WINDOW by_key AS (PARTITION BY _key ORDER BY _order)""",
+        )
+        passing.insert("(FROM step_filtered WHERE NOT _is_tombstone AND NOT _is_replaced)")
+        self._output.fill("(FROM step_filtered WHERE NOT _is_tombstone OR _was_present)", "_order")

@@ -1,0 +1,117 @@
+"""Which records a rebuild of a query's state must read again, and how it proves that the state is the same.
+
+A stream is read again record for record, so counting its records proves that none is missing. Three things can still
+differ, and a fingerprint covers them:
+
+- Compaction may have removed a table's row in favour of a record that the query has not read yet. Rows can only be
+  lost that way, so the number of rows is enough.
+- A record that was late only because of the watermark is not late in a replay, and may match a row of an outer
+  join. Matches can only be gained that way, so their number is enough.
+- Aggregates over a join depend on the order in which the two sides arrived. A sum of hashes covers the joined rows,
+  without those of closed windows.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from logctl.services.sql.model.continuous.event_time import NO_TIME, EventTime
+from logctl.services.sql.model.continuous.plan import QueryPlan, SqlRelation
+
+if TYPE_CHECKING:
+    import duckdb
+
+_MODULUS: Final = 1 << 62
+
+
+class StateFingerprint(NamedTuple):
+    table_rows: int = 0
+    joined_rows: int = 0
+
+
+def _is_aggregated(plan: QueryPlan) -> bool:
+    return bool(plan.group_by or plan.aggregates)
+
+
+def _joins_streams(plan: QueryPlan) -> bool:
+    return plan.join is not None and plan.join.right.kind == "STREAM"
+
+
+def affects_state(plan: QueryPlan, relation: SqlRelation) -> bool:
+    """Whether the records of this input leave anything in the state."""
+    if _is_aggregated(plan) or _joins_streams(plan):
+        return True
+    return relation.kind == "TABLE" and (plan.join is not None or plan.where is not None)
+
+
+def horizon_ms(plan: QueryPlan) -> int | None:
+    """A stream's record that is this far behind the watermark no longer affects the state. None: it always does."""
+    if _is_aggregated(plan) and plan.window is None:
+        return None
+    window_ms = 0 if plan.window is None else plan.window.size_ms + plan.window.grace_ms
+    if plan.join is None or not _joins_streams(plan):
+        return window_ms
+    # A joined row's partner, and that partner's own first match, each lie up to one span earlier.
+    return window_ms + _join_delay_ms(plan) + 2 * (plan.join.before_ms + plan.join.after_ms) + 1
+
+
+def _join_delay_ms(plan: QueryPlan) -> int:
+    join = plan.join
+    return max(join.before_ms, join.after_ms) + join.grace_ms if join is not None and _joins_streams(plan) else 0
+
+
+def highest_stream_time_ms(database: duckdb.DuckDBPyConnection, plan: QueryPlan) -> int:
+    return EventTime.load(database).highest_ms("lr" if _joins_streams(plan) else "l")
+
+
+def result_delay_ms(plan: QueryPlan) -> int | None:
+    """How far behind the watermark the results may be that wait for it. None: no result waits for the watermark."""
+    if plan.window is not None and plan.emit_final:
+        return plan.window.size_ms + plan.window.grace_ms + _join_delay_ms(plan)
+    is_outer = plan.join is not None and plan.join.kind != "INNER"
+    return _join_delay_ms(plan) if is_outer and _joins_streams(plan) else None
+
+
+class StateFingerprints:
+    """Create the object after the pipeline, outside of a transaction."""
+
+    def __init__(self, database: duckdb.DuckDBPyConnection, plan: QueryPlan) -> None:
+        self._database = database
+        self._plan = plan
+        self._hashes_rows = plan.join is not None and _is_aggregated(plan)
+        if self._hashes_rows:
+            columns = "_expires_ms BIGINT PRIMARY KEY, h BIGINT"
+            database.execute(f"CREATE TABLE IF NOT EXISTS state_joined_hashes ({columns})")
+
+    def add(self, joined_rows: str | None) -> None:
+        """After each step, with the pipeline's `joined_rows`. MD5 is the same in every release of DuckDB."""
+        if not self._hashes_rows or joined_rows is None:
+            return
+        window, expires = self._plan.window, str(_MODULUS)
+        if window is not None:
+            open_ms = window.size_ms + window.grace_ms + _join_delay_ms(self._plan)
+            expires = f"_time_ms // {window.advance_ms} * {window.advance_ms} + {open_ms}"
+        self._database.execute(
+            f"INSERT INTO state_joined_hashes SELECT {expires} AS _expires_ms, "
+            f"sum(md5_number_lower({{'l': l, 'r': r}}::VARCHAR)) % {_MODULUS} FROM {joined_rows} GROUP BY _expires_ms "
+            f"ON CONFLICT DO UPDATE SET h = (h + excluded.h) % {_MODULUS}"
+        )
+
+    def current(self, watermark_ms: int | None) -> StateFingerprint:
+        plan, join = self._plan, self._plan.join
+        table_rows = joined_rows = 0
+        if join is not None and join.right.kind == "TABLE":
+            table_rows = self._number("SELECT count(*) FROM state_table_rows WHERE NOT _is_tombstone")
+        elif plan.source.kind == "TABLE" and affects_state(plan, plan.source):
+            table = "state_source_rows" if _is_aggregated(plan) else "state_passing_keys"
+            table_rows = self._number(f"SELECT count(*) FROM {table}")
+        if join is not None and _joins_streams(plan):
+            for side in {"INNER": "", "LEFT": "l", "FULL": "lr"}[join.kind]:
+                joined_rows += self._number(f"SELECT count(*) FROM state_buffer_{side} WHERE _is_matched")
+        if self._hashes_rows:
+            self._database.execute(f"DELETE FROM state_joined_hashes WHERE _expires_ms <= {watermark_ms or NO_TIME}")
+            joined_rows += self._number("SELECT coalesce(sum(h), 0) FROM state_joined_hashes")
+        return StateFingerprint(table_rows, joined_rows % _MODULUS)
+
+    def _number(self, query: str) -> int:
+        return int(self._database.execute(query).fetchall()[0][0])

@@ -1,0 +1,83 @@
+"""The temporary tables that carry rows between the stages of a step, and expressions that fail for single rows."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Final
+
+from logctl.services.sql.model.continuous.plan import SqlExpression
+from logctl.services.sql.model.database import StatementCache
+
+if TYPE_CHECKING:
+    import duckdb
+
+# An expression that only names a column cannot fail.
+_COLUMN: Final = re.compile(r'([lr]\.)?("[^"]+"|\w+)')
+
+
+class StepTables:
+    """Also counts the late records and the failed rows of the current step."""
+
+    def __init__(self, database: duckdb.DuckDBPyConnection) -> None:
+        self.database = database
+        self._statements = StatementCache()
+        self.late = 0
+        self.failed_rows = 0
+
+    def fill(self, table: str, query: str) -> int:
+        """Replace a temporary table with the rows of `query`, and return their number."""
+        return int(self.row(f"CREATE OR REPLACE TEMP TABLE {table} AS {query}")[0])
+
+    def row(self, query: str) -> tuple[Any, ...]:
+        return self._statements.execute(self.database, query).fetchall()[0]
+
+    def count_faults(self, table: str, is_late: str = "false") -> None:
+        """`table` has the column `_has_failed`."""
+        failed_rows, late = self.row(f"SELECT sum(_has_failed::INTEGER), sum(({is_late})::INTEGER) FROM {table}")
+        self.failed_rows += failed_rows or 0
+        self.late += late or 0
+
+
+def evaluate(
+    rows: str,
+    expressions: Mapping[str, SqlExpression],
+    carried: Sequence[str],
+    condition: SqlExpression | None = None,
+    *,
+    keeps_rejected: bool = False,
+    failed_before: str = "false",
+) -> str:
+    """A query over `rows` with the `carried` columns, a column for each expression, `_passes` and `_has_failed`.
+
+    An expression that fails for a row is null there, and sets `_has_failed`. Rows that `condition` rejects are left
+    out, unless they have failed or `keeps_rejected` is set. Planning takes most of a small step's time, so the query
+    has no level that it does not need."""
+    passes, has_failed, kept = "true", failed_before, ""
+    if condition is not None:
+        rows = f"(SELECT *, {_attempt(condition)} AS _condition FROM {rows})"
+        passes, has_failed = "coalesce(_condition.v, false)", f"{failed_before} OR _condition IS NULL"
+        kept = "" if keeps_rejected else f" WHERE {passes} OR {has_failed}"
+    attempted = [name for name, expression in expressions.items() if not _COLUMN.fullmatch(expression.sql)]
+    values = (
+        f"{_attempt(expression) if name in attempted else f'CAST({expression.sql} AS {expression.type})'} AS {name}"
+        for name, expression in expressions.items()
+    )
+    columns = ", ".join([*carried, *values, f"{passes} AS _passes", f"{has_failed} AS _has_failed"])
+    query = f"SELECT {columns} FROM {rows}{kept}"
+    if not attempted:
+        return query
+    any_failed = " OR ".join(f"{name} IS NULL" for name in attempted)
+    unpacked = ", ".join(f"{name}.v AS {name}" for name in attempted)
+    return f"SELECT * REPLACE ({unpacked}, _has_failed OR (_passes AND ({any_failed})) AS _has_failed) FROM ({query})"
+
+
+def converted(expression: SqlExpression, new_type: str) -> SqlExpression:
+    if expression.type == new_type:
+        return expression
+    return SqlExpression(f"CAST({expression.sql} AS {new_type})", new_type)
+
+
+def _attempt(expression: SqlExpression) -> str:
+    """The struct distinguishes a failure, for which `try` gives null, from a value that is null."""
+    return f"try({{'v': CAST(({expression.sql}) AS {expression.type})}})"

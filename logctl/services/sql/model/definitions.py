@@ -1,0 +1,235 @@
+"""The streams, tables and continuous queries of a cluster, and their records in the definitions topic.
+
+A record's key is `relation:NAME` or `query:ID`, its value a JSON object with a `version`; a null value removes the
+definition. A record `retired:ID` keeps the id of a terminated query from being used again. Commands write the records,
+one statement in one transaction. The service only reads them.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from typing import Any, Final, Literal, NamedTuple, TypeVar, get_args
+
+from logctl.services.sql.model.continuous.plan import DataFormat, QueryPlan, RelationKind, SqlColumn, SqlRelation
+from logctl.services.sql.model.status import query_group
+
+DEFINITIONS_TOPIC: Final = "_logctl_sql_definitions"
+RECORD_VERSION: Final = 1
+RELATION_PREFIX: Final = "relation:"
+QUERY_PREFIX: Final = "query:"
+_RETIRED_PREFIX: Final = "retired:"
+
+QueryEngine = Literal["logctl", "flink"]
+_Value = TypeVar("_Value")
+
+
+class QueryDefinition(NamedTuple):
+    """A continuous query. Only `is_paused` and `flink_job_id` ever change under one `id`, and no later query gets the
+    same `id`. An id consists of ASCII letters, digits and underscores.
+
+    `inputs` and `sink` are the relations as they were when the query was created. `start_offsets`: for each input
+    topic, the first offset of each partition; a partition that was added later starts at 0. `topic_ids`: the ids of
+    the input topics, and for Flink of the sink's topic, as `uuid_text` writes them; a topic is missing on a cluster
+    without topic ids."""
+
+    id: str
+    statement: str
+    inputs: tuple[SqlRelation, ...]
+    sink: SqlRelation
+    start_offsets: Mapping[str, tuple[int, ...]]
+    topic_ids: Mapping[str, str]
+    engine: QueryEngine = "logctl"
+    is_paused: bool = False
+    flink_job_id: str | None = None
+    created_ms: int = 0
+
+    @property
+    def group_id(self) -> str:
+        """The group that holds the query's positions. The transactional id is the same text."""
+        return query_group(self.id)
+
+    @property
+    def input_topics(self) -> tuple[str, ...]:
+        return tuple(dict.fromkeys(relation.topic for relation in self.inputs))
+
+    @property
+    def topic_rights(self) -> tuple[tuple[str, str], ...]:
+        """The operations and topics that the query uses: ('read', 'orders'), ('write', 'totals')."""
+        return (*(("read", topic) for topic in self.input_topics), ("write", self.sink.topic))
+
+    @property
+    def is_insert(self) -> bool:
+        """INSERT INTO ... SELECT. Any other query was created together with its sink."""
+        return self.statement.lstrip()[:6].upper() == "INSERT"
+
+    def start_offset(self, topic: str, partition: int) -> int:
+        offsets = self.start_offsets.get(topic, ())
+        return offsets[partition] if partition < len(offsets) else 0
+
+
+class SqlDefinitions:
+    """The table of the definitions topic. `unreadable`: the reason for each key whose last record could not be read;
+    such a definition is in neither `relations` nor `queries`, but it has not been removed."""
+
+    def __init__(self) -> None:
+        self.relations: dict[str, SqlRelation] = {}
+        self.queries: dict[str, QueryDefinition] = {}
+        self.unreadable: dict[str, str] = {}
+        self.retired_ids: set[str] = set()
+
+    def apply(self, key: bytes | None, value: bytes | None) -> None:
+        """Take the next record of the topic. A record with any other key is ignored."""
+        text = (key or b"").decode(errors="replace")
+        self.unreadable.pop(text, None)
+        try:
+            if text.startswith(RELATION_PREFIX):
+                self._apply_relation(text.removeprefix(RELATION_PREFIX), value)
+            elif text.startswith(QUERY_PREFIX):
+                self._apply_query(text.removeprefix(QUERY_PREFIX), value)
+            elif text.startswith(_RETIRED_PREFIX) and value is not None:
+                self.retired_ids.add(text.removeprefix(_RETIRED_PREFIX))
+        except KeyError as error:
+            self.unreadable[text] = f"the field {error} is missing"
+        except (ValueError, RecursionError) as error:
+            self.unreadable[text] = str(error)
+
+    def _apply_relation(self, name: str, value: bytes | None) -> None:
+        self.relations.pop(name, None)
+        if value is not None:
+            relation = relation_from(_document(value))
+            _check_name(relation.name, name)
+            self.relations[name] = relation
+
+    def _apply_query(self, query_id: str, value: bytes | None) -> None:
+        self.queries.pop(query_id, None)
+        if value is not None:
+            query = query_from(_document(value))
+            _check_name(query.id, query_id)
+            self.queries[query_id] = query
+
+    def readers_of(self, name: str) -> list[QueryDefinition]:
+        return [query for query in self.queries.values() if any(source.name == name for source in query.inputs)]
+
+    def writers_of(self, name: str) -> list[QueryDefinition]:
+        return [query for query in self.queries.values() if query.sink.name == name]
+
+
+def plan_of(query: QueryDefinition) -> QueryPlan:
+    """Plan the statement again, against the relations that the query was created with. Raises UsageError."""
+    from logctl.services.sql.model.ksql.parsing import parse_statement
+    from logctl.services.sql.model.ksql.planning import plan_query
+
+    relations = {relation.name: relation for relation in query.inputs}
+    if query.is_insert:
+        relations[query.sink.name] = query.sink
+    return plan_query(parse_statement(query.statement), relations)._replace(sink=query.sink)
+
+
+# -- records -----------------------------------------------------------------------------------------------------------
+
+
+def relation_record(relation: SqlRelation) -> tuple[bytes, bytes]:
+    return (RELATION_PREFIX + relation.name).encode(), record_value(relation_document(relation))
+
+
+def query_record(query: QueryDefinition) -> tuple[bytes, bytes]:
+    return (QUERY_PREFIX + query.id).encode(), record_value(query_document(query))
+
+
+def retirement_record(query_id: str) -> tuple[bytes, bytes]:
+    return (_RETIRED_PREFIX + query_id).encode(), record_value({})
+
+
+def record_value(document: Mapping[str, Any]) -> bytes:
+    return json.dumps({"version": RECORD_VERSION, **document}, separators=(",", ":")).encode()
+
+
+def relation_document(relation: SqlRelation) -> dict[str, Any]:
+    return {**relation._asdict(), "columns": [column._asdict() for column in relation.columns]}
+
+
+def query_document(query: QueryDefinition) -> dict[str, Any]:
+    return {
+        **query._asdict(),
+        "inputs": [relation_document(relation) for relation in query.inputs],
+        "sink": relation_document(query.sink),
+        "start_offsets": {topic: list(offsets) for topic, offsets in query.start_offsets.items()},
+        "topic_ids": dict(query.topic_ids),
+    }
+
+
+def relation_from(document: Any) -> SqlRelation:
+    """Raises KeyError for a missing field, and ValueError for any other fault."""
+    columns = (
+        SqlColumn(_field(column, "name", str), _field(column, "type", str), _field(column, "is_key", bool))
+        for column in _field(document, "columns", list)
+    )
+    return SqlRelation(
+        _field(document, "name", str),
+        _choice(document, "kind", RelationKind),
+        _field(document, "topic", str),
+        tuple(columns),
+        _choice(document, "key_format", DataFormat),
+        _choice(document, "value_format", DataFormat),
+        _optional(document, "timestamp_column", str),
+        _optional(document, "timestamp_format", str),
+        _optional(document, "window_size_ms", int),
+    )
+
+
+def query_from(document: Any) -> QueryDefinition:
+    """Raises as `relation_from`."""
+    query_id = _field(document, "id", str)
+    if not (query_id.isascii() and query_id.replace("_", "").isalnum()):
+        raise ValueError("the query id has characters other than ASCII letters, digits and underscores")
+    starts, ids = _field(document, "start_offsets", dict), _field(document, "topic_ids", dict)
+    offsets = {topic: tuple(_field(starts, topic, list)) for topic in starts}
+    if any(type(offset) is not int or offset < 0 for each in offsets.values() for offset in each):
+        raise ValueError("the field 'start_offsets' holds a value that is not an offset")
+    return QueryDefinition(
+        query_id,
+        _field(document, "statement", str),
+        tuple(map(relation_from, _field(document, "inputs", list))),
+        relation_from(_field(document, "sink", dict)),
+        offsets,
+        {topic: _field(ids, topic, str) for topic in ids},
+        _choice(document, "engine", QueryEngine),
+        _field(document, "is_paused", bool),
+        _optional(document, "flink_job_id", str),
+        _field(document, "created_ms", int),
+    )
+
+
+def _document(value: bytes) -> Any:
+    try:
+        document = json.loads(value)
+    except ValueError:
+        raise ValueError("the SQL definition record is not JSON") from None
+    if (version := _field(document, "version", int)) != RECORD_VERSION:
+        raise ValueError(f"the record has format version {version}, but this logctl reads version {RECORD_VERSION}")
+    return document
+
+
+def _check_name(in_value: str, in_key: str) -> None:
+    if in_value != in_key:
+        raise ValueError(f"the record's value defines SQL object {in_value}, but its key names {in_key}")
+
+
+def _field(document: Any, name: str, kind: type[_Value]) -> _Value:
+    if not isinstance(document, dict):
+        raise ValueError(f"the stored SQL definition lacks a JSON object with the field {name!r}")
+    value = document[name]
+    if type(value) is not kind:
+        raise ValueError(f"the SQL definition's field {name!r} has the wrong type")
+    return value
+
+
+def _optional(document: Any, name: str, kind: type[_Value]) -> _Value | None:
+    return None if document.get(name) is None else _field(document, name, kind)
+
+
+def _choice(document: Any, name: str, literal: Any) -> Any:
+    if (value := _field(document, name, str)) not in get_args(literal):
+        raise ValueError(f"the field {name!r} has the unknown value {value!r}")
+    return value

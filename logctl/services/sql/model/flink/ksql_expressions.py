@@ -1,0 +1,138 @@
+"""The typed trees of KSQL's expressions as Flink SQL with KSQL's meaning.
+
+An exception in an expression would fail the job at the same record after each restart, so casts and divisions that
+cannot succeed give NULL.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from sqlglot import exp
+
+from logctl.services.sql.model.flink.expressions import FlinkTranslator
+from logctl.services.sql.model.flink.syntax import cast, epoch_ms, flink_text, flink_type, timestamp_of, unsupported
+from logctl.services.sql.model.ksql import type_rules
+from logctl.services.sql.model.ksql.type_rules import NULL_TYPE, family, ksql_type_name
+
+_SAME_NAMES: Final = (
+    "ABS", "SIGN", "CEIL", "FLOOR", "POWER", "SQRT", "EXP", "LN", "SIN", "COS", "TAN", "ASIN", "ACOS", "ATAN", "ATAN2",
+    "DEGREES", "RADIANS", "COALESCE", "NULLIF", "CONCAT_WS",
+)  # fmt: skip
+_START: Final = "CASE WHEN {1} < 0 THEN GREATEST(CHAR_LENGTH({0}) + {1} + 1, 1) WHEN {1} >= 0 THEN GREATEST({1}, 1) END"
+_TEMPLATES: Final[dict[tuple[str, int | None], str]] = {
+    **{(name, None): name + "({all})" for name in _SAME_NAMES},
+    ("PI", 0): "PI()",
+    ("IFNULL", 2): "COALESCE({all})",
+    ("AS_VALUE", 1): "{0}",
+    ("UCASE", 1): "UPPER({0})",
+    ("LCASE", 1): "LOWER({0})",
+    ("TRIM", 1): r"REGEXP_REPLACE({0}, '\A[\x00-\x20]+|[\x00-\x20]+\z', '')",
+    ("LEN", 1): "CHAR_LENGTH({0})",
+    ("SUBSTRING", 2): f"SUBSTRING({{0}} FROM {_START})",
+    ("SUBSTRING", 3): f"SUBSTRING({{0}} FROM {_START} FOR GREATEST({{2}}, 0))",
+    ("REPLACE", 3): "CASE WHEN {1} = '' AND {2} IS NOT NULL THEN {0} ELSE REPLACE({all}) END",
+    ("INSTR", 2): "COALESCE(POSITION({1} IN {0}), 0)",
+    ("SPLIT", 2): "SPLIT({all})",
+    ("EXTRACTJSONFIELD", 2): "COALESCE(JSON_VALUE({0}, {literal}), JSON_QUERY({0}, {literal}))",
+    ("ARRAY_LENGTH", 1): "CARDINALITY({0})",
+    ("ARRAY_CONTAINS", 2): "COALESCE({1} IS NOT NULL AND ARRAY_CONTAINS({all}), FALSE)",
+    ("ARRAY_MAX", 1): "ARRAY_MAX({0})",
+    ("ARRAY_MIN", 1): "ARRAY_MIN({0})",
+    ("FROM_UNIXTIME", 1): timestamp_of("{0}"),
+    ("UNIX_TIMESTAMP", 1): epoch_ms("{0}"),
+    ("TIMESTAMPTOSTRING", 2): f"DATE_FORMAT({timestamp_of('{0}')}, {{1}})",
+    ("FORMAT_TIMESTAMP", 2): "DATE_FORMAT({0}, {1})",
+}
+"""By name and number of arguments; None for any number. `literal`: the last argument, which is a string literal."""
+TRANSLATED_FUNCTIONS: Final = frozenset({name for name, _ in _TEMPLATES} | {"CONCAT", "GREATEST", "LEAST", "ROUND"})
+
+
+def _type(node: exp.Expr) -> str:
+    return str(node.meta.get("type", NULL_TYPE))
+
+
+class KsqlTranslator(FlinkTranslator):
+    def _operation(self, node: exp.Expr) -> str:
+        if _type(node) == "VARCHAR":
+            return f"({self._as(node.this, 'VARCHAR')} || {self._as(node.expression, 'VARCHAR')})"
+        if not type_rules.is_number(_type(node)):
+            return super()._operation(node)
+        operator = {"add": "+", "sub": "-", "mul": "*", "div": "/", "mod": "%"}[node.key]
+        # Decimal operands keep their digits; Flink derives the result's precision from them.
+        is_decimal = family(_type(node)) == "DECIMAL"
+        left, right = (
+            self.sql(side) if is_decimal and _type(side) != NULL_TYPE else self._as(side, _type(node))
+            for side in (node.this, node.expression)
+        )
+        if operator in "/%" and _type(node) != "DOUBLE":
+            right = f"NULLIF({right}, 0)"
+        return cast(f"{left} {operator} {right}", _type(node))
+
+    _of_div = _of_mod = _operation
+
+    def _as(self, node: exp.Expr, type_: str) -> str:
+        return self.sql(node) if _type(node) == type_ else cast(self.sql(node), type_)
+
+    def _of_cast(self, node: exp.Cast) -> str:
+        source, target, value = _type(node.this), _type(node), self.sql(node.this)
+        if source == target:
+            return value
+        if type_rules.is_nested(source):
+            raise unsupported(f"CAST from {family(source)} to {ksql_type_name(target)}")
+        if (source, target) == ("TIMESTAMP", "VARCHAR"):
+            return f"REPLACE({cast(value, target)}, ' ', 'T')"
+        if (source, target) == ("TIMESTAMP", "DATE"):  # Flink rounds towards 1970
+            value = f"FLOOR({value} TO DAY)"
+        if source == "VARCHAR":
+            if target in type_rules.INTEGER_TYPES:  # Flink would cut off a fraction
+                value = f"CASE WHEN POSITION('.' IN {value}) = 0 THEN {value} END"
+            elif target in type_rules.TIME_TYPES:
+                value = f"REPLACE({value}, 'T', ' ')"
+            return f"TRY_CAST({value} AS {flink_type(target)})"
+        return f"LOWER({cast(value, target)})" if (source, target) == ("BOOLEAN", "VARCHAR") else cast(value, target)
+
+    def _of_bracket(self, node: exp.Bracket) -> str:
+        owner, index = self.sql(node.this), self.sql(node.expressions[0])
+        if family(_type(node.this)) == "ARRAY":
+            from_end = f"WHEN {index} < 0 THEN NULLIF(CARDINALITY({owner}) + {index} + 1, 0)"
+            index = cast(f"CASE WHEN {index} > 0 THEN {index} {from_end} END", "INTEGER")
+        return f"({owner})[{index}]"
+
+    def _of_array(self, node: exp.Array) -> str:
+        element = type_rules.element_type(_type(node))
+        return f"ARRAY[{', '.join(self._as(one, element) for one in node.expressions)}]"
+
+    def _of_map(self, node: exp.Map) -> str:
+        element = type_rules.element_type(_type(node))
+        pairs = zip(node.args["keys"].expressions, node.args["values"].expressions, strict=True)
+        return f"MAP[{', '.join(f'{self.sql(key)}, {self._as(value, element)}' for key, value in pairs)}]"
+
+    def _of_struct(self, node: exp.Struct) -> str:
+        return cast(f"ROW({self._list(field.expression for field in node.expressions)})", _type(node))
+
+    def _of_anonymous(self, node: exp.Anonymous) -> str:
+        name, nodes = node.name, node.expressions
+        if name not in TRANSLATED_FUNCTIONS:
+            raise unsupported(f"the function {name}")
+        if name == "LEN" and _type(nodes[0]) == "BLOB":
+            raise unsupported("LEN of BYTES")
+        values = [self._as(one, _type(node)) if _type(one) == NULL_TYPE else self.sql(one) for one in nodes]
+        return cast(self._call(node, values), _type(node))
+
+    def _call(self, node: exp.Anonymous, values: list[str]) -> str:
+        name = node.name
+        if name == "CONCAT":  # KSQL skips nulls, as in the next two functions
+            return f"CONCAT_WS('', {', '.join(values)})"
+        if name in ("GREATEST", "LEAST"):
+            first = f"COALESCE({', '.join(values)})"
+            return first if len(values) == 1 else f"{name}({', '.join(f'COALESCE({one}, {first})' for one in values)})"
+        if name == "ROUND":
+            if len(values) == 1 and _type(node.expressions[0]) == "DOUBLE":  # halves go up, as in Java
+                return "FLOOR({0}) + CASE WHEN {0} - FLOOR({0}) >= 0.5 THEN 1 ELSE 0 END".format(*values)
+            return f"ROUND({', '.join(values)})"
+        template = _TEMPLATES.get((name, len(values))) or _TEMPLATES.get((name, None))
+        if template is None:
+            raise unsupported(f"{name} with {len(values)} arguments")
+        literal = flink_text(node.expressions[-1].name) if "{literal}" in template else ""
+        return template.format(*values, all=", ".join(values), literal=literal)

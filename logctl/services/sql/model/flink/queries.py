@@ -1,0 +1,275 @@
+"""The plan of a continuous query as statements of Flink SQL. Each stage of the plan is a subquery.
+
+Flink drops late records by a watermark that it emits now and then, so its result would depend on timing. Here each row
+carries the stream time of its partition, and a condition drops late rows as logctl's own engine does. Flink's watermark
+is never ahead of that; it only closes windows and expires state.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final, NamedTuple
+
+from sqlglot import exp
+
+from logctl.services.sql.model.continuous.plan import AggregateCall, QueryPlan, SqlExpression, StreamJoin, TimeWindow
+from logctl.services.sql.model.flink.connection import FlinkConnection
+from logctl.services.sql.model.flink.ksql_expressions import KsqlTranslator
+from logctl.services.sql.model.flink.results import as_text
+from logctl.services.sql.model.flink.sinks import SINK_TABLE, key_value, sink_definition, sink_values
+from logctl.services.sql.model.flink.sources import KEY_FIELD, VALUE_FIELD, FlinkSource, TopicReading
+from logctl.services.sql.model.flink.syntax import cast, epoch_ms, interval, to_stored, unsupported
+from logctl.services.sql.model.ksql import type_rules
+
+COMMON_SETTINGS: Final = {
+    "table.local-time-zone": "UTC",
+    "table.dml-sync": "false",
+    "table.exec.legacy-cast-behaviour": "DISABLED",
+}
+_STREAMING_SETTINGS: Final = {
+    **COMMON_SETTINGS,
+    "execution.runtime-mode": "streaming",
+    "table.exec.source.idle-timeout": "15s",
+    "table.exec.state.ttl": "0",
+    "table.exec.sink.upsert-materialize": "NONE",
+    "table.exec.sink.not-null-enforcer": "DROP",
+}
+_EACH_CHANGE: Final = {"table.exec.emit.early-fire.enabled": "true", "table.exec.emit.early-fire.delay": "0ms"}
+_MINI_BATCHES: Final = {
+    "table.exec.mini-batch.enabled": "true",
+    "table.exec.mini-batch.allow-latency": "200ms",
+    "table.exec.mini-batch.size": "20000",
+}
+_RENAMED_AGGREGATES: Final = {"EARLIEST_BY_OFFSET": "FIRST_VALUE", "LATEST_BY_OFFSET": "LAST_VALUE"}
+
+
+class FlinkProgram(NamedTuple):
+    """A session with these `settings` runs the `definitions`, and then `statement`. Definitions can hold secrets."""
+
+    settings: dict[str, str]
+    definitions: list[str]
+    statement: str
+
+
+def insert_program(
+    plan: QueryPlan, readings: Mapping[str, TopicReading], connection: FlinkConnection, transactional_prefix: str
+) -> FlinkProgram:
+    """Writes the result to the sink. `readings`: by topic. Raises UsageError."""
+    stages = _QueryStages(plan, readings)
+    outputs = stages.outputs()
+    time_ms = stages.time_ms()
+    values = sink_values(plan.sink, outputs, time_ms, "window_ms")
+    statement = f"INSERT INTO {SINK_TABLE}\nSELECT {', '.join(values)}\nFROM {stages.rows()}"
+    sink = sink_definition(plan.sink, time_ms is not None, transactional_prefix, connection.options())
+    settings = {**stages.settings(), "execution.checkpointing.interval": "1s", "execution.attached": "false"}
+    settings["execution.checkpointing.mode"] = "EXACTLY_ONCE"
+    return FlinkProgram(settings, [*stages.definitions(connection), sink], statement)
+
+
+def select_program(plan: QueryPlan, readings: Mapping[str, TopicReading], connection: FlinkConnection) -> FlinkProgram:
+    """Gives the rows that `FlinkChangelog` reads. Raises UsageError."""
+    stages = _QueryStages(plan, readings)
+    values = [as_text(sql, column.type) for sql, column in zip(stages.outputs(), plan.sink.columns, strict=True)]
+    values += stages.identity()
+    named = ", ".join(f"{sql} AS c{number}" for number, sql in enumerate(values))
+    statement = f"SELECT {named}\nFROM {stages.rows()}"
+    settings = {**stages.settings(), "restart-strategy.type": "none"}
+    return FlinkProgram(settings, stages.definitions(connection), statement)
+
+
+class _QueryStages:
+    """Each stage passes on only the columns that were asked for, so `rows` and then `definitions` come last."""
+
+    def __init__(self, plan: QueryPlan, readings: Mapping[str, TopicReading]) -> None:
+        if plan.window is not None and plan.join is not None and plan.join.right.kind == "STREAM":
+            hint = "join the streams in one query, and aggregate its result in a second query"
+            raise unsupported("a window over a join of two streams", hint)
+        self._plan = plan
+        self._joins_table = plan.join is not None and plan.join.right.kind == "TABLE"
+        self._sources: dict[str, FlinkSource] = {}
+        for side, relation in zip("lr", plan.inputs, strict=False):
+            reading, as_versions = readings.get(relation.topic, TopicReading()), side == "r" and self._joins_table
+            self._sources[side] = FlinkSource(f"source_{side}", relation, reading, as_versions=as_versions)
+        self._views: list[str] = []
+        self._selected: dict[str, dict[str, str]] = {"l": {}, "r": {}}
+        self._is_grouped = bool(plan.group_by or plan.aggregates)
+        self._translator = KsqlTranslator(self._column)
+
+    def settings(self) -> dict[str, str]:
+        plan = self._plan
+        if plan.window is not None:
+            return _STREAMING_SETTINGS | ({} if plan.emit_final else _EACH_CHANGE)
+        return _STREAMING_SETTINGS | (_MINI_BATCHES if self._is_grouped and plan.join is None else {})
+
+    def outputs(self) -> list[str]:
+        pairs = zip(self._plan.outputs, self._plan.sink.columns, strict=True)
+        return [cast(self._sql(output), column.type) for output, column in pairs]
+
+    def time_ms(self) -> str | None:
+        """ROWTIME of a result row. An aggregate over a table would need every row's time in its state."""
+        if self._is_grouped:
+            return "time_ms" if self._plan.source.kind == "STREAM" else None
+        return self._row_time_ms()
+
+    def identity(self) -> list[str]:
+        """Texts that are equal for the versions of one result row."""
+        if self._is_grouped:
+            groups = [as_text(f"g{number}", group.type) for number, group in enumerate(self._plan.group_by)]
+            return groups + ([] if self._plan.window is None else ["CAST(window_ms AS STRING)"])
+        columns = self._plan.source.key_columns if self._plan.source.kind == "TABLE" else ()
+        return [as_text(self._source_column("l", column.name), column.type) for column in columns]
+
+    def rows(self) -> str:
+        """The text after FROM for the outputs."""
+        return self._groups() if self._is_grouped else self._filtered()
+
+    def definitions(self, connection: FlinkConnection) -> list[str]:
+        return [source.definition(connection.options()) for source in self._sources.values()] + self._views
+
+    # -- columns -------------------------------------------------------------------------------------------------------
+
+    def _sql(self, expression: SqlExpression) -> str:
+        assert expression.tree is not None
+        return self._translator.sql(expression.tree)
+
+    def _column(self, column: exp.Column) -> str:
+        if column.table:
+            return self._source_column(column.table, column.name)
+        size_ms = self._plan.window.size_ms if self._plan.window else 0
+        return {"WINDOWSTART": "window_ms", "WINDOWEND": f"(window_ms + {size_ms})"}.get(column.name, column.name)
+
+    def _source_column(self, side: str, name: str) -> str:
+        sql = self._sources[side].column(name)
+        if side == "r" and self._joins_table:
+            sql = f"CASE WHEN {VALUE_FIELD} IS NOT NULL THEN {sql} END"
+        return self._select(side, sql)
+
+    def _select(self, side: str, sql: str) -> str:
+        selected = self._selected[side]
+        return selected.setdefault(sql, f"_logctl_{side}{len(selected)}")
+
+    def _row_time_ms(self) -> str:
+        left = self._source_column("l", "ROWTIME")
+        if self._plan.join is None or self._joins_table:
+            return left
+        right = self._source_column("r", "ROWTIME")
+        return f"GREATEST(COALESCE({left}, {right}), COALESCE({right}, {left}))"
+
+    def _stream_time_ms(self, side: str) -> str:
+        source = self._sources[side]
+        rows = f"PARTITION BY {source.metadata('partition')} ORDER BY {source.processing_time()}"
+        frame = "ROWS BETWEEN UNBOUNDED PRECEDING AND CURRENT ROW"
+        return self._select(side, f"MAX({source.column('ROWTIME')}) OVER ({rows} {frame})")
+
+    # -- stages --------------------------------------------------------------------------------------------------------
+
+    def _input(self, side: str) -> str:
+        source = self._sources[side]
+        columns = ", ".join(f"{sql} AS {name}" for sql, name in self._selected[side].items()) or "1 AS _logctl_one"
+        has_own_time = source.relation.timestamp_column is not None and source.relation.kind == "STREAM"
+        where = f" WHERE {source.column('ROWTIME')} >= 0" if has_own_time else ""
+        return f"(SELECT {columns} FROM {source.name}{where})"
+
+    def _filtered(self, *conditions: str) -> str:
+        plan = self._plan
+        conditions += () if plan.where is None else (self._sql(plan.where),)
+        if plan.join is None:
+            rows = self._input("l")
+        elif self._joins_table:
+            conditions += (self._select("r", f"{VALUE_FIELD} IS NOT NULL"),) if plan.join.kind == "INNER" else ()
+            rows = self._table_join(plan.join)
+        else:
+            rows = self._stream_join(plan.join)
+        return rows + (f"\nWHERE {' AND '.join(conditions)}" if conditions else "")
+
+    def _left_event_time(self) -> str:
+        """A window closes at its end plus grace; Flink fires it when the watermark is 1 ms before its end."""
+        delay_ms = 0 if self._plan.window is None else self._plan.window.grace_ms + 1
+        return self._select("l", self._sources["l"].event_time(delay_ms))
+
+    def _table_join(self, join: StreamJoin) -> str:
+        table, key_columns = self._sources["r"], join.right.key_columns
+        tree = join.right_key.tree
+        if len(key_columns) != 1 or not isinstance(tree, exp.Column) or tree.name != key_columns[0].name:
+            raise unsupported(f"a join with table {join.right.name} on anything but a single-column primary key")
+        if join.left_key.type != key_columns[0].type or join.right_key.type != key_columns[0].type:
+            hint = "cast the stream's join key to the type of the table's primary key"
+            raise unsupported(f"a join with table {join.right.name} on keys of different types", hint)
+        version_time, columns = table.event_time(1), [f"{sql} AS {name}" for sql, name in self._selected["r"].items()]
+        self._views.append(
+            f"CREATE TEMPORARY VIEW versions AS SELECT {', '.join([KEY_FIELD, version_time, *columns])} FROM ("
+            f"SELECT *, ROW_NUMBER() OVER (PARTITION BY {KEY_FIELD} ORDER BY {version_time} DESC) AS _logctl_rank "
+            f"FROM {table.name} WHERE {KEY_FIELD} IS NOT NULL "
+            f"AND ({VALUE_FIELD} IS NULL OR {VALUE_FIELD} IS JSON OBJECT)) WHERE _logctl_rank = 1"
+        )
+        # Flink wants a plain column on either side of the condition.
+        direct = KsqlTranslator(lambda column: self._sources["l"].column(column.name))
+        assert join.left_key.tree is not None
+        stored = to_stored(direct.sql(join.left_key.tree), join.left_key.type)
+        key, time = self._select("l", key_value(join.right, [stored])), self._left_event_time()
+        return (
+            f"{self._input('l')} AS l\n{join.kind} JOIN versions FOR SYSTEM_TIME AS OF l.{time} AS r "
+            f"ON l.{key} = r.{KEY_FIELD}"
+        )
+
+    def _stream_join(self, join: StreamJoin) -> str:
+        """A row can be joined until stream time has passed the end of its span by the grace period."""
+        left, right = (self._select(side, self._sources[side].event_time(join.grace_ms + 1)) for side in "lr")
+        open_until = {
+            side: f"{self._source_column(side, 'ROWTIME')} + {reach_ms + join.grace_ms}"
+            for side, reach_ms in (("l", join.after_ms), ("r", join.before_ms))
+        }
+        arrival = {side: self._stream_time_ms(side) for side in "lr"}
+        conditions = [
+            f"{self._sql(join.left_key)} = {self._sql(join.right_key)}",
+            f"{right} BETWEEN {left} - {interval(join.before_ms)} AND {left} + {interval(join.after_ms)}",
+            f"{arrival['l']} <= {open_until['r']}",
+            f"{arrival['r']} <= {open_until['l']}",
+        ]
+        inputs = [f"(SELECT * FROM {self._input(s)} WHERE {arrival[s]} <= {open_until[s]}) AS {s}" for s in "lr"]
+        return f"{inputs[0]}\n{join.kind} JOIN {inputs[1]} ON {' AND '.join(conditions)}"
+
+    def _groups(self) -> str:
+        plan = self._plan
+        groups = {f"g{number}": cast(self._sql(group), group.type) for number, group in enumerate(plan.group_by)}
+        inputs, results = dict(groups), list(groups)
+        for number, call in enumerate(plan.aggregates):
+            if call.argument is not None:
+                inputs[f"v{number}"] = cast(self._sql(call.argument), call.argument.type)
+            results.append(f"{_aggregate(call, f'v{number}')} AS a{number}")
+        if plan.source.kind == "STREAM":
+            inputs["row_ms"] = self._row_time_ms()
+            results.append("MAX(row_ms) AS time_ms")
+        if plan.window is not None:
+            inputs |= {"event_time": self._left_event_time(), "stream_ms": self._stream_time_ms("l")}
+        named = ", ".join(f"{sql} AS {name}" for name, sql in inputs.items()) or "1 AS v"
+        rows = f"(SELECT {named}\nFROM {self._filtered(*(f'{sql} IS NOT NULL' for sql in groups.values()))})"
+        keys = list(groups)
+        if plan.window is not None:
+            rows = _windowed(rows, list(inputs), plan.window)
+            keys += ["window_ms", f"TUMBLE(window_time, {interval(1)})"]
+            results.append("window_ms")
+        grouped = f"(SELECT {', '.join(results)}\nFROM {rows}" + (f"\nGROUP BY {', '.join(keys)})" if keys else ")")
+        return grouped if plan.having is None else f"{grouped}\nWHERE {self._sql(plan.having)}"
+
+
+def _windowed(rows: str, names: list[str], window: TimeWindow) -> str:
+    """A row for each window that the row is not late for. Its `window_time` is the window's last millisecond, so a
+    group window of 1 ms ends with the window. Only group windows can emit changes and still free their state."""
+    sizes = f"{interval(window.advance_ms)}, {interval(window.size_ms)}"
+    kept = ", ".join(name for name in names if name != "event_time")
+    start_ms = epoch_ms("window_start")
+    return (
+        f"(SELECT {kept}, window_time, {start_ms} AS window_ms FROM TABLE(HOP({rows}, DESCRIPTOR(event_time), {sizes}))"
+        f"\nWHERE {start_ms} >= 0 AND stream_ms < {start_ms} + {window.size_ms + window.grace_ms})"
+    )
+
+
+def _aggregate(call: AggregateCall, value: str) -> str:
+    if call.argument is None:
+        return "COUNT(*)"
+    if call.function in ("SUM", "AVG"):
+        return cast(f"{call.function}({cast(value, call.type)})", call.type)
+    if call.function != "COUNT" and (type_rules.is_nested(call.type) or call.type == "BLOB"):
+        raise unsupported(f"{call.function} over values of the type {type_rules.ksql_type_name(call.type)}")
+    return f"{_RENAMED_AGGREGATES.get(call.function, call.function)}({value})"

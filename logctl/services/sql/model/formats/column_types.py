@@ -1,0 +1,91 @@
+"""The type of a column, parsed from DuckDB's text. Pure."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
+
+from logctl.common.errors import UsageError
+from logctl.services.sql.model.continuous.plan import SqlColumn
+
+INTEGER_BITS: Final = {"INTEGER": 32, "BIGINT": 64}
+TEMPORAL: Final = ("DATE", "TIME", "TIMESTAMP")
+_SCALARS: Final = ("BOOLEAN", *INTEGER_BITS, "DOUBLE", "VARCHAR", "BLOB", *TEMPORAL)
+_TOKEN: Final = re.compile(r'"(?:[^"]|"")*"|\w+|\[\]|\S')
+
+
+class ColumnType(NamedTuple):
+    """`kind`: a scalar's name, DECIMAL, ARRAY, MAP or STRUCT. `members`: the type of an array's items or of a map's
+    values, or the types of the fields in `names`."""
+
+    kind: str
+    members: tuple[ColumnType, ...] = ()
+    names: tuple[str, ...] = ()
+    precision: int = 0
+    scale: int = 0
+
+    @property
+    def is_nested(self) -> bool:
+        return self.kind in ("ARRAY", "MAP", "STRUCT")
+
+    def fields(self) -> Iterator[tuple[str, ColumnType]]:
+        return zip(self.names, self.members, strict=True)
+
+    def __str__(self) -> str:
+        if self.kind == "DECIMAL":
+            return f"DECIMAL({self.precision},{self.scale})"
+        if self.kind == "ARRAY":
+            return f"{self.members[0]}[]"
+        if self.kind == "MAP":
+            return f"MAP(VARCHAR, {self.members[0]})"
+        if self.kind == "STRUCT":
+            fields = ", ".join('"' + name.replace('"', '""') + f'" {member}' for name, member in self.fields())
+            return f"STRUCT({fields})"
+        return self.kind
+
+
+def row_type(columns: Sequence[SqlColumn]) -> ColumnType:
+    """A STRUCT with a field for each column."""
+    types = tuple(parse_type(column.type) for column in columns)
+    return ColumnType("STRUCT", types, tuple(column.name for column in columns))
+
+
+def parse_type(text: str) -> ColumnType:
+    """Raises UsageError for a type that streams and tables do not have."""
+    tokens = _TOKEN.findall(text)[::-1]
+    try:
+        parsed = _take_type(tokens)
+        if tokens:
+            raise ValueError(text)
+    except (ValueError, IndexError):
+        hint = f"cast the column to {', '.join(_SCALARS)}, DECIMAL, ARRAY, MAP or STRUCT"
+        raise UsageError(f"a stream or table cannot have a column of the type {text}", hint) from None
+    return parsed
+
+
+def _take_type(tokens: list[str]) -> ColumnType:
+    kind = tokens.pop().upper()
+    if kind == "DECIMAL":
+        _, precision, _, scale, _ = (tokens.pop() for _ in range(5))
+        parsed = ColumnType(kind, precision=int(precision), scale=int(scale))
+    elif kind == "MAP":
+        if [tokens.pop().upper() for _ in range(3)] != ["(", "VARCHAR", ","]:
+            raise ValueError(kind)
+        parsed = ColumnType(kind, (_take_type(tokens),))
+        tokens.pop()
+    elif kind == "STRUCT":
+        names, members = [], []
+        while tokens.pop() != ")":
+            name = tokens.pop()
+            names.append(name[1:-1].replace('""', '"') if name.startswith('"') else name)
+            members.append(_take_type(tokens))
+        parsed = ColumnType(kind, tuple(members), tuple(names))
+    elif kind in _SCALARS:
+        parsed = ColumnType(kind)
+    else:
+        raise ValueError(kind)
+    while tokens and tokens[-1] == "[]":
+        tokens.pop()
+        parsed = ColumnType("ARRAY", (parsed,))
+    return parsed

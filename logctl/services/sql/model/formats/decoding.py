@@ -1,0 +1,306 @@
+"""From chunks of records to the typed rows of a stream or table.
+
+One statement parses each document once and marks the rows that it could not convert. Only the marked documents go
+through Python, which rewrites them for another run of the statement or finds the reason why they are unreadable.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+import numpy as np
+
+from logctl.services.sql.model.arrow import ChunkTable
+from logctl.services.sql.model.continuous.plan import DataFormat, SqlColumn, SqlRelation
+from logctl.services.sql.model.database import StatementCache, quote_name, quote_text
+from logctl.services.sql.model.formats import json_reading
+from logctl.services.sql.model.formats.column_types import row_type
+from logctl.services.sql.model.formats.json_rewriting import DocumentRewriter
+from logctl.services.sql.model.formats.payloads import to_objects, with_rows
+from logctl.services.sql.model.formats.rules import KAFKA_BYTES, WINDOW_BYTES, check_formats
+from logctl.services.sql.model.formats.time_patterns import strptime_pattern
+from logctl.services.sql.model.schemas import SqlSchemas
+from logctl.wire.record_chunk import BinaryColumn, RecordChunk
+
+if TYPE_CHECKING:
+    import duckdb
+
+_BAD_KEY: Final = 1
+_BAD_VALUE: Final = 2
+_BAD_WINDOW: Final = 4
+_BAD_TIME: Final = 8
+_FAULTS: Final = quote_name("faults of decoding")
+_SAMPLE_DOCUMENTS: Final = 32
+_TIME_MAX_MS: Final = json_reading.DAYS.stop * json_reading.MILLISECONDS_PER_DAY
+
+
+class UnreadableRecords(NamedTuple):
+    """`partition`, `offset` and `reason` describe the first record that was left out."""
+
+    count: int = 0  # type: ignore[assignment]  # hides tuple.count
+    partition: int = -1
+    offset: int = -1
+    reason: str = ""
+
+
+class _MarkedRow(NamedTuple):
+    chunk: int
+    row: int
+    faults: int
+
+
+class _PayloadReader:
+    """The key columns or the value columns, and their payloads in the chunks of the current call."""
+
+    def __init__(self, part: str, columns: Sequence[SqlColumn], data_format: DataFormat, mask: str | None) -> None:
+        self.part = part
+        self.columns = columns
+        self.fault = _BAD_KEY if part == "key" else _BAD_VALUE
+        self.has_documents = bool(columns) and data_format != "KAFKA"
+        self.payloads: list[BinaryColumn] = []
+        self._errors: list[dict[int, str]] = []
+        self._expects_invalid = False
+        self._format = data_format
+        self._struct = row_type(columns)
+        self._rewriter = DocumentRewriter(self._struct, mask)
+        self._mask = mask
+        self._payload, self._text, self._fields = f"_{part}_payload", f"_{part}_text", f"_{part}_fields"
+
+    def load(self, payloads: list[BinaryColumn], schemas: SqlSchemas | None) -> None:
+        had_errors = any(self._errors)
+        self.payloads, self._errors = payloads, [{} for _ in payloads]
+        if self.has_documents:
+            decoded = [to_objects(column, self.columns, self._format, schemas) for column in payloads]
+            self.payloads = [documents for documents, _ in decoded]
+            self._errors = [errors for _, errors in decoded]
+            self._expects_invalid = had_errors or any(self._errors)
+            for chunk, column in enumerate(payloads if self._mask else ()):
+                self._empty_masked(chunk, column)
+            if not self._rewriter.spellings and payloads:
+                rows = np.flatnonzero(payloads[0].is_present)[:_SAMPLE_DOCUMENTS].tolist()
+                self._rewriter.learn((self._document(0, row) for row in rows), replace=True)
+
+    def _empty_masked(self, chunk: int, payloads: BinaryColumn) -> None:
+        mask = (self._mask or "").encode()
+        if rows := [row for row, payload in enumerate(payloads.to_list()) if payload == mask]:
+            self.payloads[chunk] = with_rows(self.payloads[chunk], dict.fromkeys(rows, b"{}"))
+
+    def learn(self, marked: Sequence[_MarkedRow], records: int) -> bool:
+        """True if the statement would now read more of the documents."""
+        own = [row for row in marked if row.faults & self.fault and self.has_documents]
+        sample = (self._document(chunk, row) for chunk, row, _ in own[:: len(own) // _SAMPLE_DOCUMENTS + 1])
+        return self._rewriter.learn(sample, replace=2 * len(own) > records)
+
+    def rewrite(self, marked: Sequence[_MarkedRow]) -> bool:
+        """True if a document has become readable. The other marked documents are emptied."""
+        replaced: dict[int, dict[int, bytes]] = {}
+        for chunk, row, faults in marked:
+            if self.has_documents and faults & self.fault and row not in self._errors[chunk]:
+                try:
+                    document = self._rewriter.rewrite(self._document(chunk, row))
+                except ValueError as error:
+                    document, self._errors[chunk][row] = b"", str(error)
+                replaced.setdefault(chunk, {})[row] = document
+        for chunk, documents in replaced.items():
+            self.payloads[chunk] = with_rows(self.payloads[chunk], documents)
+        self._expects_invalid = any(self._errors)
+        return any(any(documents.values()) for documents in replaced.values())
+
+    def reason(self, chunk: int, row: int) -> str:
+        if self.has_documents:
+            return f"the record {self.part} {self._errors[chunk].get(row, 'does not fit the declared columns')}"
+        kind = self._struct.members[0].kind
+        problem = "is not UTF-8" if kind == "VARCHAR" else f"is not {KAFKA_BYTES[kind]} bytes long"
+        return f"the record {self.part} {problem}" + (
+            "" if kind == "VARCHAR" else f", as the format KAFKA needs for {kind}"
+        )
+
+    def _document(self, chunk: int, row: int) -> bytes:
+        bounds, data, _ = self.payloads[chunk]
+        return data[bounds[row] : bounds[row + 1]].tobytes()
+
+    # The statement selects these expressions in turn; each may name those before it.
+
+    def text_sql(self) -> list[str]:
+        """After a failure, `try` repeats 2,048 rows one by one. So where documents were invalid, each is checked."""
+        text = f"try(decode({self._payload}))"
+        if self._expects_invalid:
+            text = f"decode({self._payload}, 'replace')"
+            text = f"CASE WHEN encode({text}) = {self._payload} AND json_valid({text}) THEN {text} END"
+        return [f"{text} AS {self._text}"] if self.has_documents else []
+
+    def fields_sql(self) -> list[str]:
+        if not self.has_documents:
+            return []
+        fields = json_reading.extracted_fields(self._text, self._struct, self._rewriter.spellings)
+        return [f"try({fields}) AS {self._fields}"]
+
+    def columns_sql(self) -> list[str]:
+        if self.has_documents:
+            members = zip(json_reading.field_texts(self._fields, self._struct), self._struct.fields(), strict=True)
+            spellings = self._rewriter.spellings
+            values = [json_reading.typed_value(text, member, spellings, (name,)) for text, (name, member) in members]
+        else:
+            values = [_kafka_value(self._payload, member.kind) for member in self._struct.members]
+        return [f"{value} AS {self.alias(column)}" for value, column in zip(values, self.columns, strict=True)]
+
+    def fault_sql(self, *, is_rewritten: bool) -> str:
+        if not self.columns:
+            return "0"
+        faults = [f"{self.alias(self.columns[0])} IS NULL"]
+        if self._mask:
+            faults[0] += f" AND {self._payload} <> encode({quote_text(self._mask)})"
+        if self.has_documents:
+            reading = (self._text, self._fields, self._struct)
+            texts = zip(json_reading.field_texts(self._fields, self._struct), self.columns, strict=True)
+            faults = [f"{self._fields} IS NULL OR NOT starts_with({self._text}, '{{')"]
+            for (text, column), member in zip(texts, self._struct.members, strict=True):
+                if member.is_nested:
+                    faults.append(json_reading.is_misfit(text, member, self._rewriter.spellings, (column.name,)))
+                elif member.kind != "VARCHAR":
+                    faults.append(f"{self.alias(column)} IS NULL AND {text} IS NOT NULL")
+            if not is_rewritten:
+                faults.append(json_reading.has_other_spelling(*reading, self._rewriter.spellings, ()))
+                faults.append(json_reading.has_long_number(*reading))
+        cases = " ".join(f"WHEN {fault} THEN {self.fault}" for fault in faults)
+        return f"CASE WHEN {self._payload} IS NULL THEN 0 {cases} ELSE 0 END"
+
+    def alias(self, column: SqlColumn) -> str:
+        return f"_{self.part}_{self.columns.index(column)}"
+
+
+class RowDecoder:
+    """Keep one decoder for a relation: it remembers how the documents spell their fields. Raises UsageError if the
+    formats cannot hold the columns. `schemas` is used only by the formats of a schema registry. `mask`: the text that
+    masking rules have put into the records; it is NULL in a column that cannot hold text."""
+
+    def __init__(self, relation: SqlRelation, schemas: SqlSchemas | None, mask: str | None = None) -> None:
+        check_formats(relation)
+        self._relation = relation
+        self._statements = StatementCache()
+        self._schemas = schemas
+        self._key = _PayloadReader("key", relation.key_columns, relation.key_format, mask)
+        self._value = _PayloadReader("value", relation.value_columns, relation.value_format, mask)
+        self._time_sql = self._row_time()
+
+    def decode(
+        self, database: duckdb.DuckDBPyConnection, chunks: Sequence[RecordChunk], into: str
+    ) -> UnreadableRecords:
+        """Replace the temporary view `into`. It has a row for each readable record, in their order: ROWPARTITION,
+        ROWOFFSET, ROWTIME, `_is_tombstone`, `_key`, the columns, and for a windowed relation WINDOWSTART and WINDOWEND.
+
+        Raises the errors of a schema registry."""
+        chunks = [chunk for chunk in chunks if chunk.rows]
+        readers = (self._key, self._value)
+        table = quote_name(f"{into}_marked")
+        is_windowed = self._relation.window_size_ms is not None
+        keys = [_without_window(chunk.keys) if is_windowed else chunk.keys for chunk in chunks]
+        try:
+            self._key.load(keys, self._schemas)
+            self._value.load([chunk.values for chunk in chunks], self._schemas)
+            marked = self._run(database, chunks, table, is_rewritten=False)
+            records = sum(chunk.rows for chunk in chunks)
+            if marked and sum(reader.learn(marked, records) for reader in readers):
+                marked = self._run(database, chunks, table, is_rewritten=False)
+            if marked and sum(reader.rewrite(marked) for reader in readers):
+                marked = self._run(database, chunks, table, is_rewritten=True)
+            readable = f"SELECT * EXCLUDE ({_FAULTS}) FROM {table} WHERE {_FAULTS} = 0"
+            self._statements.execute(database, f"CREATE OR REPLACE TEMP VIEW {quote_name(into)} AS {readable}")
+            if not marked:
+                return UnreadableRecords()
+            chunk, row, _ = marked[0]
+            partition, offset = int(chunks[chunk].partitions[row]), int(chunks[chunk].offsets[row])
+            return UnreadableRecords(len(marked), partition, offset, self._reason(marked[0]))
+        finally:
+            self._key.payloads = self._value.payloads = []
+
+    def _run(
+        self, database: duckdb.DuckDBPyConnection, chunks: Sequence[RecordChunk], table: str, *, is_rewritten: bool
+    ) -> list[_MarkedRow]:
+        inputs = {"_records": [c._replace(values=v) for c, v in zip(chunks, self._value.payloads, strict=True)]}
+        source = "SELECT *, _key AS _key_payload, _value AS _value_payload FROM _records"
+        if self._key.columns and (self._key.has_documents or self._relation.window_size_ms is not None):
+            inputs["_keys"] = [c._replace(keys=k) for c, k in zip(chunks, self._key.payloads, strict=True)]
+            source = "SELECT r.*, k._key AS _key_payload, r._value AS _value_payload FROM _records r"
+            source += " POSITIONAL JOIN (SELECT _key FROM _keys) k"
+        for name, content in inputs.items():
+            database.register(name, ChunkTable(content))
+        execute, select = self._statements.execute, self._select(source, is_rewritten=is_rewritten)
+        execute(database, f"CREATE OR REPLACE TEMP TABLE {table} AS {select}")
+        for name in inputs:
+            database.unregister(name)
+        found = execute(database, f"SELECT ROWPARTITION, ROWOFFSET, {_FAULTS} FROM {table} WHERE {_FAULTS} > 0")
+        faults = {(partition, offset): fault for partition, offset, fault in found.fetchall()}
+        return [
+            _MarkedRow(index, row, faults[position])
+            for index, chunk in enumerate(chunks if faults else ())
+            for row, position in enumerate(zip(chunk.partitions.tolist(), chunk.offsets.tolist(), strict=True))
+            if position in faults
+        ]
+
+    def _select(self, source: str, *, is_rewritten: bool) -> str:
+        key, value, size_ms = self._key, self._value, self._relation.window_size_ms
+        times = [f"{self._time_sql} AS _time"]
+        outputs = ["_partition AS ROWPARTITION, _offset AS ROWOFFSET, _time AS ROWTIME"]
+        outputs.append("_value IS NULL AS _is_tombstone, _key")
+        outputs += [f"{self._alias(column)} AS {quote_name(column.name)}" for column in self._relation.columns]
+        faults = [key.fault_sql(is_rewritten=is_rewritten), value.fault_sql(is_rewritten=is_rewritten)]
+        faults.append(f"CASE WHEN _time BETWEEN 0 AND {_TIME_MAX_MS} THEN 0 ELSE {_BAD_TIME} END")
+        if size_ms is not None:
+            start = _kafka_value(f"_key[-{WINDOW_BYTES}:]", "BIGINT")
+            times.append(f"CASE WHEN {start} BETWEEN -{_TIME_MAX_MS} AND {_TIME_MAX_MS} THEN {start} END AS _start")
+            outputs.append(f"_start AS WINDOWSTART, _start + {size_ms} AS WINDOWEND")
+            faults.append(f"CASE WHEN _start IS NULL THEN {_BAD_WINDOW} ELSE 0 END")
+        texts, fields = key.text_sql() + value.text_sql(), key.fields_sql() + value.fields_sql()
+        for stage in (texts, fields, key.columns_sql() + value.columns_sql(), times):
+            source = f"SELECT {', '.join(['*', *stage])} FROM ({source})"
+        return f"SELECT {', '.join(outputs)}, CAST({' + '.join(faults)} AS TINYINT) AS {_FAULTS} FROM ({source})"
+
+    def _alias(self, column: SqlColumn) -> str:
+        return (self._key if column.is_key else self._value).alias(column)
+
+    def _row_time(self) -> str:
+        """A tombstone has no value to take its time from."""
+        relation = self._relation
+        if relation.timestamp_column is None:
+            return "_timestamp_ms"
+        column = next(column for column in relation.columns if column.name == relation.timestamp_column)
+        time = self._alias(column)
+        if column.type == "VARCHAR":
+            time = f"epoch_ms({_parsed_time(time, relation.timestamp_format)})"
+        elif column.type in ("TIMESTAMP", "DATE"):
+            time = f"epoch_ms({time})"
+        return f"CAST({time} AS BIGINT)" if column.is_key else f"if(_value IS NULL, _timestamp_ms, {time})"
+
+    def _reason(self, marked: _MarkedRow) -> str:
+        if marked.faults & _BAD_WINDOW:
+            return "the record's key does not end with a window's start timestamp, as a windowed key must"
+        for reader in (self._key, self._value):
+            if marked.faults & reader.fault:
+                return reader.reason(marked.chunk, marked.row)
+        if self._relation.timestamp_column is None:
+            return "the record's timestamp is missing or is not between the years 1970 and 9999"
+        return (
+            f"the record's TIMESTAMP column {self._relation.timestamp_column} is null "
+            "or is not a time between the years 1970 and 9999"
+        )
+
+
+def _parsed_time(text: str, java_pattern: str | None) -> str:
+    if java_pattern is None:
+        return f"TRY_CAST({text} AS TIMESTAMPTZ)"
+    pattern = strptime_pattern(java_pattern)
+    patterns = dict.fromkeys((pattern, pattern.replace("%z", "Z")))  # DuckDB's offsets do not include Z
+    return f"try_strptime({text}, [{', '.join(map(quote_text, patterns))}])"
+
+
+def _kafka_value(payload: str, kind: str) -> str:
+    """As Kafka's deserializers read it: numbers are big-endian. NULL for a payload that they refuse."""
+    if KAFKA_BYTES[kind] is None:
+        return f"try(decode({payload}))" if kind == "VARCHAR" else payload
+    return f"CASE WHEN octet_length({payload}) = {KAFKA_BYTES[kind]} THEN CAST(CAST({payload} AS BIT) AS {kind}) END"
+
+
+def _without_window(keys: BinaryColumn) -> BinaryColumn:
+    return BinaryColumn.from_list([key and key[:-WINDOW_BYTES] for key in keys.to_list()])

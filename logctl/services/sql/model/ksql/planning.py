@@ -1,0 +1,164 @@
+"""From a parsed SELECT to the plan of a continuous query. Every clause is planned or refused."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+from sqlglot import exp
+
+from logctl.common.errors import UsageError
+from logctl.services.sql.model.continuous.plan import QueryPlan, SqlExpression, SqlRelation, TimeWindow
+from logctl.services.sql.model.ksql.expressions import compile_condition, compile_expression
+from logctl.services.sql.model.ksql.joins import DAY_MS, join_keys, plan_join
+from logctl.services.sql.model.ksql.pull_text import pull_query_text
+from logctl.services.sql.model.ksql.refusals import name_hint, position_of, refusal
+from logctl.services.sql.model.ksql.relations import check_key_type, declared_relation
+from logctl.services.sql.model.ksql.scopes import GroupScope, NamedInput, RowScope
+from logctl.services.sql.model.ksql.select_list import OutputColumn, output_columns
+from logctl.services.sql.model.ksql.sinks import ResultKey, with_existing_sink, with_new_sink, with_push_sink
+from logctl.services.sql.model.ksql.statements import (
+    CreateAsSelect,
+    InsertSelect,
+    PushQuery,
+    SelectClauses,
+    SelectItem,
+    SqlStatement,
+    TextPosition,
+)
+from logctl.services.sql.model.ksql.values import values_query
+
+__all__ = ["declared_relation", "plan_query", "pull_query_text", "values_query"]
+
+
+def plan_query(statement: SqlStatement, relations: Mapping[str, SqlRelation]) -> QueryPlan:
+    """`relations`: by name; the inputs, and the target of INSERT INTO. Raises UsageError."""
+    if not isinstance(statement, CreateAsSelect | InsertSelect | PushQuery):
+        hint = "Write a continuous query as SELECT ... EMIT CHANGES."
+        raise UsageError("The statement is not a continuous query.", hint)
+    select = statement.select
+    plan, rows, keys = _plan_inputs(select, relations)
+    _check_clauses(select, plan.source)
+    if select.where is not None:
+        plan = plan._replace(where=compile_condition(select.where, rows, "WHERE"))
+    if select.group_by:
+        plan, columns, keys = _plan_groups(select, plan, rows)
+    else:
+        items: Sequence[SelectItem] = select.items
+        if select.partition_by:
+            items, keys = _plan_partitioning(select, rows)
+        columns = output_columns(items, rows, rows, has_window_columns=isinstance(statement, PushQuery))
+    if isinstance(statement, PushQuery):
+        return with_push_sink(plan, columns, keys)
+    if isinstance(statement, CreateAsSelect):
+        return with_new_sink(plan, columns, keys, statement)
+    return with_existing_sink(plan, columns, _relation(relations, statement.name, select.position), select.position)
+
+
+def _relation(relations: Mapping[str, SqlRelation], name: str, position: TextPosition) -> SqlRelation:
+    if name not in relations:
+        hint = f"{name_hint(name, relations, 'streams and tables')} CREATE STREAM declares a stream over a topic."
+        raise refusal(position, f"There is no stream or table {name}.", hint)
+    return relations[name]
+
+
+def _plan_inputs(
+    select: SelectClauses, relations: Mapping[str, SqlRelation]
+) -> tuple[QueryPlan, RowScope, list[ResultKey]]:
+    """The plan up to the join, the names of its rows, and their key."""
+    source = _relation(relations, select.source.name, select.source.position)
+    left = NamedInput(select.source.alias, "l", source)
+    plan = QueryPlan(source, SqlRelation("", source.kind, "", (), window_size_ms=source.window_size_ms), ())
+    if select.join is None:
+        keys = [ResultKey((left.column(key.name).sql,), f"the key column {key.name}") for key in source.key_columns]
+        return plan, RowScope([left]), keys
+    item = select.join.right
+    right = NamedInput(item.alias, "r", _relation(relations, item.name, item.position))
+    plan = plan._replace(join=plan_join(select.join, left, right))
+    columns, row_key = join_keys(select.join, RowScope([left, right]))
+    rows = RowScope([left, right], row_key)
+    if row_key is not None:
+        return plan, rows, [ResultKey((row_key.sql,), "ROWKEY, the value that the inputs are joined on")]
+    texts = tuple(compile_expression(column, rows).sql for column in columns)
+    return plan, rows, [ResultKey(texts, "the join " + " or ".join(map(_label, columns)))]
+
+
+def _check_clauses(select: SelectClauses, source: SqlRelation) -> None:
+    if select.window is not None and not select.group_by:
+        raise refusal(
+            select.window.position,
+            "A query with WINDOW needs GROUP BY.",
+            "To aggregate all rows of a window together, group by a constant, such as GROUP BY 1.",
+        )
+    if select.window is not None and source.kind == "TABLE":
+        raise refusal(select.window.position, f"WINDOW needs a stream, but {source.name} is a table.")
+    if select.having is not None and not select.group_by:
+        raise refusal(select.having, "HAVING needs GROUP BY.", "To filter rows without GROUP BY, use WHERE.")
+    if select.emit_final and select.window is None:
+        raise refusal(select.position, "EMIT FINAL needs a WINDOW.", "Add a WINDOW clause, or write EMIT CHANGES.")
+    if select.partition_by and select.group_by:
+        raise refusal(select.partition_by[0], "PARTITION BY cannot follow GROUP BY, which already sets the key.")
+    if select.partition_by and source.kind == "TABLE":
+        message = f"PARTITION BY needs a stream, but {source.name} is a table."
+        raise refusal(select.partition_by[0], message, "To change a table's key, use GROUP BY.")
+    if source.window_size_ms is not None and (keys := select.group_by or select.partition_by):
+        clause = "GROUP BY" if select.group_by else "PARTITION BY"
+        message = f"{clause} over the {source.kind.lower()} {source.name}, which has windowed keys, is not supported."
+        hint = f"Query the stream that {source.name} is computed from, or use a SELECT without EMIT."
+        raise refusal(keys[0], message, hint)
+
+
+def _plan_groups(
+    select: SelectClauses, plan: QueryPlan, rows: RowScope
+) -> tuple[QueryPlan, list[OutputColumn], list[ResultKey]]:
+    group_by = _key_values(select.group_by, rows, "GROUP BY")
+    groups = GroupScope(rows, group_by, has_window=select.window is not None)
+    columns = output_columns(select.items, rows, groups, has_window_columns=False)
+    having = None if select.having is None else compile_condition(select.having, groups, "HAVING")
+    if not groups.aggregates:
+        hint = "Add an aggregate function, such as COUNT(*), to the SELECT list."
+        raise refusal(select.group_by[0], "GROUP BY needs an aggregate.", hint)
+    window = None
+    if (clause := select.window) is not None:
+        default_ms = 0 if select.emit_final else max(DAY_MS - clause.size_ms, 0)
+        grace_ms = default_ms if clause.grace_ms is None else clause.grace_ms
+        window = TimeWindow(clause.size_ms, clause.advance_ms, grace_ms)
+    plan = plan._replace(
+        sink=plan.sink._replace(kind="TABLE", window_size_ms=None if window is None else window.size_ms),
+        group_by=tuple(group_by),
+        window=window,
+        aggregates=tuple(groups.aggregates),
+        having=having,
+        emit_final=select.emit_final,
+    )
+    keys = [ResultKey((f"g{n}",), f"the GROUP BY {_label(node)}") for n, node in enumerate(select.group_by)]
+    return plan, columns, keys
+
+
+def _plan_partitioning(select: SelectClauses, rows: RowScope) -> tuple[Sequence[SelectItem], list[ResultKey]]:
+    """The items of the SELECT, and the new key. `*` includes the key's expressions. PARTITION BY NULL leaves no key."""
+    if len(select.partition_by) == 1 and isinstance(select.partition_by[0].unnest(), exp.Null):
+        return select.items, []
+    values = _key_values(select.partition_by, rows, "PARTITION BY")
+    pairs = list(zip(select.partition_by, values, strict=True))
+    keys = [ResultKey((value.sql,), f"the PARTITION BY {_label(node)}") for node, value in pairs]
+    if not any(isinstance(item.expression, exp.Star) for item in select.items):
+        return select.items, keys
+    selected = {column.value.sql for column in output_columns(select.items, rows, rows, has_window_columns=False)}
+    return [*(SelectItem(node, None) for node, value in pairs if value.sql not in selected), *select.items], keys
+
+
+def _key_values(nodes: Sequence[exp.Expression], rows: RowScope, clause: str) -> list[SqlExpression]:
+    values: dict[str, SqlExpression] = {}
+    for node in nodes:
+        value = compile_expression(node, rows)
+        check_key_type(value.type, position_of(node))
+        if values.setdefault(value.sql, value) is not value:
+            raise refusal(node, f"{clause} has {_label(node)} twice.")
+    return list(values.values())
+
+
+def _label(node: exp.Expression) -> str:
+    if isinstance(node, exp.Column):
+        return f"column {node.table}.{node.name}" if node.table else f"column {node.name}"
+    position = position_of(node)
+    return f"expression (line {position.line}, column {position.column})"

@@ -1,0 +1,41 @@
+"""Errors in a statement, with their line and column."""
+
+from __future__ import annotations
+
+import difflib
+from collections.abc import Iterable
+from typing import TYPE_CHECKING, Final
+
+from logctl.common.errors import UsageError
+from logctl.services.sql.model.ksql.statements import TextPosition
+
+if TYPE_CHECKING:
+    from sqlglot import exp
+
+QUESTION_HINT: Final = (
+    "To use SQL that a continuous query does not support, write the query's result to a table, "
+    "then query the table with a SELECT without EMIT."
+)
+_LISTED_NAMES: Final = 20
+
+
+def refusal(place: TextPosition | exp.Expr, message: str, hint: str = "") -> UsageError:
+    position = place if isinstance(place, TextPosition) else position_of(place)
+    return UsageError(f"Line {position.line}, column {position.column}: {message}", hint)
+
+
+def position_of(node: exp.Expr) -> TextPosition:
+    """An operator has the position of its first operand."""
+    return next((part.meta["position"] for part in node.dfs() if "position" in part.meta), TextPosition())
+
+
+def name_hint(name: str, known: Iterable[str], plural: str) -> str:
+    """The nearest of the known names, or a list of them."""
+    names = {candidate.upper(): candidate for candidate in known}
+    if close := difflib.get_close_matches(name.upper()[:100], names, n=1, cutoff=0.7):
+        nearest = names[close[0]]
+        kind = " or ".join(word.removesuffix("s") for word in plural.split(" and "))
+        written = nearest if nearest == close[0] else f"`{nearest}`, in backticks"
+        return f"Did you mean the {kind} {written}?"
+    listed = ", ".join(list(names.values())[:_LISTED_NAMES]) + (", ..." if len(names) > _LISTED_NAMES else "")
+    return f"The {plural} are: {listed}." if names else f"There are no {plural}."

@@ -1,0 +1,71 @@
+"""The forms of a scalar function: its parameters, its result and its text in DuckDB."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from functools import lru_cache
+from typing import NamedTuple
+
+from logctl.services.sql.model.continuous.plan import SqlExpression
+from logctl.services.sql.model.ksql.casts import string_literal, unified, widened
+from logctl.services.sql.model.ksql.type_rules import SIMPLE_TYPES, common_type, element_type, family, is_number
+
+
+class FunctionForm(NamedTuple):
+    """`parameters`: separated by blanks. Each is a simple type of KSQL, or NUMBER, ARRAY, MAP, ANY, UNIT, LITERAL (a
+    string in quotes) or SAME (the SAME arguments are widened to one type). `...` after the last lets it repeat.
+
+    `result`: DuckDB's type, in which `{first}` is the first argument's type and `{element}` the type of its elements.
+    `sql`: a function of the arguments, or a template with `{0}`, `{1}`, ... and `{all}`. The text is cast to `result`.
+    """
+
+    parameters: str
+    result: str | Callable[[Sequence[SqlExpression]], str]
+    sql: str | Callable[..., str]
+
+    def apply(self, name: str, arguments: Sequence[SqlExpression]) -> SqlExpression | None:
+        """None if the arguments do not fit."""
+        kinds = self.parameters.removesuffix("...").split()
+        if self.parameters.endswith("..."):
+            kinds += kinds[-1:] * (len(arguments) - len(kinds))
+        if len(kinds) != len(arguments) or not all(map(_fits, kinds, arguments)):
+            return None
+        pairs = list(zip(kinds, arguments, strict=True))
+        same = iter(unified([argument for kind, argument in pairs if kind == "SAME"], f"The arguments of {name}"))
+        arguments = [
+            next(same) if kind == "SAME" else widened(argument, SIMPLE_TYPES.get(kind, argument.type))
+            for kind, argument in pairs
+        ]
+        texts = [argument.sql for argument in arguments]
+        sql = self.sql.format(*texts, all=", ".join(texts)) if isinstance(self.sql, str) else self.sql(*arguments)
+        type_ = self._result_type(arguments)
+        return SqlExpression(f"CAST({sql} AS {type_})", type_)
+
+    def _result_type(self, arguments: Sequence[SqlExpression]) -> str:
+        if not isinstance(self.result, str):
+            return self.result(arguments)
+        first = arguments[0].type if arguments else ""
+        return self.result.format(first=first, element=element_type(first) if "{element}" in self.result else "")
+
+
+def _fits(kind: str, argument: SqlExpression) -> bool:
+    if kind in SIMPLE_TYPES:
+        return common_type(argument.type, SIMPLE_TYPES[kind]) == SIMPLE_TYPES[kind]
+    if kind == "LITERAL":
+        return string_literal(argument) is not None
+    if kind == "NUMBER":
+        return is_number(argument.type)
+    return kind in ("ANY", "SAME") or family(argument.type) == kind
+
+
+@lru_cache(maxsize=256)
+def duckdb_refusal(query: str, value: str) -> str | None:
+    """Run a query with one parameter. Return the first line of DuckDB's error, if there is one."""
+    import duckdb
+
+    with duckdb.connect(config={"autoinstall_known_extensions": False, "threads": 1}) as database:
+        try:
+            database.execute(query, [value]).fetchall()
+        except duckdb.Error as error:
+            return str(error).partition("\n")[0].partition(": ")[2]
+    return None

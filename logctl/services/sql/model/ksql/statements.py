@@ -1,0 +1,200 @@
+"""Parsed statements, as data. This module imports no SQL package.
+
+`parsing.parse_statement(text)` makes them. Names are final: unquoted names are in upper case. In `planning`,
+`declared_relation` takes a CreateRelation, `plan_query` a QueryStatement, and `values_query` an InsertValues.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Literal
+
+from logctl.services.sql.model.continuous.plan import DataFormat, JoinKind, RelationKind, SqlColumn
+
+if TYPE_CHECKING:
+    from sqlglot import exp
+
+
+@dataclass(frozen=True)
+class TextPosition:
+    line: int = 1
+    column: int = 1
+
+
+@dataclass(frozen=True)
+class WithProperties:
+    """The WITH clause. None: not given. FORMAT sets both formats."""
+
+    topic: str | None = None
+    key_format: DataFormat | None = None
+    value_format: DataFormat | None = None
+    partitions: int | None = None
+    replicas: int | None = None
+    timestamp_column: str | None = None
+    timestamp_format: str | None = None
+    window_size_ms: int | None = None
+    position: TextPosition = field(default=TextPosition(), compare=False)
+
+
+@dataclass(frozen=True)
+class FromItem:
+    """`alias`: the name itself if the query gives no other."""
+
+    name: str
+    alias: str
+    position: TextPosition
+
+
+@dataclass(frozen=True)
+class SelectItem:
+    """`expression`: a Star for `*`, and a Column of a Star for `alias.*`."""
+
+    expression: exp.Expression
+    alias: str | None
+
+
+@dataclass(frozen=True)
+class WithinClause:
+    before_ms: int
+    after_ms: int
+    grace_ms: int | None
+
+
+@dataclass(frozen=True)
+class JoinClause:
+    right: FromItem
+    kind: JoinKind
+    within: WithinClause | None
+    condition: exp.Expression
+    position: TextPosition
+
+
+@dataclass(frozen=True)
+class WindowClause:
+    size_ms: int
+    advance_ms: int
+    grace_ms: int | None
+    position: TextPosition
+
+
+@dataclass(frozen=True)
+class SelectClauses:
+    items: tuple[SelectItem, ...]
+    source: FromItem
+    join: JoinClause | None
+    window: WindowClause | None
+    where: exp.Expression | None
+    group_by: tuple[exp.Expression, ...]
+    partition_by: tuple[exp.Expression, ...]
+    having: exp.Expression | None
+    emit_final: bool
+    position: TextPosition
+
+    @property
+    def input_names(self) -> tuple[str, ...]:
+        return (self.source.name,) if self.join is None else (self.source.name, self.join.right.name)
+
+
+@dataclass(frozen=True)
+class CreateRelation:
+    """CREATE STREAM|TABLE over a topic. `properties.topic` is always set."""
+
+    kind: RelationKind
+    name: str
+    columns: tuple[SqlColumn, ...]
+    properties: WithProperties
+    if_not_exists: bool = False
+
+
+@dataclass(frozen=True)
+class CreateAsSelect:
+    kind: RelationKind
+    name: str
+    properties: WithProperties
+    select: SelectClauses
+    if_not_exists: bool = False
+
+
+@dataclass(frozen=True)
+class InsertSelect:
+    name: str
+    select: SelectClauses
+
+
+@dataclass(frozen=True)
+class InsertValues:
+    """`columns`: empty if the statement lists none. Each of `rows` becomes a record."""
+
+    name: str
+    columns: tuple[str, ...]
+    rows: tuple[tuple[exp.Expression, ...], ...]
+
+
+@dataclass(frozen=True)
+class PushQuery:
+    """SELECT ... EMIT CHANGES|FINAL [LIMIT]."""
+
+    select: SelectClauses
+    limit: int | None = None
+
+
+@dataclass(frozen=True)
+class QuestionStatement:
+    """A SELECT without EMIT. `text` is as written: DuckDB parses it."""
+
+    text: str
+
+
+@dataclass(frozen=True)
+class ShowStatement:
+    """`includes_internal`: SHOW ALL TOPICS."""
+
+    subject: Literal["STREAMS", "TABLES", "QUERIES", "TOPICS"]
+    is_extended: bool = False
+    includes_internal: bool = False
+
+
+@dataclass(frozen=True)
+class DescribeStatement:
+    """`written_name`: the name in its original case, for a topic. Unquoted, it may hold dots and hyphens."""
+
+    name: str
+    written_name: str
+    is_extended: bool = False
+
+
+@dataclass(frozen=True)
+class DropStatement:
+    kind: RelationKind
+    name: str
+    if_exists: bool = False
+    deletes_topic: bool = False
+
+
+@dataclass(frozen=True)
+class QueryControl:
+    """`query_id`: None for ALL."""
+
+    action: Literal["TERMINATE", "PAUSE", "RESUME"]
+    query_id: str | None
+
+
+@dataclass(frozen=True)
+class SetOffsetReset:
+    """SET 'auto.offset.reset'. `from_beginning`: None after UNSET."""
+
+    from_beginning: bool | None
+
+
+QueryStatement = CreateAsSelect | InsertSelect | PushQuery
+SqlStatement = (
+    CreateRelation
+    | QueryStatement
+    | InsertValues
+    | QuestionStatement
+    | ShowStatement
+    | DescribeStatement
+    | DropStatement
+    | QueryControl
+    | SetOffsetReset
+)

@@ -1,0 +1,46 @@
+"""What SQL needs of a schema registry. `services/sql/admin/registry_schemas.py` provides it, also to the service."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Sequence
+from typing import TYPE_CHECKING, NamedTuple, Protocol
+
+from logctl.services.sql.model.continuous.plan import DataFormat, SqlColumn
+
+if TYPE_CHECKING:
+    from logctl.wire.record_chunk import BinaryColumn
+
+FieldPath = tuple[str, ...]
+"""The names that lead into a document; an empty name stands for the items of an array."""
+
+
+class DecodedColumn(NamedTuple):
+    """`documents`: JSON text, null for null and unreadable rows. `errors`: the reason for each unreadable row."""
+
+    documents: BinaryColumn
+    errors: dict[int, str]
+
+
+class MaskedSchemas(NamedTuple):
+    """About a chunk in which masks have turned payloads with a schema into JSON text. `columns`: by schema id, with
+    VARCHAR in the masked places. `has_plain_json`: some JSON text in the chunk is not from Avro or Protobuf."""
+
+    columns: dict[int, tuple[SqlColumn, ...]]
+    has_plain_json: bool
+
+
+class SqlSchemas(Protocol):
+    """A registry that is away or refuses raises a LogctlError: that is no fault of a record."""
+
+    def columns_of_id(self, schema_id: int, as_text: Collection[FieldPath] = ()) -> tuple[SqlColumn, ...]:
+        """The fields of a schema, with the types that `json_transform` reads from the documents of `to_json`.
+        `as_text`: places that hold text whatever the schema says."""
+
+    def columns_of_subject(self, subject: str) -> tuple[DataFormat, tuple[SqlColumn, ...]] | None:
+        """The format and the fields of the latest version; None if there is no such subject."""
+
+    def to_json(self, payloads: BinaryColumn) -> DecodedColumn:
+        """Decode each payload that starts with a schema id. Other payloads stay as they are."""
+
+    def encoder(self, subject: str, data_format: DataFormat, columns: Sequence[SqlColumn]) -> Callable[[str], bytes]:
+        """Register a schema for the columns. The function turns DuckDB's `to_json` of a row into a payload."""

@@ -1,0 +1,1 @@
+"""The SQL service: runs the continuous queries of a cluster, and writes their results exactly once."""

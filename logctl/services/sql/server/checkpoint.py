@@ -1,0 +1,162 @@
+"""How far a query has come, and how its local state relates to what Kafka has committed. Pure.
+
+Theory of operation
+-------------------
+A step commits twice: first its state, its checkpoint and its results on the local disk, then the results and the
+checkpoint in one Kafka transaction. Kafka's checkpoint is the truth. It is stored as the metadata of the group's
+offsets: each partition has its own progress, and the first partition also has the fields of the whole query.
+
+Each checkpoint has a random token, and holds its predecessor's. Step numbers would not do: two instances can each take
+a step 6, with different records.
+
+    local token    = committed token    the state is current
+    local previous = committed token    the step was not committed in Kafka: its results are sent from the outbox
+    anything else                       the state is of no use, and is rebuilt
+"""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Mapping
+from enum import Enum
+from typing import Any, Final, NamedTuple
+
+from logctl.client.positions import TopicPartition
+from logctl.services.sql.model.continuous.replay import StateFingerprint
+
+VERSION: Final = 1
+_REASON_CHARACTERS: Final = 240
+"""Offset metadata may have 4,096 bytes by default, and JSON takes up to 12 for a character."""
+
+
+class PartitionProgress(NamedTuple):
+    """`offset`: the next to read. The state depends on the `replay_records` records from `replay_offset` on.
+    `derived_offset`: from here on the records were read as results of queries, which a rebuild repeats; -1 if never."""
+
+    offset: int
+    replay_offset: int
+    replay_records: int = 0
+    derived_offset: int = -1
+
+
+class QueryTotals(NamedTuple):
+    """As the fields of QueryStatus."""
+
+    read: int = 0
+    written: int = 0
+    late: int = 0
+    unreadable: int = 0
+    first_unreadable: str | None = None
+    failed_rows: int = 0
+
+
+class QueryCheckpoint(NamedTuple):
+    """`sink_id`: the id of the topic that has the results. A rebuild must reproduce `fingerprint`."""
+
+    partitions: Mapping[TopicPartition, PartitionProgress]
+    sink_id: str
+    token: str
+    previous: str = ""
+    step: int = 0
+    watermark_ms: int | None = None
+    fingerprint: StateFingerprint = StateFingerprint()
+    totals: QueryTotals = QueryTotals()
+
+    @property
+    def offsets(self) -> dict[TopicPartition, int]:
+        return {partition: progress.offset for partition, progress in self.partitions.items()}
+
+    @property
+    def derived_offsets(self) -> dict[TopicPartition, int]:
+        return {key: found.derived_offset for key, found in self.partitions.items() if found.derived_offset >= 0}
+
+
+class CommittedOffset(NamedTuple):
+    offset: int
+    metadata: str
+
+
+class NewerCheckpoint(ValueError):
+    """A later version of logctl has written the checkpoint."""
+
+
+def new_token() -> str:
+    return os.urandom(12).hex()
+
+
+def shortened(reason: str) -> str:
+    return reason if len(reason) <= _REASON_CHARACTERS else reason[: _REASON_CHARACTERS - 3] + "..."
+
+
+def offsets_of(checkpoint: QueryCheckpoint) -> dict[TopicPartition, CommittedOffset]:
+    """The checkpoint as the group's offsets."""
+    head, offsets = min(checkpoint.partitions), {}
+    for partition, progress in checkpoint.partitions.items():
+        fields: dict[str, Any] = {"version": VERSION, **progress._asdict()}
+        if partition == head:
+            fields |= {**checkpoint._asdict(), "partitions": len(checkpoint.partitions)}
+            fields["totals"] = checkpoint.totals._asdict()
+        offsets[partition] = CommittedOffset(progress.offset, json.dumps(fields, separators=(",", ":")))
+    return offsets
+
+
+def checkpoint_of(offsets: Mapping[TopicPartition, CommittedOffset]) -> QueryCheckpoint | None:
+    """None if an offset is missing, or if another program has written one. Raises NewerCheckpoint."""
+    try:
+        documents = {partition: json.loads(found.metadata) for partition, found in offsets.items()}
+        head = documents[min(documents)]
+        if head["version"] > VERSION:
+            raise NewerCheckpoint(
+                f"the query's checkpoint in its committed offsets has format version {head['version']}, "
+                f"but this logctl reads version {VERSION}"
+            )
+        partitions = {
+            partition: PartitionProgress(*(int(document[name]) for name in PartitionProgress._fields))
+            for partition, document in documents.items()
+        }
+        fields = {name: head[name] for name in QueryCheckpoint._fields}
+        fields |= {"totals": QueryTotals(**head["totals"]), "fingerprint": StateFingerprint(*head["fingerprint"])}
+        fields["partitions"] = partitions
+        checkpoint = QueryCheckpoint(**fields)
+    except NewerCheckpoint:
+        raise
+    except (ValueError, TypeError, KeyError, RecursionError):
+        return None
+    is_whole = head["partitions"] == len(offsets)
+    return checkpoint if is_whole and checkpoint.offsets == {key: at.offset for key, at in offsets.items()} else None
+
+
+def committed_partitions_count(offsets: Mapping[TopicPartition, CommittedOffset]) -> int:
+    """The number of partitions that the checkpoint has; 0 if it is not known."""
+    try:
+        return int(json.loads(offsets[min(offsets)].metadata)["partitions"])
+    except (ValueError, TypeError, KeyError, RecursionError):
+        return 0
+
+
+class QueryRecovery(Enum):
+    START = "the query has not read anything yet"
+    CONTINUE = "the local state is current"
+    RESEND = "the last local step was not committed"
+    REBUILD = "the local state is missing or outdated"
+    RESTORE_OFFSETS = "the offsets are lost, and the local state is current"
+    IMPOSSIBLE = "the offsets are lost, and no local state is known to be current"
+
+
+def recovery_for(
+    local: QueryCheckpoint | None, committed: QueryCheckpoint | None, *, has_outbox: bool, reported_read: int
+) -> QueryRecovery:
+    """`has_outbox`: the local step's results are still in the outbox, so its commit was not confirmed.
+    `reported_read`: the count of records in the query's last status, which outlives the offsets."""
+    if committed is None:
+        if local is None or not local.totals.read:
+            return QueryRecovery.IMPOSSIBLE if reported_read else QueryRecovery.START
+        is_current = not has_outbox and local.totals.read >= reported_read
+        return QueryRecovery.RESTORE_OFFSETS if is_current else QueryRecovery.IMPOSSIBLE
+    if local is not None and local.token == committed.token:
+        return QueryRecovery.CONTINUE
+    if local is not None and local.previous == committed.token:
+        has_results = has_outbox or local.totals.written == committed.totals.written
+        return QueryRecovery.RESEND if has_results else QueryRecovery.REBUILD
+    return QueryRecovery.REBUILD

@@ -1,0 +1,180 @@
+"""A query's side of Kafka: its topics, its committed offsets, and the transactions that write results and offsets."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, Final
+
+from logctl.client.coordinators import Coordinators, GroupMetadata, GroupResult, worst_code
+from logctl.client.deadline import Deadline, now_ms
+from logctl.client.positions import TopicPartition, by_topic
+from logctl.client.producer import ProduceOptions
+from logctl.client.routing import Cluster, refusal
+from logctl.client.transactions import DEFAULT_TIMEOUT_MS, TransactionalProducer
+from logctl.common.errors import OperationFailed
+from logctl.services.sql.model.definitions import QueryDefinition
+from logctl.services.sql.model.formats.encoding import topic_partition
+from logctl.services.sql.server.checkpoint import (
+    CommittedOffset,
+    NewerCheckpoint,
+    QueryCheckpoint,
+    checkpoint_of,
+    committed_partitions_count,
+    offsets_of,
+)
+from logctl.services.sql.server.problems import QueryFailed
+from logctl.wire import errors
+from logctl.wire.messages.offset_fetch import (
+    OffsetFetchRequest,
+    OffsetFetchRequestGroup,
+    OffsetFetchRequestTopic,
+    OffsetFetchRequestTopics,
+)
+from logctl.wire.primitives import uuid_text
+from logctl.wire.records import NewRecord
+
+TIMEOUT_S: Final = 15.0
+"""For each request."""
+RENEWAL_INTERVAL_S: Final = 30.0
+"""Half of the shortest offsets.retention.minutes."""
+_MAX_TRANSACTION_MS: Final = 15 * 60_000
+"""The default of transaction.max.timeout.ms."""
+
+
+def input_partitions(cluster: Cluster, query: QueryDefinition, deadline: Deadline) -> list[TopicPartition]:
+    """Raises QueryFailed for a topic that was created again, and OperationFailed for one that is missing."""
+    partitions: list[TopicPartition] = []
+    for topic in cluster.refresh(deadline, query.input_topics).topics:
+        _check_exists(topic, query, "input")
+        expected = query.topic_ids.get(topic.name)
+        if expected is not None and any(topic.topic_id) and uuid_text(topic.topic_id) != expected:
+            raise QueryFailed(f"the query's input topic {topic.name} was deleted and created again")
+        partitions += [(topic.name, number) for number in range(len(topic.partitions))]
+    return sorted(partitions)
+
+
+def _check_exists(topic: Any, query: QueryDefinition, role: str) -> None:
+    """A broker's metadata may lag, so a missing topic is no final failure."""
+    if topic.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
+        raise OperationFailed(
+            f"the query's {role} topic {topic.name} does not exist",
+            f"run `logctl query terminate {query.id}`, or create {role} topic {topic.name} and then restart the query",
+        )
+    if topic.error_code:
+        raise refusal(f"topic {topic.name}", topic.error_code)
+
+
+class QueryCommitter:
+    """Opening fences every earlier committer of the query, and ends its transaction. After any error, CommitUnknown
+    too, the committer must be replaced: the next one reads the outcome from the offsets.
+
+    `waiting_records`: the results in the outbox. A step that was too large for the usual timeout gets more time."""
+
+    def __init__(self, cluster: Cluster, query: QueryDefinition, lifetime: Deadline, waiting_records: int = 0) -> None:
+        self._cluster = cluster
+        self._query = query
+        self._lifetime = lifetime
+        self._committed: dict[TopicPartition, CommittedOffset] = {}
+        self._renewal = Deadline(0.0)
+        timeout_ms = min(max(DEFAULT_TIMEOUT_MS, waiting_records // 2), _MAX_TRANSACTION_MS)
+        options = ProduceOptions(timeout_s=TIMEOUT_S)
+        self._transactions = TransactionalProducer(cluster, query.group_id, options, now_ms, timeout_ms)
+        self._transactions.init(self._deadline())
+
+    def _deadline(self) -> Deadline:
+        return Deadline(TIMEOUT_S, whole=self._lifetime)
+
+    def read_checkpoint(self, partitions: Sequence[TopicPartition]) -> QueryCheckpoint | None:
+        """None if the offsets are missing or were changed by another program."""
+        group = self._query.group_id
+        request = _offsets_request(self._cluster, group, partitions)
+        answers = Coordinators(self._cluster).ask([group], lambda _: request, _offsets_result, self._deadline())
+        for failure in answers.failures.values():
+            raise failure
+        names = {topic_id: name for name, topic_id in self._cluster.topic_ids.items()}
+        self._committed = {
+            (topic.name or names[topic.topic_id], entry.partition_index): CommittedOffset(
+                entry.committed_offset, entry.metadata or ""
+            )
+            for topic in answers.found[group]
+            for entry in topic.partitions
+            if entry.committed_offset >= 0
+        }
+        if committed_partitions_count(self._committed) > len(partitions):
+            raise OperationFailed("the query has read partitions that the broker's metadata does not list yet")
+        try:
+            return checkpoint_of(self._committed)
+        except NewerCheckpoint as error:
+            raise QueryFailed(
+                f"a newer logctl has run the query: {error}", "upgrade the logctl that runs this SQL service"
+            ) from None
+
+    def sink_id(self) -> str:
+        return self._describe_sink()[0]
+
+    def _describe_sink(self) -> tuple[str, int]:
+        """Not cancelled with the lifetime: a step that is committed locally is completed before a stop."""
+        [topic] = self._cluster.refresh(Deadline(TIMEOUT_S), (self._query.sink.topic,)).topics
+        _check_exists(topic, self._query, "result")
+        return uuid_text(topic.topic_id), len(topic.partitions)
+
+    def check_sink(self, checkpoint: QueryCheckpoint) -> int:
+        """Returns the number of partitions. A producer would create a missing topic, with the default settings."""
+        sink_id, partitions_count = self._describe_sink()
+        if sink_id != checkpoint.sink_id and checkpoint.sink_id != uuid_text(bytes(16)):
+            raise QueryFailed(
+                f"the query's result topic {self._query.sink.topic} was deleted and created again, and lacks earlier "
+                "results"
+            )
+        return partitions_count
+
+    @property
+    def is_renewal_due(self) -> bool:
+        return self._renewal.expired
+
+    def commit(self, checkpoint: QueryCheckpoint, records: Sequence[NewRecord] = ()) -> None:
+        """Offsets that have not changed are committed only as often as their retention requires."""
+        offsets, is_renewal = offsets_of(checkpoint), self.is_renewal_due
+        changed = {key: found for key, found in offsets.items() if is_renewal or found != self._committed.get(key)}
+        partitions_count = self.check_sink(checkpoint) if records else 0
+        self._transactions.begin()
+        with self._transactions.aborting():
+            if records:
+                self._produce(records, partitions_count)
+            self._send_offsets(changed)
+            self._transactions.commit()
+        self._committed = offsets
+        if is_renewal:
+            self._renewal = Deadline(RENEWAL_INTERVAL_S)
+
+    def _produce(self, records: Sequence[NewRecord], partitions_count: int) -> None:
+        sink = self._query.sink
+        add = self._transactions.topic(sink.topic, Deadline(TIMEOUT_S)).add
+        partitions = {key: topic_partition(sink, key, partitions_count) for key in {record.key for record in records}}
+        for number, record in enumerate(records, 1):
+            add(record, number, partitions[record.key])
+        self._transactions.flush()
+
+    def _send_offsets(self, offsets: Mapping[TopicPartition, CommittedOffset]) -> None:
+        self._transactions.send_offsets(
+            GroupMetadata(self._query.group_id),
+            {partition: found.offset for partition, found in offsets.items()},
+            {partition: found.metadata for partition, found in offsets.items()},
+        )
+
+
+def _offsets_request(cluster: Cluster, group: str, partitions: Sequence[TopicPartition]) -> OffsetFetchRequest:
+    """With the fields of all versions."""
+    numbers = by_topic(partitions).items()
+    topics = [OffsetFetchRequestTopics(name, cluster.topic_ids[name], wanted) for name, wanted in numbers]
+    return OffsetFetchRequest(
+        group_id=group,
+        topics=[OffsetFetchRequestTopic(name, wanted) for name, wanted in numbers],
+        groups=[OffsetFetchRequestGroup(group_id=group, topics=topics)],
+        require_stable=True,
+    )
+
+
+def _offsets_result(request: Any, response: Any) -> Iterator[GroupResult]:
+    found = response.groups[0] if response.groups else response
+    yield GroupResult(request.group_id, worst_code(found), None, found.topics)

@@ -1,0 +1,281 @@
+"""Collects the input of a query's steps: the new records, the offsets behind them, and how far time may advance."""
+
+from __future__ import annotations
+
+import time
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from typing import Final, NamedTuple
+
+import numpy as np
+
+from logctl.client.chunk_reader import FETCH_BYTES, ChunkReader
+from logctl.client.deadline import Deadline
+from logctl.client.positions import TopicPartition, list_offsets
+from logctl.client.routing import METADATA_MAX_AGE_S, Cluster
+from logctl.services.sql.model.continuous.event_time import NO_TIME, SettledTime
+from logctl.services.sql.model.continuous.plan import QueryPlan
+from logctl.services.sql.model.continuous.replay import result_delay_ms
+from logctl.services.sql.model.definitions import QueryDefinition
+from logctl.services.sql.server.chains import InputBarrier, QueryChains, WriterProgress
+from logctl.services.sql.server.checkpoint import QueryCheckpoint
+from logctl.services.sql.server.commits import TIMEOUT_S, input_partitions
+from logctl.services.sql.server.problems import QueryProblem
+from logctl.wire.record_chunk import RecordChunk
+
+_POLL_S: Final = 0.25
+_CHAIN_POLL_S: Final = 0.05
+"""While the query waits for its writers, and for `_CHAIN_BUSY_S` after a reader has waited for the query."""
+_CHAIN_BUSY_S: Final = 0.5
+_BARRIER_INTERVAL_S: Final = 0.25
+_IDLE_CHECK_S: Final = 1.0
+_RECORD_OVERHEAD_BYTES: Final = 64
+SMALLEST_STEP_BYTES: Final = 256 << 10
+_FIRST_STEP_BYTES: Final = 2 << 20
+_STEP_RESULTS: Final = 100_000
+"""Results are Python objects, outside of the database's memory limit."""
+_LATEST: Final = -1
+
+TopicChunks = dict[str, list[RecordChunk]]
+
+
+class StepLimits(NamedTuple):
+    """`step_bytes`: a step takes no further poll once it has this much. `idle_s`: how long a partition must stay at
+    its end before it no longer holds the watermark back. `interval_s`: the least time between steps without lag."""
+
+    step_bytes: int = 24 << 20
+    idle_s: float = 3.0
+    interval_s: float = 0.1
+
+
+class StepInput(NamedTuple):
+    """See QueryPipeline.step."""
+
+    chunks: TopicChunks
+    offsets: dict[TopicPartition, int]
+    idle: frozenset[TopicPartition]
+    watermark_limit_ms: int | None
+    derived_offsets: dict[TopicPartition, int]
+
+
+def gather(reader: ChunkReader, step_bytes: int, wait_s: float = _POLL_S) -> TopicChunks:
+    """Polls while the partitions have more, so that a backlog is read in few, large steps."""
+    chunks: TopicChunks = {}
+    reader.fetch_bytes = min(step_bytes, FETCH_BYTES)
+    while polled := reader.poll(wait_s):
+        for topic, chunk in polled:
+            chunks.setdefault(topic, []).append(chunk)
+            step_bytes -= chunk.keys.data.size + chunk.values.data.size + chunk.rows * _RECORD_OVERHEAD_BYTES
+        if step_bytes <= 0 or not _is_behind(reader):
+            break
+    return chunks
+
+
+def next_step_bytes(step_bytes: int, results: int, limit_bytes: int) -> int:
+    """Joins and hopping windows may give many results for a record, so steps start small and follow the results."""
+    fitting_bytes = step_bytes * _STEP_RESULTS // max(results, 1)
+    return min(limit_bytes, 4 * step_bytes, max(fitting_bytes, SMALLEST_STEP_BYTES))
+
+
+def _is_behind(reader: ChunkReader) -> bool:
+    return any(reader.positions[partition] < end for partition, end in reader.end_offsets.items())
+
+
+def count_records(chunks: Mapping[str, Sequence[RecordChunk]]) -> Counter[TopicPartition]:
+    counts: Counter[TopicPartition] = Counter()
+    for topic, of_topic in chunks.items():
+        for chunk in of_topic:
+            counts.update({(topic, number): rows for number, rows in enumerate(np.bincount(chunk.partitions).tolist())})
+    return counts
+
+
+def joined_table_topic(plan: QueryPlan) -> str | None:
+    """The topic that must be read ahead of the source's."""
+    right = None if plan.join is None else plan.join.right
+    return right.topic if right is not None and right.kind == "TABLE" and right.topic != plan.source.topic else None
+
+
+class QueryInputs:
+    """Call `next_input`, take and commit the step if one is needed, and then call `finish`."""
+
+    def __init__(
+        self,
+        cluster: Cluster,
+        query: QueryDefinition,
+        plan: QueryPlan,
+        checkpoint: QueryCheckpoint,
+        limits: StepLimits,
+        lifetime: Deadline,
+        chains: QueryChains,
+    ) -> None:
+        offsets = checkpoint.offsets
+        self._plan = plan
+        self._chains = chains
+        self._cluster = cluster
+        self._query = query
+        self._limits = limits
+        self._lifetime = lifetime
+        self._source, self._table = plan.source.topic, joined_table_topic(plan)
+        self._timed = {relation.topic: relation for relation in plan.inputs if relation.topic != self._table}
+        """The inputs that move the watermark."""
+        self._derived_offsets = checkpoint.derived_offsets
+        spans = {partition: (offset, None) for partition, offset in offsets.items()}
+        self._reader = ChunkReader(cluster, spans, timeout_s=TIMEOUT_S)
+        self._step_bytes = min(_FIRST_STEP_BYTES, limits.step_bytes)
+        self._offsets = dict(offsets)
+        """Behind the records that were handed out."""
+        self._moved_s = dict.fromkeys(offsets, time.monotonic())
+        self._idle: frozenset[TopicPartition] = frozenset()
+        self._held: list[RecordChunk] = []
+        """Stream records that wait until the table has been read to `_table_barrier`."""
+        self._table_barrier: InputBarrier | None = None
+        self._barrier: InputBarrier | None = None
+        """Over all inputs. When it has passed, the watermark may rise and the query's readers get its progress."""
+        self._passed: InputBarrier | None = None
+        self._time = SettledTime(limits.idle_s)
+        self._read_s = time.monotonic()
+        self._idle_limit_ms = self._writers_limit_ms = self._barrier_settled_ms = NO_TIME
+        self._metadata_age = self._idle_check = self._barrier_interval = Deadline(0.0)
+
+    @property
+    def has_backlog(self) -> bool:
+        return bool(self._held) or _is_behind(self._reader)
+
+    def next_input(self) -> StepInput:
+        """Waits a moment for records. Raises as ChunkReader.poll and input_partitions."""
+        if self._metadata_age.expired:
+            self._add_new_partitions()
+        is_asked = time.monotonic() - self._chains.requested_s(self._query.id) < _CHAIN_BUSY_S
+        is_waiting = (self._barrier or self._table_barrier) and self.obstacle() is None
+        chunks = gather(self._reader, self._step_bytes, _CHAIN_POLL_S if is_asked or is_waiting else _POLL_S)
+        self._note_derived_topics()
+        offsets = dict(self._reader.positions)
+        if self._table is not None and not self._order_table_first(chunks):
+            offsets |= {partition: at for partition, at in self._offsets.items() if partition[0] == self._source}
+        self._read_s = now_s = time.monotonic()
+        self._moved_s |= {partition: now_s for partition, at in offsets.items() if at != self._offsets[partition]}
+        self._offsets = offsets
+        uses_time = bool(self._plan.window or self._plan.join or self._chains.reader_ids(self._query.id))
+        has_writers = any(topic in self._timed for topic, _ in self._derived_offsets)
+        if uses_time:
+            self._find_idle(now_s, has_records=bool(chunks))
+            self._follow_barrier(now_s, has_writers=has_writers)
+        limits_ms = [self._writers_limit_ms] if has_writers else []
+        if any(topic in self._timed for topic, _ in self._idle):
+            limits_ms.append(self._idle_limit_ms)
+        limit_ms = min(limits_ms, default=None)
+        return StepInput(chunks, dict(self._offsets), self._idle, limit_ms, dict(self._derived_offsets))
+
+    def finish(self, watermark_ms: int | None, highest_ms: int) -> None:
+        """The input that was handed out is committed, and has led to this watermark and highest stream time."""
+        self._time.note(self._read_s, highest_ms)
+        passed, self._passed = self._passed, None
+        if passed is None:
+            return
+        delay_ms = result_delay_ms(self._plan)
+        is_idle = (
+            (delay_ms is None or highest_ms == NO_TIME)
+            and all(partition in self._idle for partition in self._offsets if partition[0] in self._timed)
+            and all(progress.is_idle for writer, progress in passed.writers if writer.sink.topic in self._timed)
+        )
+        complete_ms = NO_TIME if watermark_ms is None else max(watermark_ms - (delay_ms or 0), NO_TIME)
+        self._chains.publish(self._query.id, WriterProgress(passed.as_of_s, complete_ms, is_idle))
+
+    def obstacle(self) -> QueryProblem | None:
+        """A writer that the query waits for, and that does not run."""
+        barriers = filter(None, (self._table_barrier, self._barrier))
+        writers = (writer for barrier in barriers for writer in barrier.pending_writers())
+        return next(filter(None, map(self._chains.obstacle, writers)), None)
+
+    def adapt(self, results: int) -> None:
+        """After a step. Only a step that has left a backlog was as large as it could be."""
+        if self.has_backlog or results > _STEP_RESULTS:
+            self._step_bytes = next_step_bytes(self._step_bytes, results, self._limits.step_bytes)
+
+    def _add_new_partitions(self) -> None:
+        for partition in input_partitions(self._cluster, self._query, self._deadline()):
+            if partition not in self._offsets:
+                self._offsets[partition] = self._query.start_offset(*partition)
+                self._moved_s[partition] = time.monotonic()
+                self._reader.add({partition: (self._offsets[partition], None)})
+        self._metadata_age = Deadline(METADATA_MAX_AGE_S)
+
+    def _note_derived_topics(self) -> None:
+        """A topic stays derived when its writers are terminated: their records may not have been read yet."""
+        known = {topic for topic, _ in self._derived_offsets}
+        for partition, offset in self._offsets.items():
+            if partition[0] in known or self._chains.is_derived(partition[0]):
+                self._derived_offsets.setdefault(partition, offset)
+
+    def _has_passed(self, barrier: InputBarrier, offsets: Mapping[TopicPartition, int]) -> bool:
+        """A writer's commit may still lack its markers, so the end of its topic is the high watermark."""
+        if barrier.pending_writers():
+            return False
+        if barrier.ends is None:
+            written = {writer.sink.topic for writer, _ in barrier.writers}
+            if written:
+                known = input_partitions(self._cluster, self._query, self._deadline())
+            else:
+                known = list(self._offsets)
+            ends: dict[TopicPartition, int] = {}
+            for topic in barrier.topics:
+                wanted = {partition: _LATEST for partition in known if partition[0] == topic}
+                ends |= list_offsets(self._cluster, wanted, topic not in written, self._deadline())
+            barrier.ends = ends
+        return all(offsets.get(partition, 0) >= end for partition, end in barrier.ends.items())
+
+    def _follow_barrier(self, now_s: float, *, has_writers: bool) -> None:
+        if self._barrier is None:
+            is_asked = self._chains.requested_s(self._query.id) > self._chains.progress(self._query.id).as_of_s
+            is_limited = has_writers and self._writers_limit_ms < self._time.highest_ms
+            if not (is_asked or (is_limited and self._barrier_interval.expired)):
+                return
+            self._barrier = InputBarrier(self._chains, self._query.id, self._query.input_topics)
+            self._barrier_settled_ms = self._time.settled_ms(now_s)
+        if self._has_passed(self._barrier, self._offsets):
+            self._passed, self._barrier = self._barrier, None
+            timed = [(writer, found) for writer, found in self._passed.writers if writer.sink.topic in self._timed]
+            limits_ms = [self._limit_ms(writer, progress) for writer, progress in timed]
+            reporting = {writer.sink.topic for writer, _ in timed}
+            if any(topic in self._timed and topic not in reporting for topic, _ in self._derived_offsets):
+                limits_ms.append(self._barrier_settled_ms)
+            self._writers_limit_ms = min(limits_ms, default=NO_TIME)
+            is_moving = now_s - max(self._moved_s.values()) < 2 * self._limits.idle_s
+            self._barrier_interval = Deadline(_BARRIER_INTERVAL_S if is_moving else _IDLE_CHECK_S)
+
+    def _limit_ms(self, writer: QueryDefinition, progress: WriterProgress) -> int:
+        """The writer's watermark says nothing about a ROWTIME that the reader takes from a column."""
+        if self._timed[writer.sink.topic].timestamp_column is not None:
+            return self._barrier_settled_ms
+        return max(progress.watermark_ms, self._barrier_settled_ms if progress.is_idle else NO_TIME)
+
+    def _order_table_first(self, chunks: TopicChunks) -> bool:
+        """Takes the stream's records out of `chunks`, or puts them back. Returns whether none is held back."""
+        if self._source in chunks:
+            self._held = chunks.pop(self._source)
+            self._reader.pause(self._source)
+            tables = set(self._query.input_topics) - {self._source}
+            self._table_barrier = InputBarrier(self._chains, self._query.id, tables)
+        if self._table_barrier is not None and self._has_passed(self._table_barrier, self._reader.positions):
+            chunks[self._source], self._held, self._table_barrier = self._held, [], None
+            self._reader.resume(self._source)
+        return not self._held
+
+    def _find_idle(self, now_s: float, *, has_records: bool) -> None:
+        """The leaders must confirm the ends: silence may also be a cluster that is away, or an open transaction."""
+        quiet = frozenset(
+            partition
+            for partition, moved_s in self._moved_s.items()
+            if now_s - moved_s >= self._limits.idle_s
+            and self._offsets[partition] >= self._reader.end_offsets.get(partition, 0)
+        )
+        self._idle &= quiet
+        is_limited = self._idle_limit_ms < self._time.highest_ms
+        if quiet and (has_records or is_limited or quiet != self._idle) and self._idle_check.expired:
+            ends = list_offsets(self._cluster, dict.fromkeys(quiet, _LATEST), False, self._deadline())
+            self._idle = frozenset(partition for partition in quiet if self._offsets[partition] >= ends[partition])
+            self._idle_limit_ms = self._time.settled_ms(now_s)
+            self._idle_check = Deadline(min(_IDLE_CHECK_S, self._limits.idle_s))
+
+    def _deadline(self) -> Deadline:
+        return Deadline(TIMEOUT_S, whole=self._lifetime)

@@ -1,0 +1,121 @@
+"""Why a query does not run, whether waiting can help, and what the operator should do. Pure."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+from shlex import quote
+from typing import Final, NamedTuple
+
+import duckdb
+
+from logctl.client.chunk_reader import OffsetsGone, TopicCreatedAgain
+from logctl.client.transaction_errors import ProducerFenced, TransactionAbortable
+from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
+from logctl.services.sql.model.definitions import QueryDefinition
+from logctl.services.sql.model.status import skip_advice
+
+GRANT_ADVICE: Final = "grant the SQL service's Kafka user the missing ACL with `logctl acl grant`"
+_RETRIED: Final = "the SQL service retries the query automatically"
+"""The producer's numbers for the records of a step, which mean nothing to the operator."""
+_REFUSED_TOPIC: Final = re.compile(r"([\w.-]+): TOPIC_AUTHORIZATION_FAILED")
+
+
+class QueryFailed(OperationFailed):
+    """The query cannot go on with exact results. Without a hint, the advice is to start it anew."""
+
+
+class QueryProblem(NamedTuple):
+    """`is_final`: trying again cannot help."""
+
+    text: str
+    advice: str
+    is_final: bool = False
+
+
+def problem_of(error: Exception, query: QueryDefinition, folder: Path, principal: str | None = None) -> QueryProblem:
+    """`principal`: of the service, where it is known."""
+    if isinstance(error, TransactionAbortable):
+        error = error.cause
+    if isinstance(error, QueryFailed):
+        return QueryProblem(error.message, error.hint or restart_advice(query), is_final=True)
+    if isinstance(error, OffsetsGone | TopicCreatedAgain):
+        return QueryProblem(error.message, restart_advice(query), is_final=True)
+    if isinstance(error, LogctlError):
+        return _missing_right(error, query, principal or "PRINCIPAL") or _cluster_problem(error, query)
+    first_line = str(error).partition("\n")[0]
+    if is_out_of_memory(error):
+        advice = "start the SQL service with a larger --memory; the query then continues where it stopped"
+        return QueryProblem(f"the query needs more memory than its limit: {first_line}", advice, is_final=True)
+    if isinstance(error, OSError | duckdb.IOException | duckdb.FatalException | duckdb.TransactionException):
+        advice = (
+            f"check the disk and its free space; {_RETRIED}. If the state folder {folder} is damaged, delete the "
+            "folder to rebuild the state"
+        )
+        return QueryProblem(f"the query's local state cannot be used: {first_line}", advice)
+    advice = f"read the SQL service's log with `logctl service logs`; to try again, pause and resume query {query.id}"
+    problem = f"an unexpected error occurred in the query: {type(error).__name__}: {first_line}"
+    return QueryProblem(problem, advice, is_final=True)
+
+
+def is_out_of_memory(error: Exception) -> bool:
+    """A commit that runs out of memory is a TransactionException."""
+    is_in_commit = isinstance(error, duckdb.TransactionException) and "failed to pin block" in str(error)
+    return is_in_commit or isinstance(error, duckdb.OutOfMemoryException | MemoryError)
+
+
+def restart_advice(query: QueryDefinition) -> str:
+    return (
+        f"restart the query with empty state: `logctl query restart {query.id} --from earliest` "
+        "(or --from committed or latest)"
+    )
+
+
+def _cluster_problem(error: LogctlError, query: QueryDefinition) -> QueryProblem:
+    sink, message = query.sink.topic, error.message
+    if error.kafka_name in ("MESSAGE_TOO_LARGE", "RECORD_LIST_TOO_LARGE"):
+        return QueryProblem(
+            f"a result record of the query is larger than topic {sink} accepts",
+            f"raise the topic's record size limit with `logctl topic alter {sink} --config max.message.bytes=BYTES`; "
+            "no query result is lost",
+        )
+    if error.kafka_name == "INVALID_TIMESTAMP":
+        return QueryProblem(
+            f"topic {sink} refuses a query result whose ROWTIME differs from the broker's clock by more than "
+            f"message.timestamp.after.max.ms or message.timestamp.before.max.ms allows: {message}",
+            f"if the query result that topic {sink} refused has a wrong ROWTIME, {skip_advice(query.id)}. "
+            "If the ROWTIME is right, raise the topic's timestamp limit: "
+            f"`logctl topic alter {sink} --config message.timestamp.after.max.ms=MS` (for a ROWTIME in the past: "
+            "message.timestamp.before.max.ms); the query then continues, "
+            "but a ROWTIME in the future closes the query's current windows",
+        )
+    if error.kafka_name == "INVALID_RECORD":
+        return QueryProblem(
+            f"topic {sink} refuses a result of the query: {message}",
+            f"if the query's results have no key, run `logctl topic alter {sink} --config cleanup.policy=delete`",
+        )
+    if isinstance(error, ProducerFenced):
+        return QueryProblem(
+            error.message, "the SQL service instance that now runs the query continues from the query's last commit"
+        )
+    return QueryProblem(message, error.hint or f"check the brokers with `logctl cluster health`; {_RETRIED}")
+
+
+def _missing_right(error: LogctlError, query: QueryDefinition, principal: str) -> QueryProblem | None:
+    """Names the right on the topic that the refusal names; all rights on topics if it names none."""
+    named = _REFUSED_TOPIC.search(error.message)
+    on_topics = [(operation, "topic", topic) for operation, topic in query.topic_rights]
+    rights = {
+        "TOPIC_AUTHORIZATION_FAILED": [right for right in on_topics if named and right[2] == named[1]] or on_topics,
+        "GROUP_AUTHORIZATION_FAILED": [("read", "group", query.group_id)],
+        "TRANSACTIONAL_ID_AUTHORIZATION_FAILED": [("write", "transactional-id", query.group_id)],
+    }.get(error.kafka_name or "")
+    if not isinstance(error, AccessDenied) or rights is None:
+        return None
+    needed = " and ".join(f"{operation.title()} on {kind.replace('-', ' ')} {name}" for operation, kind, name in rights)
+    commands = " and ".join(
+        f"`logctl acl grant --principal {quote(principal)} --operation {operation} --{kind} {quote(name)}`"
+        for operation, kind, name in rights
+    )
+    advice = f"if the query is meant to have this access, an administrator runs {commands}; {_RETRIED}"
+    return QueryProblem(f"the SQL service's Kafka login needs {needed}: {error.message}", advice)

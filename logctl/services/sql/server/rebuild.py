@@ -1,0 +1,113 @@
+"""Rebuilds a query's state from its input topics, up to a committed checkpoint, and proves that it is the same."""
+
+from __future__ import annotations
+
+from collections import Counter
+from contextlib import closing
+from typing import NamedTuple
+
+import duckdb
+
+from logctl.client.chunk_reader import ChunkReader
+from logctl.client.deadline import Deadline
+from logctl.client.positions import TopicPartition, ranges
+from logctl.client.routing import Cluster
+from logctl.common.errors import Cancelled
+from logctl.services.sql.model.continuous.event_time import NO_TIME
+from logctl.services.sql.model.continuous.pipeline import QueryPipeline
+from logctl.services.sql.model.continuous.plan import QueryPlan
+from logctl.services.sql.model.continuous.replay import StateFingerprints
+from logctl.services.sql.server.checkpoint import QueryCheckpoint
+from logctl.services.sql.server.commits import TIMEOUT_S
+from logctl.services.sql.server.inputs import count_records, gather, joined_table_topic
+from logctl.services.sql.server.problems import QueryFailed
+from logctl.services.sql.server.replay_marks import replayed_topics
+
+ReplaySpans = dict[TopicPartition, tuple[int, int]]
+
+
+class QueryEngineParts(NamedTuple):
+    plan: QueryPlan
+    database: duckdb.DuckDBPyConnection
+    pipeline: QueryPipeline
+    fingerprints: StateFingerprints
+
+
+def _impossible(reason: str) -> QueryFailed:
+    return QueryFailed(f"the query's local state is missing or outdated, and cannot be rebuilt exactly: {reason}")
+
+
+def replay_spans(cluster: Cluster, plan: QueryPlan, checkpoint: QueryCheckpoint, deadline: Deadline) -> ReplaySpans:
+    """Raises QueryFailed. A table may have lost its first records: the fingerprint decides whether they mattered."""
+    held, streams, spans = ranges(cluster, checkpoint.partitions, False, deadline), replayed_topics(plan, "STREAM"), {}
+    for (topic, number), progress in checkpoint.partitions.items():
+        first, end = held[topic, number]
+        if end < progress.offset:
+            raise _impossible(f"partition {number} of topic {topic} has lost offsets {end} to {progress.offset - 1}")
+        if topic in streams and progress.replay_records and first > progress.replay_offset:
+            raise _impossible(
+                f"the state depends on partition {number} of topic {topic} from offset {progress.replay_offset}, and "
+                f"retention or a DeleteRecords request has deleted the records before offset {first}"
+            )
+        if progress.replay_records and first < progress.offset:
+            spans[topic, number] = max(first, progress.replay_offset), progress.offset
+    return spans
+
+
+def replay(
+    cluster: Cluster,
+    parts: QueryEngineParts,
+    checkpoint: QueryCheckpoint,
+    spans: ReplaySpans,
+    step_bytes: int,
+    lifetime: Deadline,
+) -> None:
+    """Fill an empty database. Raises QueryFailed if the state is not the checkpoint's, and Cancelled."""
+    plan, database, pipeline, fingerprints = parts
+    table = joined_table_topic(plan)
+    derived = checkpoint.derived_offsets
+    # The stream times of derived topics may be far ahead of the watermark under which their records were read.
+    is_held = any(topic != table for topic, _ in derived)
+    limit_ms = NO_TIME if checkpoint.watermark_ms is None or is_held else checkpoint.watermark_ms
+    counts: Counter[TopicPartition] = Counter()
+    with closing(ChunkReader(cluster, spans, timeout_s=TIMEOUT_S)) as reader:
+        unfinished = set(spans)
+        while unfinished:
+            if lifetime.cancelled:
+                raise Cancelled("the rebuild of the query's state was stopped")
+            (reader.pause if any(topic == table for topic, _ in unfinished) else reader.resume)(plan.source.topic)
+            chunks = gather(reader, step_bytes)
+            counts += count_records(chunks)
+            unfinished = {partition for partition, (_, end) in spans.items() if reader.positions[partition] < end}
+            database.begin()
+            idle = checkpoint.partitions.keys() - unfinished
+            pipeline.step(chunks, checkpoint.partitions, idle, watermark_limit_ms=limit_ms, derived_offsets=derived)
+            fingerprints.add(pipeline.joined_rows)
+            database.commit()
+    database.begin()
+    pipeline.restore_watermark(checkpoint.watermark_ms)
+    fingerprints.add(pipeline.joined_rows)
+    database.commit()
+    _check(parts, checkpoint, counts)
+
+
+def _check(parts: QueryEngineParts, checkpoint: QueryCheckpoint, counts: Counter[TopicPartition]) -> None:
+    streams = replayed_topics(parts.plan, "STREAM")
+    for (topic, number), progress in checkpoint.partitions.items():
+        if topic in streams and counts[topic, number] != progress.replay_records:
+            raise _impossible(
+                f"the query's state depends on {progress.replay_records:,} records of partition {number} "
+                f"of topic {topic}, and compaction has left {counts[topic, number]:,} records"
+            )
+    found, wanted = parts.fingerprints.current(checkpoint.watermark_ms), checkpoint.fingerprint
+    if found.table_rows != wanted.table_rows:
+        [topic] = replayed_topics(parts.plan, "TABLE")
+        raise _impossible(
+            f"the state had {wanted.table_rows:,} rows of topic {topic}, and compaction or retention has left "
+            f"{found.table_rows:,} rows in the part of the topic that the query had read"
+        )
+    if found != wanted:
+        raise _impossible(
+            "replaying the join gives different rows, because records arrived after the matching records had been "
+            "joined, or because compaction has removed earlier versions of the table's rows"
+        )
