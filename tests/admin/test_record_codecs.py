@@ -12,16 +12,16 @@ import fastavro
 import pytest
 from support.registry import running_registry
 
-from logctl.admin.records import json_codec
-from logctl.admin.records.avro_codec import AvroCodec
-from logctl.admin.records.codec import zigzag
 from logctl.admin.records.decoding import PayloadDecoder
 from logctl.admin.records.encoding import PayloadEncoder, SchemaChoice
-from logctl.admin.records.json_codec import JsonCodec
-from logctl.admin.records.protobuf_codec import ProtobufCodec
 from logctl.admin.records.schemas import RecordSchemas
 from logctl.common.errors import UsageError
 from logctl.common.files import exact_json
+from logctl.schemas.codecs import json_codec
+from logctl.schemas.codecs.avro_codec import AvroCodec
+from logctl.schemas.codecs.codec import zigzag
+from logctl.schemas.codecs.json_codec import JsonCodec
+from logctl.schemas.codecs.protobuf_codec import ProtobufCodec
 from logctl.schemas.formats import parse
 from logctl.security.http_json import JsonService
 from logctl.tui.records.record_draft import DraftField, new_source, source_of

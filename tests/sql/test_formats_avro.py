@@ -11,8 +11,8 @@ import fastavro
 import numpy as np
 import pytest
 
-from logctl.admin.records.avro_codec import AvroCodec
-from logctl.admin.records.codec import without_branch_names, zigzag
+from logctl.schemas.codecs.avro_codec import AvroCodec
+from logctl.schemas.codecs.codec import without_branch_names, zigzag
 from logctl.schemas.formats import parse
 from logctl.services.sql.admin.avro_columns import flat_to_json, is_flat
 from logctl.services.sql.admin.avro_json import avro_to_json

@@ -72,8 +72,8 @@ def _rule(fields: list[RecordField], structure: Callable[[bytes], Any]) -> Calla
 def _in_part(data: bytes, paths: list[JsonPath], structure: Callable[[bytes], Any]) -> bytes:
     if len(data) > _SEARCHED_BYTES_MAX:
         return MASK.encode()
-    from logctl.admin.records.codec import without_branch_names
     from logctl.common.files import exact_json
+    from logctl.schemas.codecs.codec import without_branch_names
 
     try:
         document, count = _replaced(data.document if isinstance(data, DecodedJson) else structure(data), paths)
@@ -86,7 +86,7 @@ def _in_part(data: bytes, paths: list[JsonPath], structure: Callable[[bytes], An
 
 
 def _replaced(document: Any, paths: list[JsonPath]) -> tuple[Any, int]:
-    from logctl.admin.records.codec import ProtobufDocument
+    from logctl.schemas.codecs.codec import ProtobufDocument
 
     count, aliases = 0, document.field_names if isinstance(document, ProtobufDocument) else None
     for path in paths:

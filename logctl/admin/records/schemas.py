@@ -13,10 +13,10 @@ import time
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
-from logctl.admin.records.codec import Codec
 from logctl.admin.records.text import DecodedJson
 from logctl.client.deadline import Deadline
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
+from logctl.schemas.codecs.codec import Codec
 
 if TYPE_CHECKING:
     from logctl.admin.schemas.client import SchemaRegistryClient, SchemaSource
@@ -70,7 +70,7 @@ class RecordSchemas:
         """Raises UsageError for a file that is no schema."""
         self._of_file: Codec | None = None
         if file:
-            from logctl.admin.records.schema_files import codec_of_file
+            from logctl.schemas.codecs.schema_files import codec_of_file
 
             self._of_file = codec_of_file(file)
         self._service: JsonService | None = None
@@ -225,13 +225,13 @@ def _codec(schema: Any) -> Codec:
     from logctl.schemas.schema import all_references
 
     if schema.schema_type == AVRO:
-        from logctl.admin.records.avro_codec import AvroCodec
+        from logctl.schemas.codecs.avro_codec import AvroCodec
 
         return AvroCodec([*(referenced.text for _, referenced in all_references(schema.references)), schema.text])
     if schema.schema_type == JSON:
-        from logctl.admin.records.json_codec import JsonCodec
+        from logctl.schemas.codecs.json_codec import JsonCodec
 
         return JsonCodec(schema)
-    from logctl.admin.records.protobuf_codec import ProtobufCodec
+    from logctl.schemas.codecs.protobuf_codec import ProtobufCodec
 
     return ProtobufCodec(schema.descriptor)

@@ -17,8 +17,8 @@ from decimal import Decimal
 from json.encoder import encode_basestring
 from typing import Any, Final
 
-from logctl.admin.records.codec import Codec, shortest_float, without_branch_names
 from logctl.schemas.avro.types import AvroType
+from logctl.schemas.codecs.codec import Codec, shortest_float, without_branch_names
 from logctl.services.sql.admin.schema_columns import avro_logical_type
 
 _HEADER_BYTES: Final = 5

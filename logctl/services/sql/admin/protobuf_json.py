@@ -16,8 +16,8 @@ from typing import Any, Final
 
 from google.protobuf import json_format
 
-from logctl.admin.records.codec import shortened, shortest_float
-from logctl.admin.records.protobuf_codec import ProtobufCodec
+from logctl.schemas.codecs.codec import shortened, shortest_float
+from logctl.schemas.codecs.protobuf_codec import ProtobufCodec
 from logctl.services.sql.admin.schema_columns import DECIMAL_MESSAGE, WRAPPERS_FILE, is_map, is_repeated
 
 _HEADER_BYTES: Final = 5

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from datetime import date, datetime, time, timedelta
 from typing import Any, Final
 
-from logctl.admin.records.codec import zigzag
+from logctl.schemas.codecs.codec import zigzag
 from logctl.services.sql.admin.schema_columns import CONNECT_DECIMAL, DECIMAL_MESSAGE
 from logctl.services.sql.model.continuous.plan import DataFormat
 from logctl.services.sql.model.formats.column_types import ColumnType

@@ -7,16 +7,16 @@ from collections.abc import Sequence
 from importlib import import_module
 from typing import Any
 
-from logctl.admin.records.codec import Codec
 from logctl.common.errors import UsageError
 from logctl.common.files.text import decoded, read_bytes
+from logctl.schemas.codecs.codec import Codec
 from logctl.schemas.formats import AVRO, parse
 from logctl.schemas.schema import require_library
 
 
 def codec_of_file(location: str) -> Codec:
     """Raises UsageError for a file that is no schema."""
-    from logctl.admin.records.avro_codec import AvroCodec
+    from logctl.schemas.codecs.avro_codec import AvroCodec
 
     path, _, message = location.partition(":")
     data = read_bytes(path, "schema")
@@ -37,7 +37,7 @@ def _protobuf(data: bytes, message: str) -> Codec:
     from google.protobuf.descriptor_pb2 import FileDescriptorSet
     from google.protobuf.message import DecodeError
 
-    from logctl.admin.records.protobuf_codec import ProtobufCodec
+    from logctl.schemas.codecs.protobuf_codec import ProtobufCodec
 
     try:
         files = list(FileDescriptorSet.FromString(data).file)

@@ -13,9 +13,9 @@ from decimal import Decimal
 from typing import Any, Final
 from uuid import UUID
 
-from logctl.admin.records import codec
-from logctl.admin.records.avro_types import AvroReader, AvroWriter, BytesType, IntegerType, StringType, TypeCodec
-from logctl.admin.records.codec import DataMisfit, expected
+from logctl.schemas.codecs import codec
+from logctl.schemas.codecs.avro_types import AvroReader, AvroWriter, BytesType, IntegerType, StringType, TypeCodec
+from logctl.schemas.codecs.codec import DataMisfit, expected
 
 _DIGITS_MAX: Final = 1000
 _EPOCH: Final = datetime(1970, 1, 1)

@@ -12,8 +12,8 @@ from typing import Any, Final
 from google.protobuf import json_format, message_factory
 from google.protobuf.descriptor import FieldDescriptor as Field
 
-from logctl.admin.records import codec
-from logctl.admin.records.codec import DEPTH_MAX, DataMisfit, expected
+from logctl.schemas.codecs import codec
+from logctl.schemas.codecs.codec import DEPTH_MAX, DataMisfit, expected
 
 _INTEGERS: Final = {
     Field.CPPTYPE_INT32: (32, True),

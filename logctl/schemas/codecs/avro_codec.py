@@ -6,10 +6,10 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from logctl.admin.records import avro_types as types
-from logctl.admin.records.avro_logical import annotated
-from logctl.admin.records.avro_types import AvroReader, AvroWriter, TypeCodec
-from logctl.admin.records.codec import DecodedData, from_base64, zigzag
+from logctl.schemas.codecs import avro_types as types
+from logctl.schemas.codecs.avro_logical import annotated
+from logctl.schemas.codecs.avro_types import AvroReader, AvroWriter, TypeCodec
+from logctl.schemas.codecs.codec import DecodedData, from_base64, zigzag
 
 
 class AvroCodec:

@@ -11,8 +11,8 @@ from typing import Any, Final
 from google.protobuf import descriptor_pb2, json_format, message_factory
 from google.protobuf.message import EncodeError
 
-from logctl.admin.records.codec import DEPTH_MAX, DecodedData, ProtobufDocument, read_zigzag, shortened, zigzag
-from logctl.admin.records.protobuf_fields import checked_message
+from logctl.schemas.codecs.codec import DEPTH_MAX, DecodedData, ProtobufDocument, read_zigzag, shortened, zigzag
+from logctl.schemas.codecs.protobuf_fields import checked_message
 
 _NAME_CHARACTERS_MAX: Final = 256
 """Two bytes of a record can stand for a name, so its length bounds the size of the document."""

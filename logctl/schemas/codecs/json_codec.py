@@ -18,8 +18,8 @@ from decimal import Decimal
 from fractions import Fraction
 from typing import Any, Final
 
-from logctl.admin.records.codec import DataMisfit, DecodedData, shortened
 from logctl.common.files import exact_json
+from logctl.schemas.codecs.codec import DataMisfit, DecodedData, shortened
 from logctl.schemas.formats import JSON, Schema, parse
 from logctl.schemas.schema import all_references
 

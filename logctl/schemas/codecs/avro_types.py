@@ -15,8 +15,8 @@ import struct
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from logctl.admin.records import codec
-from logctl.admin.records.codec import DEPTH_MAX, DataMisfit, expected, zigzag
+from logctl.schemas.codecs import codec
+from logctl.schemas.codecs.codec import DEPTH_MAX, DataMisfit, expected, zigzag
 
 _VALUE_COST: Final = 16
 _COST_MIN: Final = 4 << 20
