@@ -42,7 +42,7 @@ if TYPE_CHECKING:
     from logctl.engine.config.settings import Settings
     from logctl.engine.node import NodeProcess as Engine
     from logctl.engine.process.ephemeral import Scratch
-    from logctl.services.registry.embedded import RegistryThread
+    from logctl.services.registry.server.embedded import RegistryThread
 
 MODES: Final = ("process", "thread")
 TIMEOUT_S: Final = 30.0
@@ -191,7 +191,7 @@ class SchemaRegistry:
     """
 
     def __init__(self, *, port: int = 0, compatibility: str = "BACKWARD", timeout_s: float = TIMEOUT_S) -> None:
-        from logctl.services.registry.state import checked_level
+        from logctl.services.registry.model.state import checked_level
 
         self._arguments = (port, checked_level(compatibility), timeout_s)
         self._thread: RegistryThread | None = None
@@ -201,7 +201,7 @@ class SchemaRegistry:
 
         assert self._thread is None, "the embedded schema registry is already running"
         require_packages("the schema registry", {"aiohttp": "aiohttp"})
-        from logctl.services.registry.embedded import RegistryThread
+        from logctl.services.registry.server.embedded import RegistryThread
 
         self._thread = RegistryThread(*self._arguments)
         return self

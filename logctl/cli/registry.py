@@ -11,7 +11,7 @@ from logctl.common.durations import parse_timeout_s
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
-    from logctl.services.registry.topic_store import StoreSettings
+    from logctl.services.registry.server.topic_store import StoreSettings
     from logctl.services.runtime.process import Service, ServiceMain
 
 _TOPIC: Final = "_schemas"
@@ -127,7 +127,7 @@ def run_command(
       logctl registry run --host 0.0.0.0 --https-cert registry.pem --login app=env:APP_PASSWORD
     """
     from logctl.common.extras import require_packages
-    from logctl.services.registry.protection import HttpsOptions, read_passwords, tls_contexts
+    from logctl.services.registry.server.protection import HttpsOptions, read_passwords, tls_contexts
     from logctl.services.runtime.listening import check_exposure
 
     require_packages("the schema registry", PACKAGES)
@@ -138,7 +138,7 @@ def run_command(
     passwords = read_passwords(logins or [], call.ask)
     tls = tls_contexts(HttpsOptions(https_cert, https_key, https_password, https_ca, https_client_auth), call.ask)
 
-    from logctl.services.registry.server import ServerSettings, serve
+    from logctl.services.registry.server.server import ServerSettings, serve
 
     def main(service: Service) -> None:
         service.identify(topic, {topic: "schemas"})
@@ -157,8 +157,8 @@ PACKAGES: Final = {
 
 def _store_settings(topic: str, group: str | None, session_timeout: str, level: str) -> StoreSettings:
     from logctl.client.names import check_name
-    from logctl.services.registry.state import checked_level
-    from logctl.services.registry.topic_store import StoreSettings
+    from logctl.services.registry.model.state import checked_level
+    from logctl.services.registry.server.topic_store import StoreSettings
 
     check_name(topic)
     level = checked_level(level)

@@ -34,7 +34,7 @@ from logctl.client.deadline import Deadline  # noqa: E402
 from logctl.client.routing import Cluster  # noqa: E402
 from logctl.client.topic_table import TableWriter, create_table  # noqa: E402
 from logctl.embedded import Node  # noqa: E402
-from logctl.services.registry.records import Content, Key, Version, encode_value  # noqa: E402
+from logctl.services.registry.model.records import Content, Key, Version, encode_value  # noqa: E402
 
 EMPTY_SERVER = """
 import sys

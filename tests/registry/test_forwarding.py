@@ -13,12 +13,12 @@ from aiohttp.test_utils import TestClient, TestServer
 from support.registry import avro_record
 
 from logctl.client.election import ElectionResult
-from logctl.services.registry.api import application
-from logctl.services.registry.forwarding import Forwarder
-from logctl.services.registry.registry import Registry
-from logctl.services.registry.state import RegistryState
-from logctl.services.registry.store import MemoryStore
-from logctl.services.registry.workers import WorkerThreads
+from logctl.services.registry.model.state import RegistryState
+from logctl.services.registry.server.api import application
+from logctl.services.registry.server.forwarding import Forwarder
+from logctl.services.registry.server.registry import Registry
+from logctl.services.registry.server.store import MemoryStore
+from logctl.services.registry.server.workers import WorkerThreads
 
 
 class ScriptedStore(MemoryStore):

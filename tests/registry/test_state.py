@@ -9,12 +9,12 @@ from contextlib import suppress
 import pytest
 
 from logctl.client.topic_table import UnsuitableTopic
-from logctl.services.registry import decisions
-from logctl.services.registry.decisions import Registration, WriteDecision
-from logctl.services.registry.errors import RegistryError
-from logctl.services.registry.records import Content, Entry, Key, Reference, UnusableRecord, Version
-from logctl.services.registry.state import LATEST, RegistryState
-from logctl.services.registry.topic_problems import check_content
+from logctl.services.registry.model import decisions
+from logctl.services.registry.model.decisions import Registration, WriteDecision
+from logctl.services.registry.model.errors import RegistryError
+from logctl.services.registry.model.records import Content, Entry, Key, Reference, UnusableRecord, Version
+from logctl.services.registry.model.state import LATEST, RegistryState
+from logctl.services.registry.server.topic_problems import check_content
 
 SUBJECTS = ("a", "b/c", "ä")
 

@@ -9,8 +9,8 @@ from contextlib import closing
 
 import pytest
 
-from logctl.services.registry.errors import RegistryError
-from logctl.services.registry.workers import WorkerProcesses
+from logctl.services.registry.model.errors import RegistryError
+from logctl.services.registry.server.workers import WorkerProcesses
 
 pytestmark = pytest.mark.integration
 

@@ -191,7 +191,7 @@ def _plan_actions() -> list[str]:
 
 def _service_interfaces() -> dict[str, Any]:
     """Returns the registry's routes with their query parameters, metric names, and the resource kinds of plans."""
-    routes = _module("services.registry.api").ROUTES
+    routes = _module("services.registry.server.api", "services.registry.api").ROUTES
     return {
         "registry_routes": {
             f"{route.method} {route.path.replace(':[^/]+', '')}": sorted(route.parameters.split()) for route in routes

@@ -15,7 +15,7 @@ import pytest
 from support.registry import Reply, avro_record, running_registry
 from support.subjects import ADDRESS, CUSTOMER, NOT_FOUND, contents, logctl, proxy
 
-from logctl.admin.schemas.export_folder import folder_names
+from logctl.services.registry.admin.export_folder import folder_names
 
 FAULT = Reply(500, {"error_code": 50001, "message": "the store failed"})
 

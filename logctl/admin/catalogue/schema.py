@@ -10,8 +10,8 @@ from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import View
-from logctl.admin.schemas.listing import CHECKED, DIFF, EXPORTED, SCHEMAS, SETTINGS, SUBJECTS, ListedSubject
 from logctl.common.errors import UsageError
+from logctl.services.registry.admin.listing import CHECKED, DIFF, EXPORTED, SCHEMAS, SETTINGS, SUBJECTS, ListedSubject
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
@@ -50,7 +50,7 @@ def list_(
     deleted: Annotated[bool, Argument("Include soft-deleted subjects, and count soft-deleted versions.")] = False,
 ) -> View:
     """List subjects with their latest version."""
-    from logctl.admin.schemas.reads import subjects_view
+    from logctl.services.registry.admin.reads import subjects_view
 
     return subjects_view(session, subjects, deleted)
 
@@ -58,7 +58,7 @@ def list_(
 @read(SCHEMAS, example="orders-value")
 def versions(session: Session, subject: _Subject) -> View:
     """List the versions of a subject, including soft-deleted versions."""
-    from logctl.admin.schemas.reads import versions_view
+    from logctl.services.registry.admin.reads import versions_view
 
     return versions_view(session, subject)
 
@@ -76,7 +76,7 @@ def show(
     ] = None,
 ) -> View:
     """Print a schema. Its version, id and references go to stderr."""
-    from logctl.admin.schemas.reads import schema_view
+    from logctl.services.registry.admin.reads import schema_view
 
     return schema_view(session, subject, version, schema_id)
 
@@ -108,7 +108,7 @@ def diff(
 
     Layout does not count. Without --reference, the file is read with the references of the version.
     """
-    from logctl.admin.schemas.reads import diff_view, file_diff, versions_diff
+    from logctl.services.registry.admin.reads import diff_view, file_diff, versions_diff
 
     if file is None and (file_format or reference):
         raise UsageError("--format and --reference apply only to a schema file", "add --file FILE")
@@ -157,7 +157,7 @@ def check(
 
     Exits with code 1 if the schema is incompatible, and with code 2 if the schema is invalid. Nothing is changed.
     """
-    from logctl.admin.schemas.reads import files_check_view, subject_check_view
+    from logctl.services.registry.admin.reads import files_check_view, subject_check_view
 
     if (subject is None) == (not against):
         raise UsageError(
@@ -178,7 +178,7 @@ def settings(
     ] = (),
 ) -> View:
     """Show the compatibility level and the mode of the registry and of subjects."""
-    from logctl.admin.schemas.reads import settings_view
+    from logctl.services.registry.admin.reads import settings_view
 
     return settings_view(session, subjects)
 
@@ -201,7 +201,7 @@ def export(
     Referenced subjects are always included. The level and the mode of the whole registry are included unless subjects
     are named. --timeout is the longest time without progress.
     """
-    from logctl.admin.schemas.reads import export_view
+    from logctl.services.registry.admin.reads import export_view
 
     return export_view(session, directory, subjects)
 
@@ -223,8 +223,8 @@ def register(
     An incompatible schema is refused, with the fields that break readers. --dry-run shows the diff to the latest
     version. An undo soft-deletes the new version.
     """
-    from logctl.admin.schemas.register import RegisterFile
-    from logctl.admin.schemas.schema_files import parse_references
+    from logctl.services.registry.admin.register import RegisterFile
+    from logctl.services.registry.admin.schema_files import parse_references
 
     return RegisterFile(subject, file, file_format, parse_references(reference or {}), normalize)
 
@@ -242,7 +242,7 @@ def delete(
     A soft deletion keeps the schemas readable by id, and can be undone. After a permanent deletion, records that were
     written with these schemas cannot be decoded, unless another subject has the same schema.
     """
-    from logctl.admin.schemas.delete import DeleteSchemas
+    from logctl.services.registry.admin.delete import DeleteSchemas
 
     return DeleteSchemas(tuple(dict.fromkeys(subjects)), version, permanent, if_exists)
 
@@ -290,7 +290,7 @@ def mode(
 
 
 def _setting(name: str, value: str, subjects: tuple[str, ...], globally: bool, force: bool = False) -> Operation:
-    from logctl.admin.schemas.settings import SetRegistrySetting
+    from logctl.services.registry.admin.settings import SetRegistrySetting
 
     if globally == bool(subjects):
         raise UsageError(
@@ -314,6 +314,6 @@ def import_(
     Conflicts are found before anything is written. Each subject is in mode IMPORT only while it is written. Repeating
     the command continues an interrupted import. --timeout is the longest time without progress.
     """
-    from logctl.admin.schemas.import_plan import ImportSchemas
+    from logctl.services.registry.admin.import_plan import ImportSchemas
 
     return ImportSchemas(directory, keep_global)

@@ -139,7 +139,7 @@ def _check(cluster: Cluster, kind: ServiceKind, deadline: Deadline) -> list[Heal
             return None
         if kind is CONNECT:
             return [_failure(connector) for connector in _failed_connectors(cluster, deadline)]
-        from logctl.admin.schemas.client import registry_of
+        from logctl.services.registry.admin.client import registry_of
 
         registry = registry_of(cluster, deadline)
         registry.config(None)

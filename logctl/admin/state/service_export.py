@@ -7,14 +7,14 @@ from typing import Any
 
 from logctl.admin.connectors.rest import ConnectApi
 from logctl.admin.connectors.status import connector_names, read_connectors, unknown_connector
-from logctl.admin.schemas.client import LATEST, RegisteredVersion, SchemaReference, registry_of
-from logctl.admin.schemas.subjects import unknown_subject
 from logctl.admin.state.export import Exported, misnamed
 from logctl.admin.state.files import OwnerScope
 from logctl.admin.wording import listed
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.security.secrets import HIDDEN
+from logctl.services.registry.admin.client import LATEST, RegisteredVersion, SchemaReference, registry_of
+from logctl.services.registry.admin.subjects import unknown_subject
 
 
 def export_schemas(cluster: Cluster, scope: OwnerScope, deadline: Deadline, exported: Exported) -> dict[str, Any]:

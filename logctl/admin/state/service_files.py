@@ -23,7 +23,7 @@ from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.connectors.definitions import ConnectorDefinition
-    from logctl.admin.schemas.client import SchemaSource
+    from logctl.services.registry.admin.client import SchemaSource
 
 _SUBJECT_FIELDS: Final = ("subject", "file", "schema", "format", "references", "compatibility")
 
@@ -71,8 +71,8 @@ def read_subject(value: Value) -> list[DeclaredSubject]:
 
 
 def _source(value: Value, fields: Mapping[str, Value]) -> SchemaSource:
-    from logctl.admin.schemas.client import SchemaSource
-    from logctl.admin.schemas.schema_files import EXTENSIONS, parse_references, read_schema
+    from logctl.services.registry.admin.client import SchemaSource
+    from logctl.services.registry.admin.schema_files import EXTENSIONS, parse_references, read_schema
 
     schema_type = fields["format"].text().upper() if "format" in fields else None
     if schema_type not in (*EXTENSIONS, None) or (schema_type is None and "schema" in fields):

@@ -18,14 +18,14 @@ from logctl.admin.connectors.requests import validated
 from logctl.admin.connectors.rest import ConnectApi
 from logctl.admin.connectors.secret_settings import with_secrets
 from logctl.admin.connectors.status import connector_names, read_connectors
-from logctl.admin.schemas.client import SchemaRegistryClient, registry_of
-from logctl.admin.schemas.delete import DeleteSchemas
-from logctl.admin.schemas.register import RegisterSchema
-from logctl.admin.schemas.settings import COMPATIBILITY, SetRegistrySetting
 from logctl.admin.state.files import Declared
 from logctl.admin.state.plan import KindPlan, ServiceOperations, is_undeclared
 from logctl.admin.state.service_files import DeclaredConnector, DeclaredRegistry, DeclaredSubject
 from logctl.common.errors import UsageError
+from logctl.services.registry.admin.client import SchemaRegistryClient, registry_of
+from logctl.services.registry.admin.delete import DeleteSchemas
+from logctl.services.registry.admin.register import RegisterSchema
+from logctl.services.registry.admin.settings import COMPATIBILITY, SetRegistrySetting
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

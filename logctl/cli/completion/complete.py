@@ -230,7 +230,7 @@ def _features(session: Any) -> list[str]:
 
 
 def _subjects(session: Any) -> list[str]:
-    from logctl.admin.schemas.client import registry_of
+    from logctl.services.registry.admin.client import registry_of
 
     return registry_of(session.cluster, session.deadline).subjects()
 

@@ -1,1 +1,1 @@
-"""A schema registry with Confluent's REST API, whose state is a compacted topic."""
+"""A schema registry with Confluent's REST API, and the administration of any registry that has this API."""

@@ -6,8 +6,8 @@ from collections.abc import Mapping, Sequence
 from functools import cached_property
 from typing import Any, Final
 
-from logctl.admin.schemas.listing import SCHEMAS
 from logctl.common.errors import UsageError
+from logctl.services.registry.admin.listing import SCHEMAS
 from logctl.tui.control.actions import ONE, SOME, Action, Dashboard, changes
 from logctl.tui.data.collect import Item, PolledSource
 from logctl.tui.read_view import ReadView
@@ -20,7 +20,7 @@ _ROLES: Final = {"+": GOOD, "-": ALERT, "@": MUTED}
 
 
 def _diff(old: Item, new: Item) -> list[str]:
-    from logctl.admin.schemas.texts import diff_lines
+    from logctl.services.registry.admin.texts import diff_lines
 
     lines = diff_lines(source_of(old), source_of(new), old["name"], new["name"])[2:]
     return [line.expandtabs(4) for line in lines] or ["the two compared schemas are the same"]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.schemas.listing import SUBJECTS
+from logctl.services.registry.admin.listing import SUBJECTS
 from logctl.tui.control.actions import NOTHING, ONE, changes, names, opens
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import read_rows
@@ -16,7 +16,7 @@ from logctl.tui.widgets.styled import Line, wrapped
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.admin.schemas.client import SchemaSource
+    from logctl.services.registry.admin.client import SchemaSource
 
 _INTERVAL_S: Final = 10.0
 _NO_REGISTRY: Final = (
@@ -40,14 +40,14 @@ def registry_source(name: str, read: str, **arguments: Any) -> PolledSource:
 
 
 def source_of(item: Item) -> SchemaSource:
-    from logctl.admin.schemas.client import SchemaSource
+    from logctl.services.registry.admin.client import SchemaSource
 
     return SchemaSource.from_body({**item, "schemaType": item["format"]})
 
 
 def text_lines(item: Item) -> list[str]:
     """The references and the text of a listed schema."""
-    from logctl.admin.schemas.texts import schema_lines
+    from logctl.services.registry.admin.texts import schema_lines
 
     source = source_of(item)
     return [*(f"reference {entry}" for entry in source.references), *(s.expandtabs(4) for s in schema_lines(source))]

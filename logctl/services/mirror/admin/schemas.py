@@ -13,17 +13,23 @@ from functools import partial
 from itertools import groupby
 from typing import Final, NamedTuple
 
-from logctl.admin.schemas.client import IMPORT, RegisteredVersion, SchemaRegistryClient, context_of, registry_of
-from logctl.admin.schemas.export_folder import ExportedSubject, RegistryExport
-from logctl.admin.schemas.import_plan import ExportComparison, SubjectGap, import_order
-from logctl.admin.schemas.register import until_visible
-from logctl.admin.schemas.settings import COMPATIBILITY, MODE, import_mode
-from logctl.admin.schemas.subjects import versions_by_subject
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, OperationFailed, UsageError
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.instance_status import MirrorProblem
+from logctl.services.registry.admin.client import (
+    IMPORT,
+    RegisteredVersion,
+    SchemaRegistryClient,
+    context_of,
+    registry_of,
+)
+from logctl.services.registry.admin.export_folder import ExportedSubject, RegistryExport
+from logctl.services.registry.admin.import_plan import ExportComparison, SubjectGap, import_order
+from logctl.services.registry.admin.register import until_visible
+from logctl.services.registry.admin.settings import COMPATIBILITY, MODE, import_mode
+from logctl.services.registry.admin.subjects import versions_by_subject
 
 _RECHECK_S: Final = 300.0
 """Between comparisons of a subject whose versions have not changed on the source."""

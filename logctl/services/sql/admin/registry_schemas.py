@@ -160,7 +160,7 @@ class _RegistrySchemas:
     def encoder(self, subject: str, data_format: DataFormat, columns: Sequence[SqlColumn]) -> Callable[[str], bytes]:
         """The subject's latest schema is kept if it has the columns, so that the topic's other consumers see no change.
         The function raises ValueError for a row that the schema cannot hold."""
-        from logctl.admin.schemas.client import SchemaSource
+        from logctl.services.registry.admin.client import SchemaSource
         from logctl.services.sql.admin import row_payloads
         from logctl.services.sql.admin.row_schemas import schema_text
 

@@ -9,13 +9,19 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.executor import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, Wants
-from logctl.admin.schemas.client import IMPORT, READ_ONLY_MODES, SchemaRegistryClient, check_subject, registry_of
-from logctl.admin.schemas.subjects import SUBJECT, observe_each, observed
 from logctl.admin.wording import listed
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.schemas.compatibility import LEVELS
+from logctl.services.registry.admin.client import (
+    IMPORT,
+    READ_ONLY_MODES,
+    SchemaRegistryClient,
+    check_subject,
+    registry_of,
+)
+from logctl.services.registry.admin.subjects import SUBJECT, observe_each, observed
 
 COMPATIBILITY: Final = "compatibility"
 MODE: Final = "mode"

@@ -7,9 +7,9 @@ from typing import Any, Final, TypeVar
 
 from logctl.common.errors import UsageError
 from logctl.schemas.compatibility import LEVELS
-from logctl.services.registry import records
-from logctl.services.registry.errors import Code, RegistryError
-from logctl.services.registry.records import HIGHEST_ID, Content, Entry, Key, TableChange, UnusableRecord, Version
+from logctl.services.registry.model import records
+from logctl.services.registry.model.errors import Code, RegistryError
+from logctl.services.registry.model.records import HIGHEST_ID, Content, Entry, Key, TableChange, UnusableRecord, Version
 
 LATEST: Final = -1
 DEFAULT_LEVEL: Final = "BACKWARD"

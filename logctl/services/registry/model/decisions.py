@@ -10,8 +10,8 @@ import json
 from collections.abc import Collection, Sequence
 from typing import Any, Final, NamedTuple
 
-from logctl.services.registry.errors import Code, RegistryError
-from logctl.services.registry.records import (
+from logctl.services.registry.model.errors import Code, RegistryError
+from logctl.services.registry.model.records import (
     HIGHEST_ID,
     MAX_NUMBER,
     ORIGIN,
@@ -23,7 +23,7 @@ from logctl.services.registry.records import (
     encode_value,
     sorted_json,
 )
-from logctl.services.registry.state import LATEST, RegistryState
+from logctl.services.registry.model.state import LATEST, RegistryState
 
 MODES: Final = ("READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT")
 MAX_RECORD_BYTES: Final = 1_000_000

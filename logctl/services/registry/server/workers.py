@@ -18,7 +18,7 @@ from contextlib import suppress
 from queue import LifoQueue
 from typing import Any, Final, Protocol, TypeVar
 
-from logctl.services.registry.errors import Code, RegistryError
+from logctl.services.registry.model.errors import Code, RegistryError
 
 JOB_TIMEOUT_S: Final = 30.0
 _RECURSION_LIMIT: Final = 3000

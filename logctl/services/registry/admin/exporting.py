@@ -4,12 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 
-from logctl.admin.schemas.client import RegisteredVersion, SchemaRegistryClient
-from logctl.admin.schemas.export_folder import ExportedSubject, RegistryExport
-from logctl.admin.schemas.settings import COMPATIBILITY, MODE
-from logctl.admin.schemas.subjects import DELETED, ReportProgress, VersionKey, matcher, prefetched, version_states
 from logctl.admin.wording import listed
 from logctl.common.errors import OperationFailed
+from logctl.services.registry.admin.client import RegisteredVersion, SchemaRegistryClient
+from logctl.services.registry.admin.export_folder import ExportedSubject, RegistryExport
+from logctl.services.registry.admin.settings import COMPATIBILITY, MODE
+from logctl.services.registry.admin.subjects import (
+    DELETED,
+    ReportProgress,
+    VersionKey,
+    matcher,
+    prefetched,
+    version_states,
+)
 
 
 def read_registry(

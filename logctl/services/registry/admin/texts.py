@@ -7,8 +7,8 @@ from difflib import unified_diff
 from typing import Any, Final
 
 from logctl.admin.listings.text import neutral_json
-from logctl.admin.schemas.client import SchemaSource
 from logctl.common.files import exact_json
+from logctl.services.registry.admin.client import SchemaSource
 
 _WIDTH: Final = 100
 

@@ -11,9 +11,9 @@ from typing import Any, Final, NamedTuple
 from logctl.schemas.compatibility import incompatibilities
 from logctl.schemas.formats import InvalidSchema, MissingLibrary, Schema, parse
 from logctl.schemas.schema import MAX_REFERENCES
-from logctl.services.registry.errors import Code, RegistryError
-from logctl.services.registry.records import Content, Reference
-from logctl.services.registry.state import RegistryState
+from logctl.services.registry.model.errors import Code, RegistryError
+from logctl.services.registry.model.records import Content, Reference
+from logctl.services.registry.model.state import RegistryState
 
 MAX_REFERENCE_DEPTH: Final = 100
 _MAX_MESSAGES: Final = 100

@@ -9,10 +9,10 @@ from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State
-from logctl.admin.schemas.client import PathNotServed, RegisteredVersion, SchemaRegistryClient, registry_of
 from logctl.admin.wording import listed
 from logctl.client.names import is_pattern, near_names
 from logctl.common.errors import AccessDenied, OperationFailed
+from logctl.services.registry.admin.client import PathNotServed, RegisteredVersion, SchemaRegistryClient, registry_of
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

@@ -11,10 +11,10 @@ from aiohttp import web
 
 from logctl.schemas.compatibility import LEVELS
 from logctl.schemas.schema import MAX_TEXT_BYTES
-from logctl.services.registry.decisions import MODES, UNSUPPORTED_CONFIG, Registration
-from logctl.services.registry.errors import Code, RegistryError
-from logctl.services.registry.records import MAX_NUMBER, Content, decode_references, is_number, sorted_json
-from logctl.services.registry.state import LATEST
+from logctl.services.registry.model.decisions import MODES, UNSUPPORTED_CONFIG, Registration
+from logctl.services.registry.model.errors import Code, RegistryError
+from logctl.services.registry.model.records import MAX_NUMBER, Content, decode_references, is_number, sorted_json
+from logctl.services.registry.model.state import LATEST
 
 MAX_BODY_BYTES: Final = 4 * 1024 * 1024
 MAX_SUBJECT_LENGTH: Final = 1000

@@ -7,14 +7,15 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
-from logctl.services.registry import checks, decisions
-from logctl.services.registry.checks import Resolver, TextDigests, UnparsedSchema
-from logctl.services.registry.decisions import Registration, WriteDecision
-from logctl.services.registry.errors import Code, RegistryError
-from logctl.services.registry.records import Content, Reference, Version
-from logctl.services.registry.state import RegistryState
-from logctl.services.registry.store import RegistryStore
-from logctl.services.registry.workers import Workers
+from logctl.services.registry.model import decisions
+from logctl.services.registry.model.decisions import Registration, WriteDecision
+from logctl.services.registry.model.errors import Code, RegistryError
+from logctl.services.registry.model.records import Content, Reference, Version
+from logctl.services.registry.model.state import RegistryState
+from logctl.services.registry.server import checks
+from logctl.services.registry.server.checks import Resolver, TextDigests, UnparsedSchema
+from logctl.services.registry.server.store import RegistryStore
+from logctl.services.registry.server.workers import Workers
 
 _FORMS_PER_JOB: Final = 20
 _MAX_SERIALIZED: Final = 1000

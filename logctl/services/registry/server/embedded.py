@@ -9,11 +9,11 @@ from concurrent.futures import Future
 from aiohttp import web
 
 from logctl.common.errors import OperationFailed
-from logctl.services.registry.api import application
-from logctl.services.registry.registry import Registry
-from logctl.services.registry.state import RegistryState
-from logctl.services.registry.store import MemoryStore
-from logctl.services.registry.workers import WorkerThreads
+from logctl.services.registry.model.state import RegistryState
+from logctl.services.registry.server.api import application
+from logctl.services.registry.server.registry import Registry
+from logctl.services.registry.server.store import MemoryStore
+from logctl.services.registry.server.workers import WorkerThreads
 
 
 class RegistryThread:

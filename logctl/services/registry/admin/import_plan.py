@@ -14,7 +14,10 @@ from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, Wants
 from logctl.admin.listings.cells import counted
-from logctl.admin.schemas.client import (
+from logctl.admin.wording import listed
+from logctl.common.errors import OperationFailed
+from logctl.schemas.formats import InvalidSchema, MissingLibrary
+from logctl.services.registry.admin.client import (
     READ_ONLY_MODES,
     RegisteredVersion,
     SchemaRegistryClient,
@@ -22,9 +25,15 @@ from logctl.admin.schemas.client import (
     context_of,
     registry_of,
 )
-from logctl.admin.schemas.export_folder import ExportedSubject, OwnSettings, RegistryExport, export_path, read_export
-from logctl.admin.schemas.parsing import MissingReference, SchemaLoader
-from logctl.admin.schemas.settings import (
+from logctl.services.registry.admin.export_folder import (
+    ExportedSubject,
+    OwnSettings,
+    RegistryExport,
+    export_path,
+    read_export,
+)
+from logctl.services.registry.admin.parsing import MissingReference, SchemaLoader
+from logctl.services.registry.admin.settings import (
     COMPATIBILITY,
     GLOBAL,
     MODE,
@@ -33,10 +42,7 @@ from logctl.admin.schemas.settings import (
     refuse_mode,
     setting_step,
 )
-from logctl.admin.schemas.subjects import DELETED, VersionKey, observed, renewing_progress, version_states
-from logctl.admin.wording import listed
-from logctl.common.errors import OperationFailed
-from logctl.schemas.formats import InvalidSchema, MissingLibrary
+from logctl.services.registry.admin.subjects import DELETED, VersionKey, observed, renewing_progress, version_states
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

@@ -9,7 +9,12 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 from logctl.admin.changes.executor import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, Wants
-from logctl.admin.schemas.client import (
+from logctl.admin.wording import listed
+from logctl.client.deadline import Backoff, Deadline
+from logctl.client.routing import Cluster
+from logctl.common.errors import DeadlineExceeded, OperationFailed, StalePlan
+from logctl.common.files.text import source_name
+from logctl.services.registry.admin.client import (
     IMPORT,
     READ_ONLY_MODES,
     SchemaReference,
@@ -18,16 +23,18 @@ from logctl.admin.schemas.client import (
     check_subject,
     registry_of,
 )
-from logctl.admin.schemas.schema_files import read_schema
-from logctl.admin.schemas.settings import COMPATIBILITY, GLOBAL, MODE, own_settings, refuse_mode, settings_resource
-from logctl.admin.schemas.subjects import LIVE, SUBJECT, observe_each, observed, subject_state
-from logctl.admin.schemas.texts import diff_lines
-from logctl.admin.schemas.verdict import judge, with_numbered_references
-from logctl.admin.wording import listed
-from logctl.client.deadline import Backoff, Deadline
-from logctl.client.routing import Cluster
-from logctl.common.errors import DeadlineExceeded, OperationFailed, StalePlan
-from logctl.common.files.text import source_name
+from logctl.services.registry.admin.schema_files import read_schema
+from logctl.services.registry.admin.settings import (
+    COMPATIBILITY,
+    GLOBAL,
+    MODE,
+    own_settings,
+    refuse_mode,
+    settings_resource,
+)
+from logctl.services.registry.admin.subjects import LIVE, SUBJECT, observe_each, observed, subject_state
+from logctl.services.registry.admin.texts import diff_lines
+from logctl.services.registry.admin.verdict import judge, with_numbered_references
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

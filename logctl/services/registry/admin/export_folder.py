@@ -16,13 +16,13 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 from urllib.parse import quote
 
-from logctl.admin.schemas.client import RegisteredVersion, SchemaSource, check_subject
-from logctl.admin.schemas.schema_files import EXTENSIONS
-from logctl.admin.schemas.settings import COMPATIBILITY, MODE, MODES
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files import json_text
 from logctl.common.files.text import read_text, reason
 from logctl.schemas.compatibility import LEVELS
+from logctl.services.registry.admin.client import RegisteredVersion, SchemaSource, check_subject
+from logctl.services.registry.admin.schema_files import EXTENSIONS
+from logctl.services.registry.admin.settings import COMPATIBILITY, MODE, MODES
 
 MANIFEST: Final = "registry.json"
 _FORMAT_FIELD: Final = "logctl_schema_export"

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from logctl.admin.schemas.client import SchemaReference, SchemaRegistryClient, SchemaSource
 from logctl.common.errors import OperationFailed
 from logctl.schemas.formats import InvalidSchema, Schema, parse
 from logctl.schemas.schema import MAX_REFERENCES
+from logctl.services.registry.admin.client import SchemaReference, SchemaRegistryClient, SchemaSource
 
 
 class MissingReference(OperationFailed):

@@ -15,14 +15,14 @@ from aiohttp.typedefs import Middleware
 
 from logctl.common.errors import AccessDenied
 from logctl.security.secrets import Secret
-from logctl.services.registry.api import application
-from logctl.services.registry.decisions import WriteDecision
-from logctl.services.registry.errors import RegistryError
-from logctl.services.registry.forwarding import Forwarder
-from logctl.services.registry.logins import require_login
-from logctl.services.registry.registry import Registry
-from logctl.services.registry.topic_store import StoreSettings, TopicStore
-from logctl.services.registry.workers import WorkerProcesses
+from logctl.services.registry.model.decisions import WriteDecision
+from logctl.services.registry.model.errors import RegistryError
+from logctl.services.registry.server.api import application
+from logctl.services.registry.server.forwarding import Forwarder
+from logctl.services.registry.server.logins import require_login
+from logctl.services.registry.server.registry import Registry
+from logctl.services.registry.server.topic_store import StoreSettings, TopicStore
+from logctl.services.registry.server.workers import WorkerProcesses
 from logctl.services.runtime.listening import listening_socket, local_url
 from logctl.services.runtime.process import Service
 
@@ -91,7 +91,7 @@ def _middlewares(service: Service, store: TopicStore, passwords: Mapping[str, Se
     """Counting comes first, so that refused logins are counted."""
     middlewares = [require_login(passwords)] if passwords else []
     if service.has_metrics:
-        from logctl.services.registry.metrics import RegistryMetrics
+        from logctl.services.registry.server.metrics import RegistryMetrics
 
         service.metrics = metrics = RegistryMetrics(store, service.new_client)
         middlewares.insert(0, metrics.middleware())

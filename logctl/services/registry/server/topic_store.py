@@ -39,11 +39,11 @@ from logctl.client.topic_table import (
 )
 from logctl.client.transaction_errors import CommitUnknown, ProducerFenced, TransactionAbortable
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable
-from logctl.services.registry import decisions
-from logctl.services.registry.errors import Code, RegistryError, Retriable
-from logctl.services.registry.records import BARRIER, Entry, UnusableRecord
-from logctl.services.registry.state import DEFAULT_LEVEL, RegistryState
-from logctl.services.registry.topic_problems import EXPORT_HINT, check_content, missing_right, with_hint
+from logctl.services.registry.model import decisions
+from logctl.services.registry.model.errors import Code, RegistryError, Retriable
+from logctl.services.registry.model.records import BARRIER, Entry, UnusableRecord
+from logctl.services.registry.model.state import DEFAULT_LEVEL, RegistryState
+from logctl.services.registry.server.topic_problems import EXPORT_HINT, check_content, missing_right, with_hint
 from logctl.wire import errors
 from logctl.wire.records import Record
 

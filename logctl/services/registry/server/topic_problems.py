@@ -7,7 +7,7 @@ from typing import Final
 from logctl.client.topic_table import UnsuitableTopic
 from logctl.client.transaction_errors import TransactionAbortable
 from logctl.common.errors import AccessDenied, LogctlError
-from logctl.services.registry.state import RegistryState
+from logctl.services.registry.model.state import RegistryState
 
 EXPORT_HINT: Final = (
     "the registry's memory may be the last copy of the schemas: run `logctl schema export DIR` before the registry "

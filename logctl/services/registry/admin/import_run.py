@@ -15,16 +15,28 @@ from typing import Any, Final
 from logctl.admin.changes.executor import Event, ExplainedOutcomes, Outcomes, Progressed
 from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Resource
 from logctl.admin.listings.cells import counted
-from logctl.admin.schemas.client import IMPORT, RegisteredVersion, RegistryRefusal, SchemaRegistryClient, registry_of
-from logctl.admin.schemas.delete import unchanged_versions
-from logctl.admin.schemas.export_folder import ExportedSubject, read_export
-from logctl.admin.schemas.import_plan import IMPORT_KIND, ExportComparison, SubjectGap, import_order, refuse_conflicts
-from logctl.admin.schemas.register import until_visible
-from logctl.admin.schemas.settings import COMPATIBILITY, MODE, import_mode, own_settings
-from logctl.admin.schemas.subjects import DELETED, LIVE, SUBJECT, VersionKey, version_states
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, PartialFailure, StalePlan
+from logctl.services.registry.admin.client import (
+    IMPORT,
+    RegisteredVersion,
+    RegistryRefusal,
+    SchemaRegistryClient,
+    registry_of,
+)
+from logctl.services.registry.admin.delete import unchanged_versions
+from logctl.services.registry.admin.export_folder import ExportedSubject, read_export
+from logctl.services.registry.admin.import_plan import (
+    IMPORT_KIND,
+    ExportComparison,
+    SubjectGap,
+    import_order,
+    refuse_conflicts,
+)
+from logctl.services.registry.admin.register import until_visible
+from logctl.services.registry.admin.settings import COMPATIBILITY, MODE, import_mode, own_settings
+from logctl.services.registry.admin.subjects import DELETED, LIVE, SUBJECT, VersionKey, version_states
 
 _Work = Generator[Event, None, Outcomes]
 

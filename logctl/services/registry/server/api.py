@@ -13,12 +13,13 @@ from aiohttp import web
 from logctl import __version__
 from logctl.common.errors import LogctlError
 from logctl.schemas.formats import PROTOBUF, SCHEMA_TYPES
-from logctl.services.registry import arguments, decisions
-from logctl.services.registry.arguments import flag, id_of, optional_subject, page, subject_of, version_of
-from logctl.services.registry.errors import Code, RegistryError
-from logctl.services.registry.records import Content, Version, encode_json
-from logctl.services.registry.registry import Registry
-from logctl.services.registry.state import LATEST
+from logctl.services.registry.model import decisions
+from logctl.services.registry.model.errors import Code, RegistryError
+from logctl.services.registry.model.records import Content, Version, encode_json
+from logctl.services.registry.model.state import LATEST
+from logctl.services.registry.server import arguments
+from logctl.services.registry.server.arguments import flag, id_of, optional_subject, page, subject_of, version_of
+from logctl.services.registry.server.registry import Registry
 
 MEDIA_TYPE: Final = "application/vnd.schemaregistry.v1+json"
 STATUS_PATH: Final = "/v1/logctl/status"

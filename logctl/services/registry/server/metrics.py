@@ -17,7 +17,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.client.topic_table import table_end
 from logctl.common.metrics.exposition import Buckets, Family
-from logctl.services.registry.topic_store import TopicStore
+from logctl.services.registry.server.topic_store import TopicStore
 from logctl.services.runtime.monitoring import ServiceMetrics
 
 _METHODS: Final = ("GET", "POST", "PUT", "DELETE")

@@ -11,7 +11,7 @@ from aiohttp import web
 from aiohttp.typedefs import Middleware
 
 from logctl.security.secrets import Secret
-from logctl.services.registry.api import error_response
+from logctl.services.registry.server.api import error_response
 
 
 def require_login(passwords: Mapping[str, Secret]) -> Middleware:

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Protocol
 
-from logctl.services.registry.records import Entry
-from logctl.services.registry.state import RegistryState
+from logctl.services.registry.model.records import Entry
+from logctl.services.registry.model.state import RegistryState
 
 
 class RegistryStore(Protocol):

@@ -10,7 +10,11 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.executor import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, Wants
-from logctl.admin.schemas.client import (
+from logctl.admin.wording import listed
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.common.errors import OperationFailed, StalePlan, UsageError
+from logctl.services.registry.admin.client import (
     IMPORT,
     READ_ONLY_MODES,
     PathNotServed,
@@ -19,8 +23,8 @@ from logctl.admin.schemas.client import (
     check_subject,
     registry_of,
 )
-from logctl.admin.schemas.register import until_visible, verified
-from logctl.admin.schemas.settings import (
+from logctl.services.registry.admin.register import until_visible, verified
+from logctl.services.registry.admin.settings import (
     COMPATIBILITY,
     GLOBAL,
     MODE,
@@ -31,7 +35,7 @@ from logctl.admin.schemas.settings import (
     refuse_mode,
     settings_resource,
 )
-from logctl.admin.schemas.subjects import (
+from logctl.services.registry.admin.subjects import (
     DELETED,
     LIVE,
     SUBJECT,
@@ -40,10 +44,6 @@ from logctl.admin.schemas.subjects import (
     version_states,
     versions_by_subject,
 )
-from logctl.admin.wording import listed
-from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster
-from logctl.common.errors import OperationFailed, StalePlan, UsageError
 
 
 class DeleteSchemas(NamedTuple):

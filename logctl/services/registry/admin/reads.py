@@ -8,12 +8,16 @@ from typing import TYPE_CHECKING
 
 from logctl.admin.listings.cells import counted
 from logctl.admin.listings.listing import View
-from logctl.admin.schemas import listing
-from logctl.admin.schemas.client import RegisteredVersion, SchemaRegistryClient, SchemaSource, registry_of
-from logctl.admin.schemas.parsing import SchemaLoader
-from logctl.admin.schemas.schema_files import format_of, parse_references, parse_version, read_schema
-from logctl.admin.schemas.settings import COMPATIBILITY, MODE, effective_mode, own_settings
-from logctl.admin.schemas.subjects import (
+from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.files.text import source_name
+from logctl.schemas.compatibility import Incompatibility
+from logctl.schemas.formats import InvalidSchema, MissingLibrary
+from logctl.services.registry.admin import listing
+from logctl.services.registry.admin.client import RegisteredVersion, SchemaRegistryClient, SchemaSource, registry_of
+from logctl.services.registry.admin.parsing import SchemaLoader
+from logctl.services.registry.admin.schema_files import format_of, parse_references, parse_version, read_schema
+from logctl.services.registry.admin.settings import COMPATIBILITY, MODE, effective_mode, own_settings
+from logctl.services.registry.admin.subjects import (
     DELETED,
     existing_version,
     matcher,
@@ -22,12 +26,8 @@ from logctl.admin.schemas.subjects import (
     version_states,
     versions_by_subject,
 )
-from logctl.admin.schemas.texts import diff_lines, schema_lines
-from logctl.admin.schemas.verdict import judge, judge_files, with_numbered_references
-from logctl.common.errors import OperationFailed, UsageError
-from logctl.common.files.text import source_name
-from logctl.schemas.compatibility import Incompatibility
-from logctl.schemas.formats import InvalidSchema, MissingLibrary
+from logctl.services.registry.admin.texts import diff_lines, schema_lines
+from logctl.services.registry.admin.verdict import judge, judge_files, with_numbered_references
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -231,8 +231,8 @@ def _settings_item(
 
 
 def export_view(session: Session, directory: str, patterns: Sequence[str]) -> View:
-    from logctl.admin.schemas.export_folder import earlier_files, export_path, write_export
-    from logctl.admin.schemas.exporting import read_registry
+    from logctl.services.registry.admin.export_folder import earlier_files, export_path, write_export
+    from logctl.services.registry.admin.exporting import read_registry
 
     folder = export_path(directory)
     earlier_files(folder)  # refuse a wrong folder before the long read

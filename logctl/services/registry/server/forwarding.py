@@ -14,9 +14,9 @@ from yarl import URL
 
 from logctl.client.deadline import Deadline
 from logctl.common.errors import LogctlError, OperationFailed
-from logctl.services.registry.api import FORWARDED_BY, MEDIA_TYPE, Handler, error_response
-from logctl.services.registry.errors import Code, RegistryError, Retriable
-from logctl.services.registry.topic_store import TopicStore
+from logctl.services.registry.model.errors import Code, RegistryError, Retriable
+from logctl.services.registry.server.api import FORWARDED_BY, MEDIA_TYPE, Handler, error_response
+from logctl.services.registry.server.topic_store import TopicStore
 
 WRITE_TIMEOUT_S: Final = 30.0
 """How long a write waits for a writer and for the cluster."""

@@ -9,13 +9,13 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from logctl.admin.schemas.client import RegisteredVersion, RegistryRefusal, SchemaRegistryClient, SchemaSource
-from logctl.admin.schemas.parsing import SchemaLoader, missing_reference
-from logctl.admin.schemas.schema_files import format_of, read_schema
 from logctl.common.errors import LogctlError, UsageError
 from logctl.common.files.text import source_name
 from logctl.schemas.compatibility import Incompatibility, incompatibilities
 from logctl.schemas.formats import InvalidSchema, MissingLibrary, Schema, parse
+from logctl.services.registry.admin.client import RegisteredVersion, RegistryRefusal, SchemaRegistryClient, SchemaSource
+from logctl.services.registry.admin.parsing import SchemaLoader, missing_reference
+from logctl.services.registry.admin.schema_files import format_of, read_schema
 
 
 class SchemaVerdict(NamedTuple):
