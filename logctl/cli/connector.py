@@ -25,8 +25,8 @@ def register(app: typer.Typer) -> None:
 def set_on_command_line(arguments: dict[str, Any]) -> Unresolved:
     """Unlike a form of the dashboard, a command line must not hold a secret."""
     from logctl.admin.changes.registry import find
-    from logctl.admin.connectors.requests import PatchSettings
-    from logctl.admin.connectors.secret_settings import CommandLineValue
+    from logctl.services.connect.admin.requests import PatchSettings
+    from logctl.services.connect.admin.secret_settings import CommandLineValue
 
     patch = find("connector", "set").operation(arguments)
     assert isinstance(patch, PatchSettings)
@@ -67,9 +67,9 @@ def restart_flags(
     if not arguments["failed"]:
         raise UsageError("--watch requires --failed", "add --failed")
     from logctl.admin.changes.registry import find
-    from logctl.admin.connectors.requests import Selected
-    from logctl.admin.connectors.supervision import Supervision
     from logctl.common.durations import parse_duration_s
+    from logctl.services.connect.admin.requests import Selected
+    from logctl.services.connect.admin.supervision import Supervision
 
     selected = find("connector", "restart").operation(arguments)
     assert isinstance(selected, Selected)
@@ -91,9 +91,9 @@ def export_command(
     Example:
       logctl connector export orders-sink > orders-sink.yaml
     """
-    from logctl.admin.connectors.reads import exported
-    from logctl.admin.connectors.rest import ConnectApi
-    from logctl.admin.connectors.status import select_connectors
+    from logctl.services.connect.admin.reads import exported
+    from logctl.services.connect.admin.rest import ConnectApi
+    from logctl.services.connect.admin.status import select_connectors
 
     found = select_connectors(ConnectApi(session.cluster, session.deadline), connectors or ())
     write_document({"connectors": [exported(connector) for connector in found]}, form)

@@ -15,7 +15,7 @@ from logctl.admin.configs.input import refer_secrets
 from logctl.admin.playbooks.parameters import TYPES
 from logctl.admin.state.files import KINDS, load_state
 from logctl.common.errors import UsageError
-from logctl.services.connect.setting_sources import read_settings
+from logctl.services.connect.server.setting_sources import read_settings
 from logctl.tui.forms.generic_form import GenericForm
 from logctl.tui.forms.tasks import ChangeTask
 

@@ -24,7 +24,7 @@ from support.scripted import ScriptedCluster
 from logctl.cli.main import main
 from logctl.cli.shell.exits import Exit
 from logctl.local.jvm.flink_jars import FLINK_VERSION
-from logctl.services.connect import KAFKA_VERSION
+from logctl.services.connect.server import KAFKA_VERSION
 from logctl.wire import errors
 from logctl.wire.api import API, BY_NAME
 from logctl.wire.messages.sasl_authenticate import SaslAuthenticateResponse

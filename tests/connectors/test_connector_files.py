@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from logctl.admin.connectors.definitions import read_definitions
-from logctl.admin.connectors.operations import ApplyConnectors
 from logctl.common.errors import UsageError
+from logctl.services.connect.admin.definitions import read_definitions
+from logctl.services.connect.admin.operations import ApplyConnectors
 
 CONFIG = {"connector.class": "Sink", "tasks.max": "2", "note": "né", "enabled": "no"}
 FORMS = {

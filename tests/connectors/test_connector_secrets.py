@@ -6,9 +6,9 @@ import pytest
 
 from logctl.admin.changes.registry import find
 from logctl.admin.changes.state_check import agrees
-from logctl.admin.connectors.masked_texts import masked_text
-from logctl.admin.connectors.masking import DEFAULT_RULES, MaskingRules, masked_value, secrets_in
-from logctl.admin.connectors.plugins import rules_from
+from logctl.services.connect.admin.plugins import rules_from
+from logctl.services.connect.model.masked_texts import masked_text
+from logctl.services.connect.model.masking import DEFAULT_RULES, MaskingRules, masked_value, secrets_in
 from logctl.tui.forms.fields import mask_secrets
 from logctl.tui.forms.generic_form import GenericForm
 from logctl.tui.forms.tasks import ChangeTask

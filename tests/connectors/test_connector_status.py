@@ -6,13 +6,13 @@ import pytest
 from support.command_runner import run_command
 from support.scripted_http import scripted_http
 
-from logctl.admin.connectors.actions import ACTIONS
-from logctl.admin.connectors.settling import Expectation, Settling
-from logctl.admin.connectors.status import Connector, Instance, root_cause
-from logctl.admin.connectors.supervision import RestartSchedule
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.client.deadline import Deadline
 from logctl.common.errors import DeadlineExceeded, OperationFailed
+from logctl.services.connect.admin.actions import ACTIONS
+from logctl.services.connect.admin.settling import Expectation, Settling
+from logctl.services.connect.admin.status import Connector, Instance, root_cause
+from logctl.services.connect.admin.supervision import RestartSchedule
 
 
 @pytest.mark.parametrize(

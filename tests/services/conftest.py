@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from support.services import kill_everything
 
-from logctl.services.connect import KAFKA_VERSION
+from logctl.services.connect.server import KAFKA_VERSION
 
 _JAVA = """\
 #!/bin/sh

@@ -15,8 +15,8 @@ from support.connect_plugins import worker_environment
 
 from logctl.common.errors import UsageError
 from logctl.local import services
-from logctl.services.connect.archives import unpack
-from logctl.services.connect.worker import PLUGINS_FILE
+from logctl.services.connect.server.archives import unpack
+from logctl.services.connect.server.worker import PLUGINS_FILE
 
 
 def zipped(files: Mapping[str, bytes]) -> bytes:

@@ -11,8 +11,8 @@ from logctl.admin.contexts.java_properties import java_properties
 from logctl.admin.contexts.target import ClusterTarget, approach, refuse_to_ask
 from logctl.common.errors import UsageError
 from logctl.security.sasl import jaas
-from logctl.services.connect.plugins import InstalledPlugin, PluginSource
-from logctl.services.connect.settings import check_listeners, with_listener, worker_identity, worker_properties
+from logctl.services.connect.server.plugins import InstalledPlugin, PluginSource
+from logctl.services.connect.server.settings import check_listeners, with_listener, worker_identity, worker_properties
 
 OPEN = {"listeners": "https://:8443"}
 BASIC_AUTH = "org.apache.kafka.connect.rest.basic.auth.extension.BasicAuthSecurityRestExtension"

@@ -9,7 +9,7 @@ from support.command_runner import run_command
 from support.scrape import Scrape
 
 from logctl.common.metrics.exposition import render
-from logctl.services.connect.metrics import ConnectMetrics
+from logctl.services.connect.server.metrics import ConnectMetrics
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause
 from logctl.services.mirror.server.copier_types import CopiedProgress
 from logctl.services.mirror.server.metrics import lag_families

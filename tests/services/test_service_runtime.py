@@ -39,7 +39,7 @@ from logctl.common.detached import Announcer, Detached
 from logctl.common.errors import DeadlineExceeded, UsageError
 from logctl.common.extras import require_packages
 from logctl.local import services
-from logctl.services.connect.topic_watch import TopicWatch
+from logctl.services.connect.server.topic_watch import TopicWatch
 from logctl.services.runtime.log_file import ServiceLogFile
 
 pytestmark = [pytest.mark.integration, pytest.mark.usefixtures("folder", "scripted_java")]

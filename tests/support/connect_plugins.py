@@ -13,8 +13,8 @@ import pytest
 
 from logctl.common import folders
 from logctl.local.jvm import kafka_jars
-from logctl.services.connect import KAFKA_VERSION
-from logctl.services.connect.plugins import install_plugin, is_installed, plugin_source
+from logctl.services.connect.server import KAFKA_VERSION
+from logctl.services.connect.server.plugins import install_plugin, is_installed, plugin_source
 
 _HOME: Final = folders.data_home().with_name("logctl-tests")
 _QUICK_JVM: Final = "-XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-UsePerfData"

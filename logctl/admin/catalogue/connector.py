@@ -10,7 +10,9 @@ from logctl.admin.catalogue.read_registry import Repeat, RowsFact, read
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
-from logctl.admin.connectors.listing import (
+from logctl.admin.listings.listing import View
+from logctl.common.errors import UsageError
+from logctl.services.connect.admin.listing import (
     CLUSTER,
     DESCRIBED,
     LISTED,
@@ -22,13 +24,11 @@ from logctl.admin.connectors.listing import (
     connector_facts,
     offset_item,
 )
-from logctl.admin.listings.listing import View
-from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
-    from logctl.admin.connectors.rest import ConnectApi
     from logctl.admin.contexts.session import Session
+    from logctl.services.connect.admin.rest import ConnectApi
 
 Name = Annotated[str, Argument("The name of the connector.", "CONNECTOR")]
 Names = Annotated[tuple[str, ...], Argument("The names of the connectors.", "CONNECTOR")]
@@ -40,7 +40,7 @@ _EMPTY: Final[Mapping[str, str]] = MappingProxyType({})
 
 
 def _api(session: Session) -> ConnectApi:
-    from logctl.admin.connectors.rest import ConnectApi
+    from logctl.services.connect.admin.rest import ConnectApi
 
     return ConnectApi(session.cluster, session.deadline)
 
@@ -64,8 +64,8 @@ def list_(
 
     A running connector is shown as degraded when some of its tasks have failed, and as failed when none is running.
     """
-    from logctl.admin.connectors.reads import listed_items
-    from logctl.admin.connectors.status import select_connectors
+    from logctl.services.connect.admin.reads import listed_items
+    from logctl.services.connect.admin.status import select_connectors
 
     api = _api(session)
     found = [connector for connector in select_connectors(api, connectors) if connector.failures or not failed]
@@ -82,8 +82,8 @@ def describe(
     task_settings: Annotated[bool, Argument("Also show the settings that the connector gave each task.")] = False,
 ) -> View:
     """Show connectors with their tasks, topics and settings. Secrets are masked."""
-    from logctl.admin.connectors.reads import described_items
-    from logctl.admin.connectors.status import select_connectors
+    from logctl.services.connect.admin.reads import described_items
+    from logctl.services.connect.admin.status import select_connectors
 
     api = _api(session)
     items = described_items(api, select_connectors(api, connectors), traces=trace, task_settings=task_settings)
@@ -93,7 +93,7 @@ def describe(
 @read(OFFSETS, example="orders-source -o json", watch=Repeat())
 def offsets(session: Session, connector: Name) -> View:
     """List the committed offsets of a connector. `connector set-offsets --file` reads the JSON output."""
-    from logctl.admin.connectors.offsets import read_offsets
+    from logctl.services.connect.admin.offsets import read_offsets
 
     return OFFSETS.view([offset_item(*pair) for pair in read_offsets(_api(session), connector).items()])
 
@@ -105,7 +105,7 @@ def plugins(
     every: Annotated[bool, Argument("Also list converters, transformations and predicates.", option="--all")] = False,
 ) -> View:
     """List the connector plugins of a Connect worker."""
-    from logctl.admin.connectors.plugins import list_plugins
+    from logctl.services.connect.admin.plugins import list_plugins
 
     api = _api(session)
     found = sorted(list_plugins(api, connectors_only=not every), key=lambda entry: entry["class"])
@@ -123,7 +123,7 @@ def settings(
     ] = None,
 ) -> View:
     """List the settings that a plugin accepts, the required ones first."""
-    from logctl.admin.connectors.reads import plugin_settings
+    from logctl.services.connect.admin.reads import plugin_settings
 
     return PLUGIN_SETTINGS.view(plugin_settings(_api(session), plugin, search or ""))
 
@@ -131,7 +131,7 @@ def settings(
 @read(CLUSTER)
 def info(session: Session) -> View:
     """Show the version, health and workers of the Connect cluster."""
-    from logctl.admin.connectors.reads import cluster_item
+    from logctl.services.connect.admin.reads import cluster_item
 
     return CLUSTER.view([cluster_item(_api(session))])
 
@@ -142,7 +142,7 @@ def loggers(
     prefix: Annotated[str | None, Argument("List only loggers whose name begins with this prefix.", "LOGGER")] = None,
 ) -> View:
     """List the loggers of a Connect worker with their levels."""
-    from logctl.admin.connectors.loggers import read_loggers
+    from logctl.services.connect.admin.loggers import read_loggers
 
     api = _api(session)
     items = [
@@ -174,7 +174,7 @@ def apply(
     The worker validates all files before the first change, and --dry-run shows the differences. The command succeeds
     when the connectors and their tasks run. The value "(not shown)" keeps the connector's current secret.
     """
-    from logctl.admin.connectors.requests import ApplyConnectorFiles
+    from logctl.services.connect.admin.requests import ApplyConnectorFiles
 
     return ApplyConnectorFiles(files, name)
 
@@ -193,7 +193,7 @@ def set_(
 
     Other users can read a command line, so give a secret as env:NAME, file:PATH or prompt:.
     """
-    from logctl.admin.connectors.requests import PatchSettings
+    from logctl.services.connect.admin.requests import PatchSettings
 
     return PatchSettings(connector, dict(settings), unset, pattern)
 
@@ -206,8 +206,8 @@ def delete(
     if_exists: Annotated[bool, Argument("Do not fail if a connector does not exist.")] = False,
 ) -> Unresolved:
     """Delete connectors. Their offsets are kept, so a new connector of the same name continues from there."""
-    from logctl.admin.connectors.operations import DeleteConnectors
-    from logctl.admin.connectors.requests import Selected
+    from logctl.services.connect.admin.operations import DeleteConnectors
+    from logctl.services.connect.admin.requests import Selected
 
     return Selected(DeleteConnectors(connectors, if_exists), matching)
 
@@ -231,8 +231,8 @@ def stop(connectors: Names = (), *, matching: Matching = ()) -> Unresolved:
 
 
 def _set_state(names: tuple[str, ...], patterns: tuple[str, ...], state: str) -> Unresolved:
-    from logctl.admin.connectors.operations import SetConnectorState
-    from logctl.admin.connectors.requests import Selected
+    from logctl.services.connect.admin.operations import SetConnectorState
+    from logctl.services.connect.admin.requests import Selected
 
     return Selected(SetConnectorState(names, state), patterns)
 
@@ -250,8 +250,8 @@ def restart(
     no_tasks: Annotated[bool, Argument("Restart only the connector instance, not its tasks.")] = False,
 ) -> Unresolved:
     """Restart connectors with their tasks. A task that fails again at once makes the command fail with its cause."""
-    from logctl.admin.connectors.operations import RestartConnectors
-    from logctl.admin.connectors.requests import Selected
+    from logctl.services.connect.admin.operations import RestartConnectors
+    from logctl.services.connect.admin.requests import Selected
 
     for number in task:
         if not number.isdecimal():
@@ -287,7 +287,7 @@ def set_offsets(
     ] = None,
 ) -> Unresolved:
     """Set offsets of a stopped connector. A sink's partition is written TOPIC:NUMBER."""
-    from logctl.admin.connectors.requests import SetOffsets
+    from logctl.services.connect.admin.requests import SetOffsets
 
     return SetOffsets(connector, dict(offsets), partition, offset, file)
 
@@ -295,7 +295,7 @@ def set_offsets(
 @change(risk=Risk.DESTRUCTIVE, example={"connector": "orders-source"})
 def reset_offsets(connector: Name) -> Operation:
     """Remove all offsets of a stopped connector, so that it starts as a new connector does."""
-    from logctl.admin.connectors.offsets import ChangeOffsets
+    from logctl.services.connect.admin.offsets import ChangeOffsets
 
     return ChangeOffsets(connector)
 
@@ -310,6 +310,6 @@ def log_level(
     ] = False,
 ) -> Operation:
     """Set the level of a logger, and of the loggers below it, until the Connect workers restart."""
-    from logctl.admin.connectors.loggers import SetLogLevel
+    from logctl.services.connect.admin.loggers import SetLogLevel
 
     return SetLogLevel(logger, level.upper(), one_worker)

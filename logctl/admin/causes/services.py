@@ -32,8 +32,8 @@ from logctl.services.mirror.model.names import mirror_names
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC
 
 if TYPE_CHECKING:
-    from logctl.admin.connectors.status import Connector
     from logctl.local.services import LocalService
+    from logctl.services.connect.admin.status import Connector
 
 _SQL: Final = ServiceKind(SQL_CHECK, "SQL service", prefix="", example_url="")
 """The service has no address: it reports through a topic."""
@@ -187,8 +187,8 @@ def _local_fault(service: LocalService) -> tuple[str, str]:
 
 def _failed_connectors(cluster: Cluster, deadline: Deadline) -> list[Connector]:
     """Settings are read only of failed connectors, to mask their secrets in the stack traces."""
-    from logctl.admin.connectors.rest import ConnectApi
-    from logctl.admin.connectors.status import read_connectors
+    from logctl.services.connect.admin.rest import ConnectApi
+    from logctl.services.connect.admin.status import read_connectors
 
     api = ConnectApi(cluster, deadline)
     expanded = api.get("/connectors?expand=status", object)

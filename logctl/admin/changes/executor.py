@@ -228,7 +228,7 @@ MODULES: Final = {
     "compaction": "logctl.admin.topics.compaction",
     "tier": "logctl.admin.tier.settings",
     "machine": "logctl.admin.remote.machines",
-    "connector": "logctl.admin.connectors.actions",
+    "connector": "logctl.services.connect.admin.actions",
     "schema": "logctl.services.registry.admin.register",
     "schema-import": "logctl.services.registry.admin.import_run",
     "subject": "logctl.services.registry.admin.delete",

@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from logctl.admin.connectors.rest import ConnectApi
-from logctl.admin.connectors.status import connector_names, read_connectors, unknown_connector
 from logctl.admin.state.export import Exported, misnamed
 from logctl.admin.state.files import OwnerScope
 from logctl.admin.wording import listed
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.security.secrets import HIDDEN
+from logctl.services.connect.admin.rest import ConnectApi
+from logctl.services.connect.admin.status import connector_names, read_connectors, unknown_connector
 from logctl.services.registry.admin.client import LATEST, RegisteredVersion, SchemaReference, registry_of
 from logctl.services.registry.admin.subjects import unknown_subject
 

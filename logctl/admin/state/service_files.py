@@ -22,7 +22,7 @@ from logctl.admin.changes.documents import Value
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
-    from logctl.admin.connectors.definitions import ConnectorDefinition
+    from logctl.services.connect.admin.definitions import ConnectorDefinition
     from logctl.services.registry.admin.client import SchemaSource
 
 _SUBJECT_FIELDS: Final = ("subject", "file", "schema", "format", "references", "compatibility")
@@ -101,7 +101,7 @@ def _level(value: Value) -> str:
 
 
 def read_connector(value: Value) -> list[DeclaredConnector]:
-    from logctl.admin.connectors.definitions import definition_from
+    from logctl.services.connect.admin.definitions import definition_from
 
     value.fields(("name", "config", "state", "initial_state"), required=("name", "config"))
     definition = definition_from(value)

@@ -13,15 +13,15 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from logctl.admin.changes.operation import Operation, Plan, Risk
 from logctl.admin.changes.snapshot import Snapshot, Wants, observe
-from logctl.admin.connectors.operations import ApplyConnectors, DeleteConnectors
-from logctl.admin.connectors.requests import validated
-from logctl.admin.connectors.rest import ConnectApi
-from logctl.admin.connectors.secret_settings import with_secrets
-from logctl.admin.connectors.status import connector_names, read_connectors
 from logctl.admin.state.files import Declared
 from logctl.admin.state.plan import KindPlan, ServiceOperations, is_undeclared
 from logctl.admin.state.service_files import DeclaredConnector, DeclaredRegistry, DeclaredSubject
 from logctl.common.errors import UsageError
+from logctl.services.connect.admin.operations import ApplyConnectors, DeleteConnectors
+from logctl.services.connect.admin.requests import validated
+from logctl.services.connect.admin.rest import ConnectApi
+from logctl.services.connect.admin.secret_settings import with_secrets
+from logctl.services.connect.admin.status import connector_names, read_connectors
 from logctl.services.registry.admin.client import SchemaRegistryClient, registry_of
 from logctl.services.registry.admin.delete import DeleteSchemas
 from logctl.services.registry.admin.register import RegisterSchema

@@ -236,8 +236,8 @@ def _subjects(session: Any) -> list[str]:
 
 
 def _connectors(session: Any) -> list[str]:
-    from logctl.admin.connectors.rest import ConnectApi
-    from logctl.admin.connectors.status import connector_names
+    from logctl.services.connect.admin.rest import ConnectApi
+    from logctl.services.connect.admin.status import connector_names
 
     return connector_names(ConnectApi(session.cluster, session.deadline))
 
@@ -256,16 +256,16 @@ def _mirrors(session: Any) -> list[str]:
 
 
 def _plugins(session: Any) -> list[str]:
-    from logctl.admin.connectors.plugins import list_plugins
-    from logctl.admin.connectors.rest import ConnectApi
+    from logctl.services.connect.admin.plugins import list_plugins
+    from logctl.services.connect.admin.rest import ConnectApi
 
     plugins = list_plugins(ConnectApi(session.cluster, session.deadline))
     return sorted({plugin["class"].rpartition(".")[2] for plugin in plugins})
 
 
 def _loggers(session: Any) -> list[str]:
-    from logctl.admin.connectors.loggers import read_loggers
-    from logctl.admin.connectors.rest import ConnectApi
+    from logctl.services.connect.admin.loggers import read_loggers
+    from logctl.services.connect.admin.rest import ConnectApi
 
     return list(read_loggers(ConnectApi(session.cluster, session.deadline)))
 
@@ -377,7 +377,7 @@ def _services() -> list[str]:
 
 
 def _short_plugin_names() -> list[str]:
-    from logctl.services.connect.plugins import SHORT_NAMES
+    from logctl.services.connect.server.plugins import SHORT_NAMES
 
     return list(SHORT_NAMES)
 

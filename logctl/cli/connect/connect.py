@@ -13,7 +13,7 @@ from logctl.cli.connect.plugin import PluginFolder
 from logctl.cli.service.run_command import Insecure, ServiceCall, service_command
 from logctl.cli.shell.output import warn
 from logctl.common.errors import UsageError
-from logctl.services.connect import KAFKA_VERSION
+from logctl.services.connect.server import KAFKA_VERSION
 
 if TYPE_CHECKING:
     from logctl.services.runtime.process import ServiceMain
@@ -88,13 +88,13 @@ def run_command(
       logctl connect run --detach --port 8084
       logctl connect run -C prod -c group.id=billing --systemd-unit
     """
-    from logctl.admin.connectors.masked_texts import embedded_secrets
     from logctl.admin.contexts.java_properties import java_properties
     from logctl.cli.local.engine import jars_of
-    from logctl.services.connect.plugins import plugins_home
-    from logctl.services.connect.setting_sources import read_settings
-    from logctl.services.connect.settings import check_bootstrap, check_listeners, with_listener
-    from logctl.services.connect.worker import WorkerSetup, run_worker
+    from logctl.services.connect.model.masked_texts import embedded_secrets
+    from logctl.services.connect.server.plugins import plugins_home
+    from logctl.services.connect.server.setting_sources import read_settings
+    from logctl.services.connect.server.settings import check_bootstrap, check_listeners, with_listener
+    from logctl.services.connect.server.worker import WorkerSetup, run_worker
 
     _check_jvm_options(heap, log_level, kafka_version, kafka_home)
     given = with_listener(read_settings(config, settings or (), call.ask, warn, embedded_secrets), host, port)

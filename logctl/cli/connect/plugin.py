@@ -15,7 +15,7 @@ from logctl.cli.shell.output import Progress, note, warn
 from logctl.common.errors import OperationFailed, UsageError
 
 if TYPE_CHECKING:
-    from logctl.services.connect.plugins import InstalledPlugin, PluginSource
+    from logctl.services.connect.server.plugins import InstalledPlugin, PluginSource
 
 PluginFolder = Annotated[
     Path | None,
@@ -68,7 +68,7 @@ def install_command(
       logctl connect plugin install io.debezium:debezium-connector-mysql:3.6.0.Final:tar.gz:plugin
       logctl connect plugin install s3-sink-3.4.0.zip
     """
-    from logctl.services.connect.plugins import is_installed, plugin_source, plugins_home
+    from logctl.services.connect.server.plugins import is_installed, plugin_source, plugins_home
 
     home, wanted = plugins_home(plugins), [plugin_source(text, name, repository) for text in dict.fromkeys(sources)]
     if len({source.name for source in wanted}) < len(wanted):
@@ -91,7 +91,7 @@ def install_command(
 
 def _install(home: Path, source: PluginSource) -> None:
     from logctl.admin.listings.text import neutral
-    from logctl.services.connect.plugins import install_plugin
+    from logctl.services.connect.server.plugins import install_plugin
 
     progress = Progress()
     if not source.digest:
@@ -110,7 +110,7 @@ def _connectors(plugin: InstalledPlugin) -> list[str]:
 
 def _name_stale_workers(home: Path) -> None:
     from logctl.local.services import all_services, service_folder
-    from logctl.services.connect.worker import PLUGINS_FILE
+    from logctl.services.connect.server.worker import PLUGINS_FILE
 
     for service in all_services():
         with suppress(OSError):
@@ -152,7 +152,7 @@ def list_command(_: None, plugins: PluginFolder = None) -> View:
     Example:
       logctl connect plugin list
     """
-    from logctl.services.connect.plugins import installed_plugins, plugins_home
+    from logctl.services.connect.server.plugins import installed_plugins, plugins_home
 
     return LISTED.view([_item(plugin) for plugin in installed_plugins(plugins_home(plugins))])
 
@@ -179,7 +179,7 @@ def remove_command(
     Example:
       logctl connect plugin remove jdbc
     """
-    from logctl.services.connect.plugins import installed_plugins, plugins_home, remove_plugin
+    from logctl.services.connect.server.plugins import installed_plugins, plugins_home, remove_plugin
 
     home = plugins_home(plugins)
     installed = {plugin.source.name: plugin for plugin in installed_plugins(home)}

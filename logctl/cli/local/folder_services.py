@@ -118,7 +118,7 @@ def _prepare(wanted: Wanted) -> None:
         require_packages("the schema registry", PACKAGES)
     if "connect" in wanted:
         from logctl.cli.local.engine import jars_of
-        from logctl.services.connect import KAFKA_VERSION
+        from logctl.services.connect.server import KAFKA_VERSION
 
         jars_of(KAFKA_VERSION)
     if "sql" in wanted:

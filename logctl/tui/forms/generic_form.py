@@ -154,7 +154,7 @@ class GenericForm(FormModel):
         the '@' is typed."""
         if self._task.name != "connector set":
             return has_secret_name(name, value)
-        from logctl.admin.connectors.masking import is_harmless
+        from logctl.services.connect.model.masking import is_harmless
 
         return not is_harmless(name, value)
 

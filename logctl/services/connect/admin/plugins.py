@@ -7,11 +7,11 @@ from collections.abc import Mapping
 from typing import Any, Final
 from weakref import WeakKeyDictionary
 
-from logctl.admin.connectors.masked_texts import masked_text
-from logctl.admin.connectors.masking import MaskingRules, secrets_in
-from logctl.admin.connectors.rest import ConnectApi, NotFound, segment
 from logctl.client.names import near_names
 from logctl.common.errors import AccessDenied, OperationFailed
+from logctl.services.connect.admin.rest import ConnectApi, NotFound, segment
+from logctl.services.connect.model.masked_texts import masked_text
+from logctl.services.connect.model.masking import MaskingRules, secrets_in
 
 CLASS: Final = "connector.class"
 _NESTED_PLUGIN: Final = re.compile(r"((?:key|value|header)\.converter)|((?:transforms|predicates)\..+)\.type")

@@ -11,12 +11,12 @@ from collections.abc import Mapping
 from typing import Final
 
 from logctl.admin.changes.snapshot import Wants, observe
-from logctl.admin.connectors.rest import ConnectApi
-from logctl.admin.connectors.sink_lag import check_same_cluster
-from logctl.admin.connectors.status import Connector
 from logctl.client.deadline import Deadline
 from logctl.client.positions import ranges
 from logctl.common.errors import Cancelled, LogctlError, OperationFailed
+from logctl.services.connect.admin.rest import ConnectApi
+from logctl.services.connect.admin.sink_lag import check_same_cluster
+from logctl.services.connect.admin.status import Connector
 
 _TIMEOUT_S: Final = 5.0
 _OTHER_BROKERS: Final = "consumer.override.bootstrap.servers"

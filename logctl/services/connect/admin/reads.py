@@ -6,7 +6,8 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any
 
-from logctl.admin.connectors.listing import (
+from logctl.common.errors import AccessDenied, OperationFailed
+from logctl.services.connect.admin.listing import (
     ConnectCluster,
     ConnectorSetting,
     DescribedConnector,
@@ -14,13 +15,12 @@ from logctl.admin.connectors.listing import (
     PluginSetting,
     connector_item,
 )
-from logctl.admin.connectors.masked_texts import masked_text
-from logctl.admin.connectors.masking import masked_config
-from logctl.admin.connectors.plugins import definitions_of, unknown_plugin
-from logctl.admin.connectors.rest import ConnectApi, connector_path
-from logctl.admin.connectors.sink_lag import group_of, sink_lags
-from logctl.admin.connectors.status import RUNNING, Connector, read_connectors
-from logctl.common.errors import AccessDenied, OperationFailed
+from logctl.services.connect.admin.plugins import definitions_of, unknown_plugin
+from logctl.services.connect.admin.rest import ConnectApi, connector_path
+from logctl.services.connect.admin.sink_lag import group_of, sink_lags
+from logctl.services.connect.admin.status import RUNNING, Connector, read_connectors
+from logctl.services.connect.model.masked_texts import masked_text
+from logctl.services.connect.model.masking import masked_config
 
 
 def listed_items(api: ConnectApi, connectors: Sequence[Connector]) -> list[ListedConnector]:

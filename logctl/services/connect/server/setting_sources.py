@@ -9,7 +9,7 @@ from pathlib import Path
 from logctl.common.errors import UsageError
 from logctl.common.files.properties import read
 from logctl.security.secret_sources import WAYS, Ask, is_reference, others_may_enter, resolve_nonempty
-from logctl.services.connect.settings import is_secret_setting
+from logctl.services.connect.server.settings import is_secret_setting
 
 FindSecrets = Callable[[str], Collection[str]]
 """Returns the passwords inside a value, such as a URL."""

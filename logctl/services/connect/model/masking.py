@@ -13,8 +13,8 @@ from collections.abc import Iterable, Mapping
 from fnmatch import fnmatchcase
 from typing import Final, NamedTuple
 
-from logctl.admin.connectors.masked_texts import REFERENCE, embedded_secrets, parts_of
 from logctl.security.secrets import HIDDEN, Secret, looks_secret
+from logctl.services.connect.model.masked_texts import REFERENCE, embedded_secrets, parts_of
 
 _NEVER_SECRET: Final = ("name", "connector.class", "tasks.max", "topics", "topics.regex", "transforms", "predicates")
 _SECRET_NAME: Final = re.compile(

@@ -13,12 +13,12 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.documents import Value, documents_in
-from logctl.admin.connectors.plugins import CLASS
-from logctl.admin.connectors.status import TARGET_STATES
 from logctl.common.errors import UsageError
 from logctl.common.files import json_text
 from logctl.common.files.properties import parse_settings
 from logctl.common.files.text import decoded, read_bytes, source_name
+from logctl.services.connect.admin.plugins import CLASS
+from logctl.services.connect.admin.status import TARGET_STATES
 
 _DOCUMENT_SUFFIXES: Final = (".json", ".yaml", ".yml")
 _PROPERTY_LINE: Final = re.compile(r"^connector\.class[ \t]*=", re.MULTILINE)

@@ -9,14 +9,14 @@ import re
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final
 
-from logctl.admin.connectors.definitions import ConnectorDefinition
-from logctl.admin.connectors.masked_texts import REFERENCE, masked_text
-from logctl.admin.connectors.masking import MaskingRules, is_harmless
-from logctl.admin.connectors.plugins import masking_rules
-from logctl.admin.connectors.rest import ConnectApi
 from logctl.common.errors import UsageError
 from logctl.security.secret_sources import WAYS, is_reference, resolve_nonempty
 from logctl.security.secrets import HIDDEN, Secret
+from logctl.services.connect.admin.definitions import ConnectorDefinition
+from logctl.services.connect.admin.plugins import masking_rules
+from logctl.services.connect.admin.rest import ConnectApi
+from logctl.services.connect.model.masked_texts import REFERENCE, masked_text
+from logctl.services.connect.model.masking import MaskingRules, is_harmless
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

@@ -6,18 +6,23 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, NamedTuple
 
 from logctl.admin.changes.snapshot import observe
-from logctl.admin.connectors.actions import check_settings
-from logctl.admin.connectors.definitions import ConnectorDefinition, read_definitions
-from logctl.admin.connectors.masking import DEFAULT_RULES, revealed
-from logctl.admin.connectors.offsets import ChangeOffsets, check_offsets, parse_offsets
-from logctl.admin.connectors.operations import ApplyConnectors, DeleteConnectors, RestartConnectors, SetConnectorState
-from logctl.admin.connectors.plugins import CLASS, masking_rules
-from logctl.admin.connectors.rest import ConnectApi
-from logctl.admin.connectors.secret_settings import refuse_clear_secrets, settings_to_read, with_secrets
-from logctl.admin.connectors.status import connector_names, matches, read_connector, unknown_connector
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.security.secret_sources import resolve_nonempty
 from logctl.security.secrets import Secret
+from logctl.services.connect.admin.actions import check_settings
+from logctl.services.connect.admin.definitions import ConnectorDefinition, read_definitions
+from logctl.services.connect.admin.offsets import ChangeOffsets, check_offsets, parse_offsets
+from logctl.services.connect.admin.operations import (
+    ApplyConnectors,
+    DeleteConnectors,
+    RestartConnectors,
+    SetConnectorState,
+)
+from logctl.services.connect.admin.plugins import CLASS, masking_rules
+from logctl.services.connect.admin.rest import ConnectApi
+from logctl.services.connect.admin.secret_settings import refuse_clear_secrets, settings_to_read, with_secrets
+from logctl.services.connect.admin.status import connector_names, matches, read_connector, unknown_connector
+from logctl.services.connect.model.masking import DEFAULT_RULES, revealed
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

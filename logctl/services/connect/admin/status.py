@@ -7,12 +7,19 @@ from collections.abc import Iterable, Mapping, Sequence
 from fnmatch import fnmatchcase
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.connectors.masked_texts import masked_text
-from logctl.admin.connectors.masking import DEFAULT_RULES, MaskingRules, guarded, masked_config, revealed, secrets_in
-from logctl.admin.connectors.plugins import CLASS, masking_rules
-from logctl.admin.connectors.rest import ConnectApi, NotFound, connector_path, is_addressable
 from logctl.client.names import is_pattern, near_names
 from logctl.security.secrets import Secret
+from logctl.services.connect.admin.plugins import CLASS, masking_rules
+from logctl.services.connect.admin.rest import ConnectApi, NotFound, connector_path, is_addressable
+from logctl.services.connect.model.masked_texts import masked_text
+from logctl.services.connect.model.masking import (
+    DEFAULT_RULES,
+    MaskingRules,
+    guarded,
+    masked_config,
+    revealed,
+    secrets_in,
+)
 
 RUNNING: Final = "running"
 PAUSED: Final = "paused"

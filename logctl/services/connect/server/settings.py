@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 from logctl.common.errors import UsageError
 from logctl.local.services import DEFAULT_IDENTITIES
 from logctl.security.secrets import looks_secret
-from logctl.services.connect.plugins import InstalledPlugin
+from logctl.services.connect.server.plugins import InstalledPlugin
 from logctl.services.runtime.listening import check_exposure
 
 DEFAULT_GROUP: Final = DEFAULT_IDENTITIES["connect"]

@@ -22,15 +22,15 @@ from logctl.local.jvm.relay import OutputRelay
 from logctl.local.jvm.watchdog import start_watched
 from logctl.local.local_nodes import write_private
 from logctl.security.secrets import HIDDEN
-from logctl.services.connect.plugins import installed_plugins
-from logctl.services.connect.settings import (
+from logctl.services.connect.server.plugins import installed_plugins
+from logctl.services.connect.server.settings import (
     is_secret_setting,
     listeners_in,
     requires_passwords,
     worker_identity,
     worker_properties,
 )
-from logctl.services.connect.topic_watch import TopicWatch
+from logctl.services.connect.server.topic_watch import TopicWatch
 from logctl.services.runtime.jvm_state import SupervisedJvm
 from logctl.services.runtime.listening import listening_socket, local_url
 from logctl.services.runtime.process import Problem, Service
@@ -90,7 +90,7 @@ def run_worker(service: Service, setup: WorkerSetup) -> None:
     service.identify(*worker_identity(setup.settings))
     supervised = SupervisedJvm()
     if service.has_metrics:
-        from logctl.services.connect.metrics import ConnectMetrics
+        from logctl.services.connect.server.metrics import ConnectMetrics
 
         service.metrics = ConnectMetrics(supervised)
     pause_s = 1.0

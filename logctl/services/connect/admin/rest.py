@@ -7,8 +7,6 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import quote, unquote
 
-from logctl.admin.connectors.masked_texts import masked_text
-from logctl.admin.connectors.masking import MaskingRules
 from logctl.admin.contexts.record_settings import listed_words
 from logctl.admin.contexts.service_kinds import CONNECT
 from logctl.admin.contexts.services import service_of
@@ -16,6 +14,8 @@ from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 from logctl.security.secrets import Secret
+from logctl.services.connect.model.masked_texts import masked_text
+from logctl.services.connect.model.masking import MaskingRules
 
 if TYPE_CHECKING:
     from logctl.security.http_json import JsonResponse

@@ -26,8 +26,8 @@ from typing import Final, NamedTuple
 from logctl.common import folders
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.local.jvm.maven import Coordinates, MavenRequest, Progress, copy_artifacts
-from logctl.services.connect import KAFKA_VERSION
-from logctl.services.connect.archives import unpack
+from logctl.services.connect.server import KAFKA_VERSION
+from logctl.services.connect.server.archives import unpack
 
 SHORT_NAMES: Final = {
     "file": f"org.apache.kafka:connect-file:{KAFKA_VERSION}",

@@ -9,14 +9,18 @@ from typing import Any, Final
 
 from logctl.admin.changes.executor import Action, ExplainedOutcomes, Outcomes
 from logctl.admin.changes.snapshot import Resource, State
-from logctl.admin.connectors import loggers, offsets
-from logctl.admin.connectors.masking import revealed, secrets_in
-from logctl.admin.connectors.observers import CONNECTOR, ObservedConnector
-from logctl.admin.connectors.operations import VERBS
-from logctl.admin.connectors.plugins import masking_rules, validate
-from logctl.admin.connectors.rest import ConnectApi, NotFound, connector_path
-from logctl.admin.connectors.settling import Expectation, settled, summary
-from logctl.admin.connectors.status import (
+from logctl.admin.listings import shell_words
+from logctl.client.deadline import Backoff, Deadline
+from logctl.client.routing import Cluster
+from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError
+from logctl.security.secrets import HIDDEN
+from logctl.services.connect.admin import loggers, offsets
+from logctl.services.connect.admin.observers import CONNECTOR, ObservedConnector
+from logctl.services.connect.admin.operations import VERBS
+from logctl.services.connect.admin.plugins import masking_rules, validate
+from logctl.services.connect.admin.rest import ConnectApi, NotFound, connector_path
+from logctl.services.connect.admin.settling import Expectation, settled, summary
+from logctl.services.connect.admin.status import (
     RUNNING,
     STOPPED,
     Connector,
@@ -24,11 +28,7 @@ from logctl.admin.connectors.status import (
     read_connector,
     unknown_connector,
 )
-from logctl.admin.listings import shell_words
-from logctl.client.deadline import Backoff, Deadline
-from logctl.client.routing import Cluster
-from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError
-from logctl.security.secrets import HIDDEN
+from logctl.services.connect.model.masking import revealed, secrets_in
 
 Arguments = Mapping[str, Any]
 Result = tuple[str, State]

@@ -10,11 +10,6 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
-from logctl.admin.connectors.masked_texts import masked_text, unmistakable
-from logctl.admin.connectors.observers import CONNECTOR, existing_in
-from logctl.admin.connectors.rest import ConnectApi, NotFound, connector_path
-from logctl.admin.connectors.sink_offsets import abridged, check_sink_offsets
-from logctl.admin.connectors.status import STOPPED, connector_names, read_connector, unknown_connector
 from logctl.admin.listings.cells import counted
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
@@ -22,6 +17,11 @@ from logctl.common.errors import DeadlineExceeded, OperationFailed, PartialFailu
 from logctl.common.files import json_text
 from logctl.common.files.text import read_text, source_name
 from logctl.security.secrets import HIDDEN, Secret
+from logctl.services.connect.admin.observers import CONNECTOR, existing_in
+from logctl.services.connect.admin.rest import ConnectApi, NotFound, connector_path
+from logctl.services.connect.admin.sink_offsets import abridged, check_sink_offsets
+from logctl.services.connect.admin.status import STOPPED, connector_names, read_connector, unknown_connector
+from logctl.services.connect.model.masked_texts import masked_text, unmistakable
 
 KIND: Final = "connector-offsets"
 Offsets = Mapping[str, str | None]

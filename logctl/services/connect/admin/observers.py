@@ -5,9 +5,11 @@ from __future__ import annotations
 from typing import Final
 
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State
-from logctl.admin.connectors.plugins import definitions_of, password_names
-from logctl.admin.connectors.rest import ConnectApi
-from logctl.admin.connectors.status import (
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.services.connect.admin.plugins import definitions_of, password_names
+from logctl.services.connect.admin.rest import ConnectApi
+from logctl.services.connect.admin.status import (
     RUNNING,
     Connector,
     Instance,
@@ -15,8 +17,6 @@ from logctl.admin.connectors.status import (
     read_connectors,
     unknown_connector,
 )
-from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster
 
 CONNECTOR: Final = "connector"
 NAMES: Final = "connector-names"

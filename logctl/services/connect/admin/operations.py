@@ -12,14 +12,14 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, Wants
-from logctl.admin.connectors.definitions import ConnectorDefinition
-from logctl.admin.connectors.masking import DEFAULT_RULES, MaskingRules, guarded, masked_config, masked_value
-from logctl.admin.connectors.observers import CONNECTOR, NAMES, PLUGIN, connector_in, existing_in
-from logctl.admin.connectors.plugins import CLASS, plugins_in, rules_from
-from logctl.admin.connectors.status import PAUSED, RUNNING, STOPPED, Connector
 from logctl.admin.listings.cells import counted
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.security.secrets import HIDDEN, Secret, fits_mask
+from logctl.services.connect.admin.definitions import ConnectorDefinition
+from logctl.services.connect.admin.observers import CONNECTOR, NAMES, PLUGIN, connector_in, existing_in
+from logctl.services.connect.admin.plugins import CLASS, plugins_in, rules_from
+from logctl.services.connect.admin.status import PAUSED, RUNNING, STOPPED, Connector
+from logctl.services.connect.model.masking import DEFAULT_RULES, MaskingRules, guarded, masked_config, masked_value
 
 VERBS: Final = {RUNNING: "resume", PAUSED: "pause", STOPPED: "stop"}
 _NAMED_MAX: Final = 4

@@ -13,11 +13,11 @@ from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.connectors.rest import SILENT_WORKER_HINT, ConnectApi, connector_path
-from logctl.admin.connectors.status import FAILED, RUNNING, STOPPED, Connector, Instance, read_connector
 from logctl.admin.listings import shell_words
 from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable
 from logctl.security.secrets import Secret
+from logctl.services.connect.admin.rest import SILENT_WORKER_HINT, ConnectApi, connector_path
+from logctl.services.connect.admin.status import FAILED, RUNNING, STOPPED, Connector, Instance, read_connector
 
 _QUICK_POLLS_S: Final = 6.0
 _RESTART_S: Final = 1.5

@@ -7,10 +7,10 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
-from logctl.admin.connectors.rest import ConnectApi, segment
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError
+from logctl.services.connect.admin.rest import ConnectApi, segment
 
 KIND: Final = "connector-logger"
 LEVELS: Final = ("OFF", "FATAL", "ERROR", "WARN", "INFO", "DEBUG", "TRACE")

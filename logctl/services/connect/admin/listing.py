@@ -12,7 +12,7 @@ from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import count_text
 
 if TYPE_CHECKING:
-    from logctl.admin.connectors.status import Connector
+    from logctl.services.connect.admin.status import Connector
 
 
 class OfWorker(TypedDict):

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
-from logctl.admin.connectors.rest import ConnectApi
-from logctl.admin.connectors.status import Connector
 from logctl.admin.groups.groups import GroupSelection, group_names
 from logctl.admin.groups.lag import lag_of_groups
 from logctl.client.deadline import Deadline
 from logctl.common.errors import LogctlError, OperationFailed
+from logctl.services.connect.admin.rest import ConnectApi
+from logctl.services.connect.admin.status import Connector
 
 _TIMEOUT_S: Final = 5.0
 
