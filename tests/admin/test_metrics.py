@@ -18,12 +18,6 @@ from support.scripted_logs import ScriptedLogs
 from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.groups.kinds import NOWHERE, Group, Member
 from logctl.admin.groups.lag import PartitionLag
-from logctl.admin.metrics import worker
-from logctl.admin.metrics.group_families import lag_families, member_families, time_lag_families
-from logctl.admin.metrics.group_offsets import GroupCommits, lags_of
-from logctl.admin.metrics.names import EXPORTED
-from logctl.admin.metrics.scope import name_filter
-from logctl.admin.metrics.time_lag import TimeLagReader
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.partition_offsets import Edges, OffsetsByPartition
@@ -31,6 +25,12 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded
 from logctl.common.metrics.exposition import render
 from logctl.common.metrics.partition_lines import PartitionLines
+from logctl.services.exporter.model.names import EXPORTED
+from logctl.services.exporter.model.scope import name_filter
+from logctl.services.exporter.server import worker
+from logctl.services.exporter.server.group_families import lag_families, member_families, time_lag_families
+from logctl.services.exporter.server.group_offsets import GroupCommits, lags_of
+from logctl.services.exporter.server.time_lag import TimeLagReader
 
 
 def test_the_page_lists_every_metric_with_its_labels() -> None:

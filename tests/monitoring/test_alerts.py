@@ -9,7 +9,7 @@ import yaml
 from support.command_runner import run_command
 from support.prometheus import needs_prometheus, promtool
 
-from logctl.admin.monitoring.alerts import ALERTS
+from logctl.services.exporter.admin.alerts import ALERTS
 
 pytestmark = [pytest.mark.integration, needs_prometheus]
 

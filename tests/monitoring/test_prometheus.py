@@ -17,7 +17,7 @@ from support.scrape import scrape
 from support.waiting import wait_until
 from tier.test_page import unprinted
 
-from logctl.admin.monitoring.alerts import ALERTS, expanded
+from logctl.services.exporter.admin.alerts import ALERTS, expanded
 
 PAGE = (Path(__file__).parents[2] / "docs" / "monitoring.md").read_text(encoding="utf-8")
 INTERVAL_S = 2

@@ -6,12 +6,12 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from logctl.admin.metrics.scope import DEFAULT_FETCH_LIMIT, ExportScope, name_filter, parts_without
 from logctl.cli.service.run_command import Port, ServiceCall, service_command
 from logctl.cli.shell.command import talking
 from logctl.cli.shell.output import write_bytes
 from logctl.common.durations import parse_timeout_s
 from logctl.common.errors import PartialFailure, UsageError
+from logctl.services.exporter.model.scope import DEFAULT_FETCH_LIMIT, ExportScope, name_filter, parts_without
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -129,9 +129,9 @@ def show_command(
       logctl metrics show --group-filter '^billing$'
       logctl metrics show -C prod > kafka.tmp; mv kafka.tmp kafka.prom
     """
-    from logctl.admin.metrics.exporter import ClusterExporter
-    from logctl.admin.metrics.reading import ClusterReader
     from logctl.common.metrics.exposition import render
+    from logctl.services.exporter.server.exporter import ClusterExporter
+    from logctl.services.exporter.server.reading import ClusterReader
 
     scope = _scope((topic_filter, topic_exclude), (group_filter, group_exclude), skip, time_lag_fetches)
     with ClusterReader(session.approach, session.target, scope) as reader:

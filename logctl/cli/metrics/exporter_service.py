@@ -8,15 +8,15 @@ from contextlib import closing, suppress
 from typing import Final
 
 from logctl.admin.listings.cells import counted
-from logctl.admin.metrics.exporter import ClusterExporter
-from logctl.admin.metrics.reading import ClusterReader, ClusterReading, checked_metadata
-from logctl.admin.metrics.scope import METADATA, ExportScope
 from logctl.cli.service.run_command import ServiceCall
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, Declined, LogctlError, UsageError
 from logctl.common.metrics.endpoint import MetricsEndpoint
 from logctl.common.metrics.exposition import Family
 from logctl.common.metrics.process import process_families
+from logctl.services.exporter.model.scope import METADATA, ExportScope
+from logctl.services.exporter.server.exporter import ClusterExporter
+from logctl.services.exporter.server.reading import ClusterReader, ClusterReading, checked_metadata
 from logctl.services.runtime.listening import local_url
 from logctl.services.runtime.process import Problem, Service
 

@@ -97,8 +97,8 @@ def setup_command(
       logctl metrics setup monitoring
       logctl metrics setup monitoring --cluster prod --node kafka1:9404,kafka2:9404 --exporter tools:9308
     """
-    from logctl.admin.monitoring.files import monitoring_files, read_manifest, write_files
-    from logctl.admin.monitoring.targets import given_targets, monitored_cluster
+    from logctl.services.exporter.admin.files import monitoring_files, read_manifest, write_files
+    from logctl.services.exporter.admin.targets import given_targets, monitored_cluster
 
     interval_s = read_manifest(folder).interval_s or _DEFAULT_INTERVAL_S if interval is None else _interval_s(interval)
     given = given_targets({"node": nodes or (), "exporter": exporters or (), "service": services or ()})

@@ -16,15 +16,15 @@ from support.scrape import Scrape
 from support.waiting import wait_until
 
 from logctl.admin.contexts.target import ClusterTarget, approach
-from logctl.admin.metrics.exporter import ClusterExporter
-from logctl.admin.metrics.reading import ClusterReader
-from logctl.admin.metrics.scope import ExportScope, name_filter, parts_without
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.producer import ProduceOptions
 from logctl.client.producer import Producer as OwnProducer
 from logctl.client.routing import Cluster
 from logctl.common.metrics.exposition import render
+from logctl.services.exporter.model.scope import ExportScope, name_filter, parts_without
+from logctl.services.exporter.server.exporter import ClusterExporter
+from logctl.services.exporter.server.reading import ClusterReader
 from logctl.wire.records import NewRecord
 
 Logctl = Callable[..., CommandResult]

@@ -20,16 +20,16 @@ from logctl.admin.changes.snapshot import Topic, topics_of
 from logctl.admin.contexts.contexts import Context
 from logctl.admin.contexts.session import session_with
 from logctl.admin.contexts.target import Approach, ClusterTarget
-from logctl.admin.metrics.group_offsets import GroupCommits, GroupLags, lags_of, read_commits
-from logctl.admin.metrics.health import HealthReader, TimedHealth
-from logctl.admin.metrics.scope import GROUPS, HEALTH, METADATA, OFFSETS, SIZES, TIME_LAG, ExportScope
-from logctl.admin.metrics.time_lag import TimeLagReader, UnreadRecords
-from logctl.admin.metrics.worker import ClusterWorker, PendingRead
 from logctl.admin.nodes.health import unanswered
 from logctl.client.deadline import Deadline
 from logctl.client.partition_offsets import Edges, OffsetsByPartition, edges
 from logctl.client.routing import Cluster, Metadata
 from logctl.common.errors import Declined, LogctlError, Unreachable
+from logctl.services.exporter.model.scope import GROUPS, HEALTH, METADATA, OFFSETS, SIZES, TIME_LAG, ExportScope
+from logctl.services.exporter.server.group_offsets import GroupCommits, GroupLags, lags_of, read_commits
+from logctl.services.exporter.server.health import HealthReader, TimedHealth
+from logctl.services.exporter.server.time_lag import TimeLagReader, UnreadRecords
+from logctl.services.exporter.server.worker import ClusterWorker, PendingRead
 
 T = TypeVar("T")
 

@@ -6,8 +6,8 @@ import json
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
-from logctl.admin.monitoring.panels import ROWS, GrafanaPanel
-from logctl.admin.monitoring.prometheus import with_selection
+from logctl.services.exporter.admin.panels import ROWS, GrafanaPanel
+from logctl.services.exporter.admin.prometheus import with_selection
 
 _SOURCE: Final = {"type": "prometheus", "uid": "${datasource}"}
 _GRID_WIDTH: Final = 24

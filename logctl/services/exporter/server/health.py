@@ -12,7 +12,6 @@ from typing import Final, NamedTuple
 
 from logctl.admin.causes.services import SERVICE_CHECKS, HealthWithServices
 from logctl.admin.changes.snapshot import Topic
-from logctl.admin.metrics.scope import HEALTH
 from logctl.admin.nodes.checks import HealthThresholds
 from logctl.admin.nodes.health import unanswered
 from logctl.admin.nodes.health_monitor import HealthReport
@@ -21,6 +20,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster, ClusterBroker, leaderless
 from logctl.common.errors import LogctlError, Unreachable
+from logctl.services.exporter.model.scope import HEALTH
 
 _REUSE_FACTOR: Final = 2000
 """A result is repeated for this multiple of the CPU time that it took."""

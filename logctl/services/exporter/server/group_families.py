@@ -8,11 +8,11 @@ from typing import Final
 
 from logctl.admin.groups.kinds import Group
 from logctl.admin.groups.markers import Position
-from logctl.admin.metrics.group_offsets import GroupLags, TopicLag
-from logctl.admin.metrics.names import family
-from logctl.admin.metrics.time_lag import UnreadRecords
 from logctl.common.metrics.exposition import Family
 from logctl.common.metrics.partition_lines import PartitionLines
+from logctl.services.exporter.model.names import family
+from logctl.services.exporter.server.group_offsets import GroupLags, TopicLag
+from logctl.services.exporter.server.time_lag import UnreadRecords
 
 MOST_CLIENT_IDS: Final = 10
 OTHER_CLIENTS: Final = "(other)"

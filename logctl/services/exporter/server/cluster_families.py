@@ -7,8 +7,6 @@ from collections.abc import Callable, Mapping
 from typing import Final
 
 from logctl.admin.changes.snapshot import Partition, Topic
-from logctl.admin.metrics.health import TimedHealth
-from logctl.admin.metrics.names import family
 from logctl.admin.nodes.checks import Severity
 from logctl.admin.nodes.health import ClusterView, missing
 from logctl.admin.topics.logdirs import Directories
@@ -17,6 +15,8 @@ from logctl.client.partition_offsets import Edges
 from logctl.client.routing import Metadata
 from logctl.common.metrics.exposition import Family
 from logctl.common.metrics.partition_lines import PartitionLines
+from logctl.services.exporter.model.names import family
+from logctl.services.exporter.server.health import TimedHealth
 
 _OF_PARTITION: Final[dict[str, Callable[[Partition], int | None]]] = {
     "kafka_topic_partition_leader": lambda partition: partition.leader,

@@ -12,12 +12,12 @@ from logctl.admin.groups.groups import GroupSelection, meant, unknown_group
 from logctl.admin.groups.kinds import SHARE, Group
 from logctl.admin.groups.lag import Entries, describe_listed, positions_of
 from logctl.admin.groups.markers import Position
-from logctl.admin.metrics.scope import NameFilter
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
 from logctl.client.partition_offsets import Edges
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
+from logctl.services.exporter.model.scope import NameFilter
 
 
 class GroupCommits(NamedTuple):

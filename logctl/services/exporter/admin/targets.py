@@ -11,12 +11,12 @@ from typing import Final
 
 from logctl.admin.access.secured_folder import admin_properties, is_secured
 from logctl.admin.contexts import contexts
-from logctl.admin.monitoring.prometheus import MonitoredCluster, ScrapeTarget, TargetRole
 from logctl.client.connections import parse_addresses
 from logctl.common.errors import UsageError
 from logctl.local import known_folders, local_nodes, metrics_listener, start_options
 from logctl.local.local_cluster import load_layout
 from logctl.local.services import LocalService, all_services
+from logctl.services.exporter.admin.prometheus import MonitoredCluster, ScrapeTarget, TargetRole
 
 _CLUSTER_NAME: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,62}")
 _ENDPOINT: Final = re.compile(r"(?:http://)?([\w.-]+|\[[0-9A-Fa-f:.]+\]):([0-9]{1,5})(?:/|/metrics)?", re.ASCII)

@@ -10,8 +10,8 @@ from __future__ import annotations
 import re
 from typing import Final, Literal, NamedTuple
 
-from logctl.admin.monitoring import cluster_counts
-from logctl.admin.monitoring.prometheus import with_selection, yaml_text
+from logctl.services.exporter.admin import cluster_counts
+from logctl.services.exporter.admin.prometheus import with_selection, yaml_text
 
 # Times, in scrape intervals; at 15 s they are 30 s, 1 min, 5 min and 2 min.
 _SHORT: Final = 2

@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Final, Literal, NamedTuple
 
-from logctl.admin.monitoring import cluster_counts
+from logctl.services.exporter.admin import cluster_counts
 
 Colours = Sequence[tuple[float | None, str]]
 """The colour from each value upwards; the first has no value."""

@@ -6,20 +6,20 @@ from collections import Counter
 from collections.abc import Mapping
 
 from logctl.admin.changes.snapshot import Topic
-from logctl.admin.metrics.cluster_families import (
+from logctl.common.metrics.exposition import Family
+from logctl.common.metrics.partition_lines import PartitionLines
+from logctl.services.exporter.model.names import family
+from logctl.services.exporter.model.scope import HEALTH, SIZES, TIME_LAG
+from logctl.services.exporter.server.cluster_families import (
     broker_families,
     health_families,
     offset_families,
     size_families,
     topic_families,
 )
-from logctl.admin.metrics.group_families import lag_families, member_families, time_lag_families
-from logctl.admin.metrics.health import TimedHealth
-from logctl.admin.metrics.names import family
-from logctl.admin.metrics.reading import ClusterReading
-from logctl.admin.metrics.scope import HEALTH, SIZES, TIME_LAG
-from logctl.common.metrics.exposition import Family
-from logctl.common.metrics.partition_lines import PartitionLines
+from logctl.services.exporter.server.group_families import lag_families, member_families, time_lag_families
+from logctl.services.exporter.server.health import TimedHealth
+from logctl.services.exporter.server.reading import ClusterReading
 
 
 class ClusterExporter:

@@ -19,11 +19,11 @@ from itertools import count
 from pathlib import Path
 from typing import Final, Literal, NamedTuple
 
-from logctl.admin.monitoring import prometheus
-from logctl.admin.monitoring.alerts import rules_text
-from logctl.admin.monitoring.grafana import dashboard_text
 from logctl.common.errors import Declined, OperationFailed, UsageError
 from logctl.local.local_nodes import replace_file
+from logctl.services.exporter.admin import prometheus
+from logctl.services.exporter.admin.alerts import rules_text
+from logctl.services.exporter.admin.grafana import dashboard_text
 
 _MANIFEST: Final = ".logctl-setup.json"
 
