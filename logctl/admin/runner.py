@@ -240,7 +240,7 @@ def run_health_checks(cluster: Cluster, names: Sequence[str], deadline: Deadline
 def ruling(session: Session, plan: Plan, answer: Answer) -> Ruling:
     """The guard's decision about a plan in this session. Raises UsageError if an empty variable has led to the default
     cluster."""
-    if session.approach.is_default and not _changes_named_service(session, plan):
+    if session.connection_settings.is_default and not _changes_named_service(session, plan):
         refuse_empty_variables(plan.title)
     return rule(plan, facts(session.guard, session.context, session.expected_cluster_id, answer))
 

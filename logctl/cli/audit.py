@@ -11,7 +11,7 @@ from logctl.admin.listings.cells import plain_cell
 from logctl.admin.listings.columns import Column, plain
 from logctl.admin.listings.listing import Listing, Nested, View
 from logctl.cli.shell import output
-from logctl.cli.shell.command import CommonOptions, following, required, telling
+from logctl.cli.shell.command import CommonOptions, journal_command, local_listing, required
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
@@ -75,7 +75,7 @@ SHOWN = Listing(
 )
 
 
-@telling(LISTED)
+@local_listing(LISTED)
 def list_command(
     session: None,
     state: Annotated[
@@ -106,7 +106,7 @@ def list_command(
     return LISTED.view(items, **_of_journal(history))
 
 
-@telling(SHOWN)
+@local_listing(SHOWN)
 def show_command(session: None, plan_id: PlanId = None) -> View:
     """Show a recorded change: who made it, the outcome of each step, and the previous state of the resources.
 
@@ -118,7 +118,7 @@ def show_command(session: None, plan_id: PlanId = None) -> View:
     return SHOWN.view([shown(history.find(required(plan_id, UNNAMED)))], **_of_journal(history))
 
 
-@following
+@journal_command
 def resume_command(call: CommonOptions, plan_id: PlanId = None) -> int:
     """Finish a recorded cluster change that was interrupted or partly done.
 
@@ -141,7 +141,7 @@ def resume_command(call: CommonOptions, plan_id: PlanId = None) -> int:
         return resume(session, record, call.flags)
 
 
-@following
+@journal_command
 def undo_command(call: CommonOptions, plan_id: PlanId = None) -> int:
     """Undo the steps of a recorded cluster change, in reverse order.
 

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from logctl.cli.shell.command import talking
+from logctl.cli.shell.command import cluster_command
 from logctl.cli.shell.documents import DocumentForm, write_document
 from logctl.cli.shell.output import Format, note
 from logctl.cli.shell.registered import add_noun
@@ -76,7 +76,7 @@ def restart_flags(
     return Supervision(selected, parse_duration_s(interval or "10s"), parse_duration_s(max_backoff or "15m"))
 
 
-@talking
+@cluster_command
 def export_command(
     session: Session,
     connectors: Annotated[

@@ -10,14 +10,14 @@ from logctl.admin.contexts.context_listing import LISTED, ListedContext, context
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, moment, plain
 from logctl.admin.listings.listing import Listing, View
 from logctl.cli.shell import output
-from logctl.cli.shell.command import telling
+from logctl.cli.shell.command import local_listing
 from logctl.cli.shell.options import DEFAULT_TIMEOUT, Timeout
 from logctl.common.errors import OperationFailed, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.contexts import Contexts
     from logctl.admin.contexts.session import Session
-    from logctl.admin.contexts.target import Approach
+    from logctl.admin.contexts.target import ConnectionSettings
 
 Name = Annotated[str, typer.Argument(metavar="CONTEXT", help="The name of a context (a saved cluster connection).")]
 MaybeName = Annotated[
@@ -100,7 +100,7 @@ TESTED: Final = Listing(
 )
 
 
-@telling(LISTED)
+@local_listing(LISTED)
 def list_command(_: None) -> View:
     """List all contexts (saved cluster connections).
 
@@ -114,7 +114,7 @@ def list_command(_: None) -> View:
     return LISTED.view([context_item(context, contexts) for context in contexts.contexts.values()])
 
 
-@telling(SHOWN)
+@local_listing(SHOWN)
 def show_command(_: None, name: MaybeName = None) -> View:
     """Show all fields of a context, with secrets hidden.
 
@@ -231,7 +231,7 @@ def remove_command(name: Name) -> None:
 # -- trying one --------------------------------------------------------------------------------------------------------
 
 
-@telling(TESTED)
+@local_listing(TESTED)
 def try_command(
     _: None,
     name: MaybeName = None,
@@ -280,22 +280,22 @@ def _tested(session: Session) -> dict[str, Any]:
         began_s = time.monotonic()
         cluster.refresh(deadline)
         took_ms.append((time.monotonic() - began_s) * 1000)
-    secured, approach = cluster.client.secured(entrance), session.approach
+    secured, connection_settings = cluster.client.secured(entrance), session.connection_settings
     return {
         "name": session.context or "",
         "cluster_id": cluster.cluster_id,
         "expected_cluster_id": session.expected_cluster_id,
         "brokers": len(cluster.brokers),
         "latency_ms": round(min(took_ms), 3),
-        "security_protocol": approach.protocol,
-        "login": _login(approach),
+        "security_protocol": connection_settings.protocol,
+        "login": _login(connection_settings),
         "tls_version": secured.version if secured else None,
         "certificate_until_ms": secured.valid_until_ms if secured else None,
     }
 
 
-def _login(approach: Approach) -> str | None:
-    login = approach.access.login if approach.access is not None else None
+def _login(connection_settings: ConnectionSettings) -> str | None:
+    login = connection_settings.access.login if connection_settings.access is not None else None
     return f"{login.mechanism} as {login.user}" if login is not None else None
 
 

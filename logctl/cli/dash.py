@@ -142,11 +142,13 @@ def dash_command(
     if demo:
         _show_demo(view, about, read_only, record, properties, incidents or ())
         return
-    from logctl.admin.contexts.target import ClusterTarget, approach
+    from logctl.admin.contexts.target import ClusterTarget, resolve_connection
     from logctl.tui.run import run
 
     target = ClusterTarget(*named_cluster(bootstrap, context), command_config, properties)
-    _note_recording(run(target, approach(target, ask_unseen), view, about, read_only=read_only, record=record))
+    _note_recording(
+        run(target, resolve_connection(target, ask_unseen), view, about, read_only=read_only, record=record)
+    )
 
 
 def _properties(masks: Iterable[str], registry: str | None, connect: str | None, schema: str | None) -> list[str]:
@@ -176,12 +178,19 @@ def _show_demo(
         for name in dict.fromkeys(incidents):
             cluster.stage(name)
         cluster.add_features()
-        from logctl.admin.contexts.target import ClusterTarget, approach
+        from logctl.admin.contexts.target import ClusterTarget, resolve_connection
         from logctl.tui.run import run
 
         target = ClusterTarget(cluster.addresses, properties=properties, is_temporary=True)
         said = run(
-            target, approach(target), view, about, read_only=read_only, label="demo", record=record, start=cluster
+            target,
+            resolve_connection(target),
+            view,
+            about,
+            read_only=read_only,
+            label="demo",
+            record=record,
+            start=cluster,
         )
     _note_recording(said)
 

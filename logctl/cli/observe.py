@@ -60,12 +60,12 @@ def observe_command(
         raise UsageError("no file was given to record the cluster's state to: add --record FILE")
     every_s = parse_duration_s(every)
     length_s = None if length is None else parse_duration_s(length)
-    from logctl.admin.contexts.target import ClusterTarget, approach
+    from logctl.admin.contexts.target import ClusterTarget, resolve_connection
     from logctl.tui.data.cluster import ShownCluster
     from logctl.tui.recordings.observe import ClusterObserver
 
     target = ClusterTarget(*named_cluster(bootstrap, context), command_config)
-    cluster = ShownCluster(target, approach(target, ask_unseen), read_only=True)
+    cluster = ShownCluster(target, resolve_connection(target, ask_unseen), read_only=True)
     before = signal.signal(signal.SIGTERM, signal.default_int_handler)
     observer = ClusterObserver(cluster, record, every_s)
     try:

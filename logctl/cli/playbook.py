@@ -12,7 +12,7 @@ from logctl.admin.listings.listing import Listing, Nested, View
 from logctl.admin.listings.text import neutral, neutral_text
 from logctl.admin.playbooks.listings import PLANNED, PLAYBOOKS, RUNS, ShownPlaybook, planned_item, shown
 from logctl.cli.shell import output
-from logctl.cli.shell.command import CommonOptions, following, reading, required, talking, telling
+from logctl.cli.shell.command import CommonOptions, cluster_command, journal_command, local_listing, reading, required
 from logctl.cli.shell.exits import Exit
 from logctl.common.errors import Declined, OperationFailed, UsageError
 
@@ -61,7 +61,7 @@ def register(app: typer.Typer) -> None:
     app.add_typer(playbook, name="playbook")
 
 
-@telling(PLAYBOOKS)
+@local_listing(PLAYBOOKS)
 def list_(session: None) -> View:
     """List the built-in playbooks, and your own in ~/.config/logctl/playbooks.
 
@@ -98,7 +98,7 @@ SHOWN = Listing(
 )
 
 
-@telling(SHOWN)
+@local_listing(SHOWN)
 def show(session: None, name: Name = None) -> View:
     """Show the YAML text and the parameters of a playbook.
 
@@ -160,7 +160,7 @@ def plan(session: Session, name: Name = None, parameters: Parameters = None) -> 
     return view._replace(code=Exit.REFUSED if planned.refusals else Exit.DONE)
 
 
-@following
+@journal_command
 def run(call: CommonOptions, name: Name = None, parameters: Parameters = None, approve: Approve = False) -> int:
     """Run a playbook: show its plan, ask for confirmation, and execute the steps in order.
 
@@ -179,7 +179,7 @@ def run(call: CommonOptions, name: Name = None, parameters: Parameters = None, a
         return _carry_out(session, playbook, values, call, approve)
 
 
-@following
+@journal_command
 def resume(call: CommonOptions, run_id: RunId = None, secrets: Secrets = None, approve: Approve = False) -> int:
     """Continue an interrupted or failed playbook run at the step where it stopped.
 
@@ -208,7 +208,7 @@ def resume(call: CommonOptions, run_id: RunId = None, secrets: Secrets = None, a
         return _carry_out(session, playbook, values, call, approve, record)
 
 
-@following
+@journal_command
 def rollback(call: CommonOptions, run_id: RunId = None, secrets: Secrets = None, approve: Approve = False) -> int:
     """Undo the reversible steps of a playbook run, the last step first.
 
@@ -240,7 +240,7 @@ def rollback(call: CommonOptions, run_id: RunId = None, secrets: Secrets = None,
     return Exit.DONE
 
 
-@talking
+@cluster_command
 def rehearse(
     session: Session,
     name: Name = None,
@@ -274,7 +274,7 @@ def rehearse(
         rehearse_steps(cluster, playbook, values, faults)
 
 
-@telling(RUNS)
+@local_listing(RUNS)
 def history(session: None) -> View:
     """List the playbook runs started on this machine, the newest last.
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Any, cast
 import typer
 
 from logctl.cli.shell import output
-from logctl.cli.shell.command import talking
+from logctl.cli.shell.command import cluster_command
 from logctl.cli.shell.documents import DocumentForm, write_document
 from logctl.cli.shell.options import Output
 from logctl.cli.shell.output import Format
@@ -41,7 +41,7 @@ def register(app: typer.Typer) -> None:
     app.add_typer(state, name="state")
 
 
-@talking
+@cluster_command
 def export_command(
     session: Session,
     kind: Annotated[
@@ -102,7 +102,7 @@ def export_command(
     output.finish(exported.failures)
 
 
-@talking
+@cluster_command
 @with_arguments_of("state", "apply", ("files", "delete"))
 def plan_command(
     session: Session,

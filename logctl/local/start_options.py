@@ -106,7 +106,7 @@ def load(folder: Path) -> StartOptions:
 
 def _of_older_version(folder: Path) -> StartOptions:
     """Before there was the file, Apache Kafka's nodes had their settings and memory in apache/cluster.json. One that
-    cannot be read is reported by the reader of the nodes (engine/apache/layout.py)."""
+    cannot be read is reported by the reader of the nodes (local/apache/layout.py)."""
     try:
         said = json.loads((folder / APACHE_FOLDER / APACHE_MEMORY).read_text(encoding="utf-8"))
         if said["engine"] == "apache":

@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, Protocol
 
-from logctl.admin.contexts.target import Approach, ClusterTarget
+from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
 from logctl.tui.control.actions import Action, Dashboard
 from logctl.tui.data.cluster import ShownCluster
 from logctl.tui.data.collect import Collector, Reading
@@ -58,7 +58,7 @@ class ClusterStart(Protocol):
 
 def run(
     target: ClusterTarget,
-    approach: Approach,
+    connection_settings: ConnectionSettings,
     view: str,
     argument: str,
     *,
@@ -73,7 +73,7 @@ def run(
     over. Raises UsageError for a view that does not exist, and for a file that does.
     """
     view_class(view)
-    cluster = ShownCluster(target, approach, read_only=read_only, name=label)
+    cluster = ShownCluster(target, connection_settings, read_only=read_only, name=label)
     recorder = ReadingRecorder(record, cluster.label) if record is not None else None
     try:
         _show(cluster, view, argument, recorder, start)

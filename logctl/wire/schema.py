@@ -104,12 +104,12 @@ class Field:
 
     def __init__(
         self,
-        type: Type,
+        type: Type,  # noqa: A002
         versions: Versions,
         nullable: Versions,
         tagged: Versions,
         tag: int,
-        default: Any,  # noqa: A002
+        default: Any,
     ) -> None:
         self.type = type
         self.versions = versions

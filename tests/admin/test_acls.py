@@ -212,7 +212,7 @@ def test_only_what_is_missing_is_granted_and_can_be_taken_back() -> None:
     assert (step.action, step.risk, step.sentence) == ("acl.grant", Risk.SAFE, f"add the ACL: {missing}")
     assert step.undo is not None
     assert (step.undo.action, step.undo.arguments) == ("acl.revoke", {"rules": [missing._asdict()]})
-    assert plan.wants.looks == (Resource("acl", str(missing)),)
+    assert plan.wants.resources == (Resource("acl", str(missing)),)
     json.dumps(plan.document())
 
 

@@ -124,7 +124,7 @@ def test_a_group_with_members_is_refused_or_passed_over() -> None:
     plan = both.plan(seen(g=live, h=group(t_0=20)))
     assert moved(plan) == {"h": {"t-0": 100}}
     assert plan.warnings[0].endswith("; the group is skipped")
-    assert plan.wants.looks == (group_resource("h"),)
+    assert plan.wants.resources == (group_resource("h"),)
 
 
 def test_what_could_not_be_observed_is_not_changed() -> None:

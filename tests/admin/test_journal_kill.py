@@ -18,7 +18,7 @@ from support.killed_commands import MOMENTS, CommandResult, Kill, KillableComman
 from support.node import running_node
 from support.ports import free_port
 
-from logctl.admin.changes.snapshot import Wants, observe
+from logctl.admin.changes.snapshot import SnapshotRequest, observe
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -40,7 +40,7 @@ class World(NamedTuple):
 
     def topics(self) -> dict[str, dict[str, str]]:
         with Client(parse_addresses(self.address)) as client:
-            found = observe(Cluster(client), Wants(None, configs=True), Deadline(20))
+            found = observe(Cluster(client), SnapshotRequest(None, configs=True), Deadline(20))
         return {name: dict(topic.configs or {}) for name, topic in sorted(found.topics.items())}
 
 

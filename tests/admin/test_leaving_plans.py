@@ -215,7 +215,7 @@ def test_a_quorum_that_would_bear_no_further_loss_is_warned_of() -> None:
 
 def test_draining_alone_keeps_the_node() -> None:
     drain = Decommission(4, drain=True, only_drain=True)
-    assert QUORUM not in drain.wants().looks
+    assert QUORUM not in drain.wants().resources
     plan = drain.plan(snapshot(topic("a", partition(0, 1, 4)), votes=True))
     assert [step.action for step in plan.steps] == ["replicas.move"]
     assert drain.plan(snapshot()).notes == ("node 4 holds no replicas",)

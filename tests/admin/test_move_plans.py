@@ -335,6 +335,6 @@ def test_a_throttle_from_another_journal_is_named_as_staying(command, arguments)
 
 def test_one_plan_takes_bytes_and_write_rates():
     operation = find("reassign", "execute").operation({"balance": "bytes,rate", "throttle": "none"})
-    assert WRITE_RATES in operation.wants().looks
+    assert WRITE_RATES in operation.wants().resources
     seen = with_state(DISKS, sizes={("a", 0): 9, ("a", 1): 9})
     assert operation.plan(seen).title == "balance bytes and rate"

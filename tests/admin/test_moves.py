@@ -10,7 +10,7 @@ from support.scripted import ScriptedBroker
 
 from logctl.admin.changes.executor import Progressed, Verified, execute
 from logctl.admin.changes.operation import Change, Plan, Step
-from logctl.admin.changes.snapshot import Resource, Wants
+from logctl.admin.changes.snapshot import Resource, SnapshotRequest
 from logctl.admin.moves.owned_throttles import ThrottleClaim, restore_throttles
 from logctl.admin.moves.reassignments import held, observe_moves, observe_replicas
 from logctl.admin.moves.throttles import RATES, REPLICAS
@@ -189,7 +189,7 @@ def test_a_cancel_stops_what_still_moves_and_names_what_has_arrived() -> None:
     moves = Resource("move", "a:0"), Resource("move", "a:1")
     changes = tuple(Change(resource, {"adding": [2], "removing": [1]}, None) for resource in moves)
     step = Step("move.cancel", "cancel", {"partitions": [["a", 0], ["a", 1]]})
-    plan = Plan("cancel", changes, (step,), wants=Wants(looks=moves))
+    plan = Plan("cancel", changes, (step,), wants=SnapshotRequest(resources=moves))
     with ScriptedBroker() as broker, Client(parse_addresses(broker.bootstrap)) as client:
         moving = Moving(broker)
         broker.answer("AlterPartitionReassignments", alter)

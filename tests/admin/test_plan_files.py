@@ -12,7 +12,7 @@ from support import fake_resources
 
 from logctl.admin.changes.operation import Plan, Risk
 from logctl.admin.changes.plan_files import read_plan, secrets_missing
-from logctl.admin.changes.snapshot import Resource, Wants
+from logctl.admin.changes.snapshot import Resource, SnapshotRequest
 from logctl.admin.topics.changes import CreateTopic, DeleteTopics
 from logctl.client.configs import Entity
 from logctl.common.errors import UsageError
@@ -28,7 +28,12 @@ PLANS = [
     CreateTopic("a", 3, 1, {"retention.ms": "1"}).plan(snapshot()),
     DeleteTopics(("a", "b")).plan(snapshot(topic("a", 2), topic("b"))),
     fake_resources.painting("a", "b", risk=Risk.DISRUPTIVE, gates=("offline", "under-replicated")),
-    Plan("nothing", notes=("it is so",), warnings=("but see",), wants=Wants(None, settings=(Entity("broker", "1"),))),
+    Plan(
+        "nothing",
+        notes=("it is so",),
+        warnings=("but see",),
+        wants=SnapshotRequest(None, settings=(Entity("broker", "1"),)),
+    ),
 ]
 
 
@@ -136,7 +141,7 @@ def test_a_file_without_a_plan_is_reported_with_its_line(text: str, name: str, s
 def test_empty_fields_may_be_left_out() -> None:
     plan = read_plan('{"logctl_plan": 1, "title": "nothing"}', "plan.json")
     assert plan == Plan("nothing")
-    assert Resource("toy", "a") not in plan.wants.looks
+    assert Resource("toy", "a") not in plan.wants.resources
 
 
 SETTINGS = """{"logctl_plan": 1, "title": "t", "steps": [{"action": "config.change", "sentence": "s", "risk": "safe",

@@ -156,7 +156,7 @@ def test_an_import_sets_what_differs_and_leaves_the_rest() -> None:
     plan = ImportQuotas(wanted).plan(snapshot)
     assert [str(change.resource) for change in plan.changes] == ["quota ip=10.0.0.1"]
     assert plan.notes == ("producer_byte_rate is already 2 KiB/s for user alice",)
-    assert plan.wants.looks == (ADDRESS.resource,)
+    assert plan.wants.resources == (ADDRESS.resource,)
 
 
 def test_a_misspelt_user_is_reported() -> None:

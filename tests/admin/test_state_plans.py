@@ -119,7 +119,7 @@ def test_delete_removes_undeclared_things_of_the_scope_only() -> None:
 def test_without_a_scope_nothing_undeclared_is_even_looked_at() -> None:
     narrow = state("owner: a\ntopics: [{name: a-1}]\n", delete=True)
     assert narrow.wants().topics == ("a-1",)
-    assert narrow.wants().looks == ()
+    assert narrow.wants().resources == ()
     assert not narrow.plan(seen(*LIVE)).steps
     assert state(TOPICS).wants().topics is None
 
@@ -176,7 +176,7 @@ def test_users_acls_and_quotas_are_made_in_that_order() -> None:
     plan = state(ACCESS).plan(seen())
     assert [step.action for step in plan.steps] == ["user.set", "acl.grant", "quota.change"]
     assert plan.steps[0].arguments["password_from"] == "env:A"
-    assert {look.kind for look in plan.wants.looks} == {"user", "acl", "quota"}
+    assert {look.kind for look in plan.wants.resources} == {"user", "acl", "quota"}
     assert plan.risk is Risk.SAFE
 
 

@@ -17,7 +17,7 @@ from support.ports import free_port
 from support.scripted import ScriptedCluster
 
 from logctl.admin.contexts.contexts import COLOURS, Context, changing, path
-from logctl.admin.contexts.target import Approach, ClusterTarget, approach
+from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings, resolve_connection
 from logctl.cli.main import main
 from logctl.cli.shell.session import connected
 from logctl.wire.messages.sasl_authenticate import SaslAuthenticateResponse
@@ -157,7 +157,7 @@ CURRENT = Context("current", "current:1", {"client.id": "of-current"}, guard="co
 
 def found(target: Mapping[str, Any]) -> tuple[str, str | None, str]:
     """(address, context in force, client id)"""
-    said: Approach = approach(ClusterTarget(**target))
+    said: ConnectionSettings = resolve_connection(ClusterTarget(**target))
     return str(said.addresses[0]), said.context.name if said.context else None, said.client_id
 
 

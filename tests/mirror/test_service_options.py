@@ -12,7 +12,7 @@ from logctl.admin.contexts.local_services import restart_hint
 from logctl.admin.contexts.service_kinds import REGISTRY
 from logctl.admin.contexts.services import service_of
 from logctl.admin.contexts.session import session_with
-from logctl.admin.contexts.target import approach, mirror_side
+from logctl.admin.contexts.target import mirror_side, resolve_connection
 from logctl.admin.topics.service_topics import service_content
 from logctl.cli.mirror.run_options import merged_options, requested_definition
 from logctl.local.services import LocalService
@@ -96,7 +96,7 @@ def test_the_registry_of_the_environment_replaces_that_of_neither_side(monkeypat
     monkeypatch.setenv("LOGCTL_REGISTRY_URL", "http://127.0.0.1:5")
     run_command("context", "add", "old", "-b", "127.0.0.1:1", "-X", "schema.registry.url=http://127.0.0.1:3")
     target = mirror_side("old")
-    with session_with(approach(target), target, 1) as session:
+    with session_with(resolve_connection(target), target, 1) as session:
         assert service_of(session.cluster, REGISTRY, session.deadline).urls == ("http://127.0.0.1:3",)
 
 

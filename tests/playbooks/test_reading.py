@@ -6,7 +6,7 @@ import pytest
 
 from logctl.admin.playbooks.catalogue import every_playbook, open_playbook
 from logctl.admin.playbooks.fields import InvalidPlaybook
-from logctl.admin.playbooks.model import ChangeAct, CheckAct, LoopAct, Playbook
+from logctl.admin.playbooks.model import ChangeStep, CheckStep, LoopStep, Playbook
 from logctl.admin.playbooks.parameters import values_of
 from logctl.admin.playbooks.reader import read_playbook
 from logctl.common.errors import UsageError
@@ -40,20 +40,20 @@ def test_a_change_a_check_and_a_loop() -> None:
 """,
         "parameters: {name: {type: topic, description: Its name.}}\n",
     )
-    change, check, loop = (step.act for step in found.steps)
-    assert isinstance(change, ChangeAct)
+    change, check, loop = (step.kind for step in found.steps)
+    assert isinstance(change, ChangeStep)
     assert (change.noun, change.verb, change.arguments["partitions"]) == ("topic", "create", 3)
-    assert isinstance(check, CheckAct)
+    assert isinstance(check, CheckStep)
     assert check.deadline_s == 120
-    assert isinstance(loop, LoopAct)
+    assert isinstance(loop, LoopStep)
     assert (loop.variable, loop.order) == ("broker", "active controller last")
     assert found.steps[0].where == "a.yaml:6:5"
 
 
 def test_arguments_can_have_the_names_of_the_commands_help() -> None:
     [step] = read("  - change: partition elect\n    with: {preferred: true, all: true}\n").steps
-    assert isinstance(step.act, ChangeAct)
-    assert step.act.arguments == {"preferred": True, "everywhere": True}
+    assert isinstance(step.kind, ChangeStep)
+    assert step.kind.arguments == {"preferred": True, "everywhere": True}
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ import pytest
 import trustme
 
 from logctl.admin.contexts.java_properties import java_properties
-from logctl.admin.contexts.target import ClusterTarget, approach, refuse_to_ask
+from logctl.admin.contexts.target import ClusterTarget, refuse_to_ask, resolve_connection
 from logctl.common.errors import UsageError
 from logctl.security.sasl import jaas
 from logctl.services.connect.server.plugins import InstalledPlugin, PluginSource
@@ -24,7 +24,7 @@ def plugin(name: str, *classes: str) -> InstalledPlugin:
 
 def of_flags(*properties: str) -> dict[str, str]:
     target = ClusterTarget("127.0.0.1:1", properties=properties)
-    return java_properties(target, approach(target), refuse_to_ask)
+    return java_properties(target, resolve_connection(target), refuse_to_ask)
 
 
 @pytest.mark.parametrize(("brokers", "factor"), [(1, "1"), (2, "2"), (3, "3"), (12, "3")])

@@ -15,7 +15,7 @@ from support.registry import running_registry
 from support.sql_statements import LARGE, ORDERS, TOTALS, SqlOperator, order
 
 from logctl.admin.catalogue.cluster import HEALTH
-from logctl.admin.changes.snapshot import Topic, Wants, observe
+from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe
 from logctl.admin.runner import Answer, plan_change
 from logctl.client.election import GroupElection
 from logctl.common.errors import LogctlError, OperationFailed
@@ -56,7 +56,7 @@ def rows(operator: SqlOperator, statement: str) -> list[list[str]]:
 
 def settings(operator: SqlOperator, topic: str) -> tuple[int, dict[str, str]]:
     with operator.session() as session:
-        found = observe(session.cluster, Wants((topic,), configs=True), session.deadline).topics[topic]
+        found = observe(session.cluster, SnapshotRequest((topic,), configs=True), session.deadline).topics[topic]
     return len(found.partitions), found.configs
 
 

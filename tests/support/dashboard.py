@@ -22,7 +22,7 @@ from typing import Any
 from textual import events
 from textual.widget import Widget
 
-from logctl.admin.contexts.target import ClusterTarget, approach
+from logctl.admin.contexts.target import ClusterTarget, resolve_connection
 from logctl.tui.app import DashboardApp
 from logctl.tui.data.cluster import ShownCluster
 from logctl.tui.data.collect import Collector
@@ -203,7 +203,7 @@ def dashboard(
 ) -> Iterator[Dashboard]:
     """The dashboard on a cluster."""
     target = ClusterTarget(None if context else bootstrap, context, properties=properties)
-    cluster = ShownCluster(target, approach(target), read_only=read_only)
+    cluster = ShownCluster(target, resolve_connection(target), read_only=read_only)
     app = DashboardApp(cluster, lambda deliver: Collector(cluster.connect, deliver), first=(view, about))
     running = Dashboard(app, size)
     running.start()

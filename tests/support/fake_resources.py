@@ -14,7 +14,7 @@ import pytest
 from logctl.admin.changes import executor
 from logctl.admin.changes import snapshot as observe
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
-from logctl.admin.changes.snapshot import ObservedStates, Resource, State, Wants
+from logctl.admin.changes.snapshot import ObservedStates, Resource, SnapshotRequest, State
 from logctl.client.deadline import Deadline
 from logctl.common.errors import LogctlError
 
@@ -59,7 +59,7 @@ def painting(*names: str, risk: Risk = Risk.SAFE, gates: tuple[str, ...] = (), c
         tuple(Change(one, {"colour": "white"}, {"colour": colour}) for one in resources),
         tuple(_step(one, risk, gates, colour) for one in resources),
         cluster_id="scripted",
-        wants=Wants((), looks=tuple(resources)),
+        wants=SnapshotRequest((), resources=tuple(resources)),
     )
 
 

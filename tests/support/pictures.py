@@ -11,7 +11,7 @@ from pathlib import Path
 
 from support.dashboard import Dashboard
 
-from logctl.admin.contexts.target import ClusterTarget, approach
+from logctl.admin.contexts.target import ClusterTarget, resolve_connection
 from logctl.cli.local.demo import demo_cluster
 from logctl.tui.app import DashboardApp
 from logctl.tui.data.cluster import ShownCluster
@@ -60,7 +60,7 @@ def main() -> None:
         demo.add_features()
         demo.wait_for_features()
         target = ClusterTarget(demo.addresses)
-        cluster = ShownCluster(target, approach(target), name="demo")
+        cluster = ShownCluster(target, resolve_connection(target), name="demo")
         app = DashboardApp(cluster, lambda deliver: Collector(cluster.connect, deliver))
         app.title, app.theme = "logctl dash --demo", "textual-dark"
         with _running(app, (120, 32)) as dash:

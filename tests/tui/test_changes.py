@@ -13,7 +13,7 @@ from support.node import running_node
 from logctl.admin.changes.history import INTERRUPTED
 from logctl.admin.changes.journal import Invocation, Journal
 from logctl.admin.changes.registry import find
-from logctl.admin.contexts.target import ClusterTarget, approach
+from logctl.admin.contexts.target import ClusterTarget, resolve_connection
 from logctl.admin.runner import plan_change
 from logctl.tui.data.cluster import ShownCluster
 
@@ -48,7 +48,9 @@ def test_a_journalled_change_is_shown_and_undone(node):
 
 
 def test_an_interrupted_change_is_resumed(node):
-    with ShownCluster(ClusterTarget(node.address), approach(ClusterTarget(node.address))).connect() as session:
+    with ShownCluster(
+        ClusterTarget(node.address), resolve_connection(ClusterTarget(node.address))
+    ).connect() as session:
         plan = plan_change(session, find("topic", "create").operation({"topics": ["late"]})).plan
     recording = Journal().begin(plan, Invocation("logctl topic create", bootstrap=node.address))
     recording.planned()

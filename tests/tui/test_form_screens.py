@@ -17,7 +17,7 @@ from support.waiting import wait_until
 from textual import events
 
 from logctl.admin.changes.registry import changes, find
-from logctl.admin.contexts.target import ClusterTarget, approach
+from logctl.admin.contexts.target import ClusterTarget, resolve_connection
 from logctl.admin.listings import shell_words
 from logctl.tui.control.jobs import JobState
 from logctl.tui.data.cluster import ShownCluster
@@ -136,7 +136,7 @@ def test_a_form_and_its_pasted_command_change_exactly_the_named_group(node, run,
 def test_the_shown_command_has_the_plan_of_the_form(node, run, name, given):
     form = form_of(find(*name.split(maxsplit=1)), given)
     task, arguments = form.request(form.initial)
-    cluster = ShownCluster(ClusterTarget(node.address), approach(ClusterTarget(node.address)))
+    cluster = ShownCluster(ClusterTarget(node.address), resolve_connection(ClusterTarget(node.address)))
     with cluster.connect() as session:
         steps = task.maker(arguments, "")(session).plan.document()["steps"]
     words = shell_words.split(cluster.command_line(task.command_line(arguments)))[1:]

@@ -6,7 +6,7 @@ import pytest
 from support.pictures import replayed
 from support.waiting import wait_until
 
-from logctl.admin.contexts.target import ClusterTarget, approach
+from logctl.admin.contexts.target import ClusterTarget, resolve_connection
 from logctl.common.errors import UsageError
 from logctl.tui.control.commands import completions, parsed
 from logctl.tui.control.global_actions import ACTIONS
@@ -84,7 +84,7 @@ def test_views_that_are_opened_in_a_burst_end_at_the_last():
 
 def test_the_flags_of_the_cluster_precede_a_double_dash():
     target = ClusterTarget("127.0.0.1:1")
-    cluster = ShownCluster(target, approach(target))
+    cluster = ShownCluster(target, resolve_connection(target))
     assert cluster.command_line("logctl group lag -- --odd") == "logctl group lag -b 127.0.0.1:1 -- --odd"
 
 

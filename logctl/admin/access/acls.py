@@ -13,7 +13,7 @@ from logctl.admin.access.acl_rules import Filter, Rule, code_of, ineffective, ru
 from logctl.admin.access.sql_service import SERVICE_PRINCIPAL, open_definitions_warnings, reach_warnings
 from logctl.admin.changes.acl_ranges import RANGES, unmatched_ranges
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
-from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.wording import counted
 from logctl.client.acl_hosts import RANGES_SINCE, is_range, range_support
 from logctl.client.capabilities import need
@@ -104,8 +104,8 @@ class Grant(NamedTuple):
         for rule in self.rules:
             rule.check()
 
-    def wants(self) -> Wants:
-        return Wants(looks=(EVERY, *range_looks(self.rules)))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(resources=(EVERY, *range_resources(self.rules)))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         present = set(rules_seen(snapshot))
@@ -124,7 +124,7 @@ class Grant(NamedTuple):
         return plan._replace(steps=(granting(missing),), wants=_looks(missing)) if missing else plan
 
 
-def range_looks(rules: Iterable[Rule]) -> tuple[Resource, ...]:
+def range_resources(rules: Iterable[Rule]) -> tuple[Resource, ...]:
     """RANGES if the host of any rule is a range; otherwise the brokers need not be asked."""
     return (RANGES,) if any(is_range(rule.host) for rule in rules) else ()
 
@@ -152,8 +152,8 @@ class Revoke(NamedTuple):
                 "name the principal or the resource whose ACLs are to be removed",
             )
 
-    def wants(self) -> Wants:
-        return Wants(looks=(EVERY,))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(resources=(EVERY,))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         rules = rules_seen(snapshot)
@@ -181,8 +181,8 @@ class RevokeRules(NamedTuple):
     def check(self) -> None:
         """Any ACL that a cluster has stored can be removed, also one that means nothing."""
 
-    def wants(self) -> Wants:
-        return Wants(looks=(EVERY,))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(resources=(EVERY,))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         present = set(rules_seen(snapshot))
@@ -245,8 +245,8 @@ def _resources(rules: Iterable[Rule]) -> tuple[Resource, ...]:
     return tuple(_resource(rule) for rule in rules)
 
 
-def _looks(rules: Sequence[Rule]) -> Wants:
-    return Wants(looks=(*_resources(rules), *range_looks(rules)))
+def _looks(rules: Sequence[Rule]) -> SnapshotRequest:
+    return SnapshotRequest(resources=(*_resources(rules), *range_resources(rules)))
 
 
 # -- the actions of the steps ------------------------------------------------------------------------------------------
@@ -257,7 +257,7 @@ Outcomes = dict[Resource, LogctlError | None]
 def grant(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
     """Add rules by CreateAcls; Kafka cannot rehearse it. Ranges are checked again, for a plan that was saved."""
     rules = [rule_from(fields) for fields in arguments["rules"]]
-    if range_looks(rules) and not arguments.get(_RESTORES) and not range_support(cluster, deadline).accepted:
+    if range_resources(rules) and not arguments.get(_RESTORES) and not range_support(cluster, deadline).accepted:
         _refuse_ranges(rules)
     return {} if dry else _by_parts(arguments, lambda rules: _create(cluster, rules, deadline))
 

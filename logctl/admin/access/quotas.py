@@ -14,7 +14,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
-from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
 from logctl.client.names import near_names, or_near
@@ -270,8 +270,8 @@ class ChangeQuota(NamedTuple):
                     "use connection_creation_rate with --ip, and all other limits with --user or --client",
                 )
 
-    def wants(self) -> Wants:
-        return Wants(looks=(self.subject.resource, EVERY))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(resources=(self.subject.resource, EVERY))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         if (stored := _as_stored(self.subject, quotas_seen(snapshot))) != self.subject:
@@ -301,7 +301,9 @@ class ChangeQuota(NamedTuple):
                 "this default quota limits ALL producers without a quota of their own, on every topic, "
                 f"until you run `{removal}`",
             )
-        return Plan(title, (change,), (step,), notes, doubts, cluster_id, Wants(looks=(self.subject.resource,)))
+        return Plan(
+            title, (change,), (step,), notes, doubts, cluster_id, SnapshotRequest(resources=(self.subject.resource,))
+        )
 
     def _already(self, key: str) -> str:
         value = self.changes[key]
@@ -338,8 +340,8 @@ class ImportQuotas(NamedTuple):
         for quota in self.quotas:
             ChangeQuota(*quota).check()
 
-    def wants(self) -> Wants:
-        return Wants(looks=(EVERY,))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(resources=(EVERY,))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         now = quotas_seen(snapshot)
@@ -353,7 +355,7 @@ class ImportQuotas(NamedTuple):
             tuple(note for plan in plans for note in plan.notes) or ("no quotas to import were found",) * (not plans),
             tuple(warning for plan in plans for warning in plan.warnings),
             snapshot.cluster_id,
-            Wants(looks=tuple(change.resource for change in changes)),
+            SnapshotRequest(resources=tuple(change.resource for change in changes)),
         )
 
 

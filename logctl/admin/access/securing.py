@@ -25,7 +25,7 @@ from logctl.admin.access.secured_folder import ADMIN, admin_properties, is_secur
 from logctl.admin.access.users import Credential, list_users, set_password
 from logctl.admin.changes.executor import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Step
-from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, Wants
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.nodes.restart import RestartNodes, RestartRequest
 from logctl.client.configs import Entity, describe_each
 from logctl.client.deadline import Deadline
@@ -70,7 +70,7 @@ class SecureRequest(NamedTuple):
             )
         if not is_secured(folder):
             _refuse_own_security(session, folder)
-        if self.stage == "require" and session.approach.protocol == "PLAINTEXT":
+        if self.stage == "require" and session.connection_settings.protocol == "PLAINTEXT":
             raise Declined(
                 "`logctl node secure require` would lock logctl out: it makes TLS mandatory, and logctl connects "
                 "without TLS",
@@ -128,9 +128,9 @@ class SecureNodes(NamedTuple):
                     f"run `logctl node secure {following}` first ({_MEANINGS[following]})",
                 )
 
-    def wants(self) -> Wants:
+    def wants(self) -> SnapshotRequest:
         wants = self.restart.wants()
-        return wants._replace(looks=(*wants.looks, Resource("security", self.restart.folder)))
+        return wants._replace(resources=(*wants.resources, Resource("security", self.restart.folder)))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         title = f"switch the nodes to {_stage_text(self.stage)}"
@@ -151,7 +151,7 @@ class SecureNodes(NamedTuple):
             changes=(Change(folder, before, {"stage": self.stage}), *restarts.changes),
             steps=(store, *restarts.steps),
             warnings=(*restarts.warnings, f"clients without a login {effect}"),
-            wants=Wants(looks=self.wants().looks),
+            wants=SnapshotRequest(resources=self.wants().resources),
         )
 
 

@@ -14,7 +14,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.executor import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
-from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.listings.units import duration_text
 from logctl.client.capabilities import need
 from logctl.client.deadline import Backoff, Deadline
@@ -107,11 +107,11 @@ class CreateToken(NamedTuple):
             if not principal.startswith("User:") or principal == "User:":
                 raise UsageError(f"{principal!r} is not a valid principal", "write the principal as User:NAME")
 
-    def wants(self) -> Wants:
-        return Wants(looks=(Resource("token-file", self.path),))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(resources=(Resource("token-file", self.path),))
 
     def plan(self, snapshot: Snapshot) -> Plan:
-        [resource] = self.wants().looks
+        [resource] = self.wants().resources
         if snapshot.states[resource] is not None:
             raise UsageError(f"{self.path} already exists", "choose a new file to save the delegation token in")
         title = f"create a delegation token{f' for {self.owner}' if self.owner else ''} and save it in {self.path}"
@@ -129,11 +129,11 @@ class ChangeTokenExpiry(NamedTuple):
     def check(self) -> None:
         """Any text may be an id."""
 
-    def wants(self) -> Wants:
-        return Wants(looks=(Resource("token", self.token_id),))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(resources=(Resource("token", self.token_id),))
 
     def plan(self, snapshot: Snapshot) -> Plan:
-        [resource] = self.wants().looks
+        [resource] = self.wants().resources
         seen = snapshot.states[resource]
         if seen is None:
             raise _unknown(self.token_id)

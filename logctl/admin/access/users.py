@@ -14,7 +14,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.access.access_settings import enabled_mechanisms, read_settings
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
-from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
 from logctl.client.names import near_names
@@ -176,11 +176,11 @@ class CreateUser(NamedTuple):
         check_name(self.name)
         self.credential.check()
 
-    def wants(self) -> Wants:
-        return Wants(looks=(Resource("user", self.name), LOGIN_SETTINGS))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(resources=(Resource("user", self.name), LOGIN_SETTINGS))
 
     def plan(self, snapshot: Snapshot) -> Plan:
-        resource = self.wants().looks[0]
+        resource = self.wants().resources[0]
         _raise_failure(snapshot, self.name)
         if snapshot.states.get(resource) is not None:
             raise OperationFailed(
@@ -197,7 +197,7 @@ class CreateUser(NamedTuple):
             warnings += (f"{NODE_USER} is reserved for logctl's nodes, which refuse SCRAM logins with this name",)
         elif f"User:{self.name}" in (snapshot.states.get(LOGIN_SETTINGS) or {}).get("super_users", ()):
             warnings += (f"User:{self.name} is in super.users: this user has full access, regardless of ACLs",)
-        wants = Wants(looks=(resource,))
+        wants = SnapshotRequest(resources=(resource,))
         return Plan(f"create user {self.name}", (change,), (step,), (), warnings, snapshot.cluster_id, wants)
 
 
@@ -212,8 +212,8 @@ class AlterUser(NamedTuple):
         check_name(self.name)
         self.credential.check()
 
-    def wants(self) -> Wants:
-        return Wants(looks=(EVERY, LOGIN_SETTINGS))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(resources=(EVERY, LOGIN_SETTINGS))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         user = _existing(snapshot, self.name)
@@ -235,7 +235,7 @@ class AlterUser(NamedTuple):
         article, risk = ("a", Risk.SAFE) if fresh else ("a new", Risk.DISRUPTIVE)
         sentence = f"give user {self.name} {article} password ({_described(mechanisms, credential)})"
         step = Step("user.set", sentence, credential.arguments(self.name, mechanisms), risk, (resource,), undo)
-        wants = Wants(looks=(resource,))
+        wants = SnapshotRequest(resources=(resource,))
         return Plan(f"alter user {self.name}", (change,), (step,), (), warnings, snapshot.cluster_id, wants)
 
 
@@ -251,8 +251,8 @@ class DeleteUser(NamedTuple):
         for mechanism in self.mechanisms:
             check_mechanism(mechanism)
 
-    def wants(self) -> Wants:
-        return Wants(looks=(EVERY,))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(resources=(EVERY,))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         _raise_failure(snapshot, self.name)
@@ -276,7 +276,7 @@ class DeleteUser(NamedTuple):
         sentence = f"{what}; the password cannot be restored"
         step = Step("user.delete", sentence, arguments, Risk.DESTRUCTIVE, (resource,))
         change = Change(resource, before, after)
-        return Plan(what, (change,), (step,), notes, (), cluster_id, Wants(looks=(resource,)))
+        return Plan(what, (change,), (step,), notes, (), cluster_id, SnapshotRequest(resources=(resource,)))
 
 
 def _existing(snapshot: Snapshot, name: str) -> User:

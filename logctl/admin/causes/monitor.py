@@ -142,7 +142,7 @@ def _with_partition_sizes(evidence: Evidence, tiered: Mapping[tuple[str, int], i
 def _machines(session: Session) -> frozenset[int]:
     from logctl.admin.contexts.inventory import hosts_of
 
-    context = session.approach.context
+    context = session.connection_settings.context
     try:
         hosts = hosts_of(context).values() if context is not None else ()
     except LogctlError:

@@ -12,7 +12,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol, runtime_checkable
 
 from logctl.admin.changes.risk import Risk
-from logctl.admin.changes.snapshot import Resource, Snapshot, State, Wants
+from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, State
 from logctl.common.errors import UsageError
 from logctl.security.secrets import concealed
 
@@ -75,7 +75,7 @@ class Plan(NamedTuple):
     notes: tuple[str, ...] = ()
     warnings: tuple[str, ...] = ()
     cluster_id: str | None = None
-    wants: Wants = Wants()
+    wants: SnapshotRequest = SnapshotRequest()
     summary: tuple[str, ...] = ()
     impact: tuple[str, ...] = ()
     services: Mapping[str, str] = MappingProxyType({})
@@ -148,7 +148,15 @@ def joined_plans(title: str, plans: Sequence[Plan], cluster_id: str | None) -> P
     changes = tuple(change for plan in plans for change in plan.changes)
     steps = tuple(step for plan in plans for step in plan.steps)
     warnings = tuple(warning for plan in plans for warning in plan.warnings)
-    return Plan(title, changes, steps, (), warnings, cluster_id, Wants(looks=tuple(one.resource for one in changes)))
+    return Plan(
+        title,
+        changes,
+        steps,
+        (),
+        warnings,
+        cluster_id,
+        SnapshotRequest(resources=tuple(one.resource for one in changes)),
+    )
 
 
 def _step_document(step: Step) -> dict[str, Any]:
@@ -172,12 +180,12 @@ def _undo_document(undo: Undo) -> dict[str, Any]:
     }
 
 
-def _wants_document(wants: Wants) -> dict[str, Any]:
+def _wants_document(wants: SnapshotRequest) -> dict[str, Any]:
     return {
         "topics": wants.topics,
         "configs": wants.configs,
         "settings": [entity._asdict() for entity in wants.settings],
-        "looks": [resource._asdict() for resource in wants.looks],
+        "looks": [resource._asdict() for resource in wants.resources],
     }
 
 
@@ -187,7 +195,7 @@ class Operation(Protocol):
 
     def check(self) -> None: ...
 
-    def wants(self) -> Wants: ...
+    def wants(self) -> SnapshotRequest: ...
 
     def plan(self, snapshot: Snapshot) -> Plan: ...
 

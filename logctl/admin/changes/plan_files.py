@@ -11,7 +11,7 @@ from typing import Any, Final, NoReturn
 
 from logctl.admin.changes.executor import MODULES
 from logctl.admin.changes.operation import PLAN_VERSION, Change, Plan, Risk, Step, Undo
-from logctl.admin.changes.snapshot import OBSERVERS, Resource, Wants
+from logctl.admin.changes.snapshot import OBSERVERS, Resource, SnapshotRequest
 from logctl.client.configs import Entity
 from logctl.common.errors import UsageError
 from logctl.common.files import json_text, yaml_text
@@ -195,17 +195,19 @@ def _resource(node: _Node) -> Resource:
     return Resource(node["kind"].text(), node["name"].text())
 
 
-def _wants(node: _Node) -> Wants:
+def _wants(node: _Node) -> SnapshotRequest:
     if node.value is None:
-        return Wants()
+        return SnapshotRequest()
     node.only("topics configs settings looks")
     topics = None if "topics" in node.mapping() and node["topics"].value is None else node["topics"].texts()
     settings = [_known(one, _is_entity, "is not a kind of resource with settings") for one in node["settings"].each()]
-    looks = [
+    resources = [
         _known(one, OBSERVERS.__contains__, "is not a kind of resource whose state a plan can check")
         for one in node["looks"].each()
     ]
-    return Wants(topics, node["configs"].flag(), False, tuple(Entity(*one) for one in settings), tuple(looks))
+    return SnapshotRequest(
+        topics, node["configs"].flag(), False, tuple(Entity(*one) for one in settings), tuple(resources)
+    )
 
 
 def _known(node: _Node, is_known: Callable[[str], bool], sentence: str) -> Resource:

@@ -198,39 +198,39 @@ class Topic(NamedTuple):
         }
 
 
-class Wants(NamedTuple):
+class SnapshotRequest(NamedTuple):
     """What to look at: topics by name (None: all of them), with or without their settings. `near`: when one of the
     named does not exist, get the names that do, so that a refusal can suggest one. `settings`: whose settings to
-    look at, besides those of topics. `looks`: resources of every other kind."""
+    look at, besides those of topics. `resources`: resources of every other kind."""
 
     topics: tuple[str, ...] | None = ()
     configs: bool = False
     near: bool = False
     settings: tuple[Entity, ...] = ()
-    looks: tuple[Resource, ...] = ()
+    resources: tuple[Resource, ...] = ()
 
     @property
     def needs_no_broker(self) -> bool:
         """Are these machines, local processes and resources of services alone? Only a service gives the snapshot a
         cluster id then."""
-        kinds = {resource.kind for resource in self.looks if resource.kind.partition("-")[0] not in _SERVICES}
-        return bool(self.looks) and kinds <= _WITHOUT_BROKER and self == Wants(looks=self.looks)
+        kinds = {resource.kind for resource in self.resources if resource.kind.partition("-")[0] not in _SERVICES}
+        return bool(self.resources) and kinds <= _WITHOUT_BROKER and self == SnapshotRequest(resources=self.resources)
 
     @property
     def services(self) -> list[str]:
         """The services that hold the resources: 'connect', 'registry'."""
-        words = {resource.kind.partition("-")[0] for resource in self.looks}
+        words = {resource.kind.partition("-")[0] for resource in self.resources}
         return sorted({_SERVICES[word] for word in words & _SERVICES.keys()})
 
 
 class Snapshot(NamedTuple):
     """What was seen. A topic that was asked for and is not in `topics` does not exist, or is in `failures`.
 
-    `names` are all topics of the cluster, where they were requested (see `Wants.near`). `settings` holds what is set on
-    each thing asked for, `states` what the observers saw of `Wants.looks`: None where it does not exist. `types`: those
-    of all settings that were looked at, by name. `services`: the URLs of each service that was asked, and
-    `service_ids` their identities (service_identity.py). `is_logctl`: the broker that answered is logctl's own.
-    """
+    `names` are all topics of the cluster, where they were requested (see `SnapshotRequest.near`). `settings` holds what
+    is set on each thing asked for, `states` what the observers saw of `SnapshotRequest.resources`: None where it does
+    not exist. `types`: those of all settings that were looked at, by name. `services`: the URLs of each service that
+    was asked, and `service_ids` their identities (service_identity.py). `is_logctl`: the broker that answered is
+    logctl's own."""
 
     cluster_id: str | None = None
     brokers: Mapping[int, ClusterBroker] = MappingProxyType({})
@@ -250,7 +250,7 @@ class Snapshot(NamedTuple):
         return not self.failures
 
 
-def observe(cluster: Cluster, wants: Wants, deadline: Deadline) -> Snapshot:
+def observe(cluster: Cluster, wants: SnapshotRequest, deadline: Deadline) -> Snapshot:
     """Everything that `wants` names, in as few requests as the cluster allows."""
     if not wants.services:
         return _observe(cluster, wants, deadline)
@@ -265,10 +265,10 @@ def observe(cluster: Cluster, wants: Wants, deadline: Deadline) -> Snapshot:
     return snapshot._replace(cluster_id=cluster_id, services=urls, service_ids=identities)
 
 
-def _observe(cluster: Cluster, wants: Wants, deadline: Deadline) -> Snapshot:
+def _observe(cluster: Cluster, wants: SnapshotRequest, deadline: Deadline) -> Snapshot:
     if wants.needs_no_broker:
         unseen: dict[str, LogctlError] = {}
-        return Snapshot(states=_look_at(cluster, wants.looks, unseen, deadline), failures=unseen)
+        return Snapshot(states=_look_at(cluster, wants.resources, unseen, deadline), failures=unseen)
     metadata = cluster.refresh(deadline, wants.topics)
     topics, failures = topics_of(cluster, metadata)
     types: dict[str, str] = {}
@@ -284,7 +284,7 @@ def _observe(cluster: Cluster, wants: Wants, deadline: Deadline) -> Snapshot:
     there = [entity for entity in wants.settings if entity.kind != "topic" or entity.name in topics]
     settings = _settings_of(cluster, there, failures, deadline) if there else {}
     types.update({config.name: config.type for configs in settings.values() for config in configs})
-    states = _look_at(cluster, wants.looks, failures, deadline)
+    states = _look_at(cluster, wants.resources, failures, deadline)
     seen = Snapshot(metadata.cluster_id, metadata.brokers, topics, failures, names, settings, states, types)
     return seen._replace(uses_zookeeper=cluster.uses_zookeeper, is_logctl=cluster.offers("DescribeCompaction"))
 
@@ -323,11 +323,11 @@ def _topics_from(metadata: Metadata, before: Mapping[str, Topic]) -> tuple[dict[
 
 
 def _look_at(
-    cluster: Cluster, looks: Iterable[Resource], failures: dict[str, LogctlError], deadline: Deadline
+    cluster: Cluster, resources: Iterable[Resource], failures: dict[str, LogctlError], deadline: Deadline
 ) -> dict[Resource, State]:
     """Ask each kind's observer once, for all names of that kind."""
     by_kind: dict[str, list[str]] = {}
-    for resource in looks:
+    for resource in resources:
         by_kind.setdefault(resource.kind, []).append(resource.name)
     states: dict[Resource, State] = {}
     for kind, names in by_kind.items():

@@ -13,7 +13,7 @@ from logctl.admin.changes.acl_ranges import with_range_warnings
 from logctl.admin.changes.history import FAILED, JournalledPlan, StepRecord
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, refuse_other_services
 from logctl.admin.changes.plan_files import secrets_missing
-from logctl.admin.changes.snapshot import BY_STEP, IN_PROGRESS, Resource, Snapshot, State, Wants
+from logctl.admin.changes.snapshot import BY_STEP, IN_PROGRESS, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.changes.state_check import ChangeState, about, refuse_other_cluster, stale, standings, state_of
 from logctl.admin.changes.tier_undo import without_lower_retention
 from logctl.common.errors import OperationFailed
@@ -29,7 +29,7 @@ class TakeBack(NamedTuple):
         """Check the arguments without a request to the cluster. Raises UsageError."""
         self.record.plan()
 
-    def wants(self) -> Wants:
+    def wants(self) -> SnapshotRequest:
         return self.record.plan().wants
 
     def plan(self, snapshot: Snapshot) -> Plan:

@@ -15,7 +15,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.config_values import entries_of, same_value, unset_value_term
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
-from logctl.admin.changes.snapshot import Resource, Snapshot, Wants
+from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
 from logctl.admin.configs.listing import LIST_HINT
 from logctl.admin.configs.local_size import LOCAL_SIZE_SETTINGS, local_size_warnings
 from logctl.admin.configs.losses import inherited, keeping, losses
@@ -60,11 +60,11 @@ class ChangeSettings(NamedTuple):
     def entities(self) -> tuple[Entity, ...]:
         return tuple(dict.fromkeys((self.entity, *self.also)))
 
-    def wants(self) -> Wants:
+    def wants(self) -> SnapshotRequest:
         topics = tuple(entity.name for entity in self.entities if entity.kind == "topic")
         # What is set for all brokers is listed alone; the possible settings come from one of them.
-        looks = (OF_BROKERS,) if ALL_BROKERS in self.entities else ()
-        return Wants(topics, near=True, settings=self.entities, looks=looks)
+        setting_names = (OF_BROKERS,) if ALL_BROKERS in self.entities else ()
+        return SnapshotRequest(topics, near=True, settings=self.entities, resources=setting_names)
 
     def check(self) -> None:
         """Check the arguments without a request to the cluster. Raises UsageError."""
@@ -95,7 +95,7 @@ class ChangeSettings(NamedTuple):
             return Plan(title, (), (), notes, warnings, snapshot.cluster_id)
         changes = tuple(part.change() for part in open_parts)
         steps = _steps(open_parts)
-        return Plan(title, changes, steps, notes, warnings, snapshot.cluster_id, self.wants()._replace(looks=()))
+        return Plan(title, changes, steps, notes, warnings, snapshot.cluster_id, self.wants()._replace(resources=()))
 
     def _named(self) -> str:
         more = len(self.entities) - 1

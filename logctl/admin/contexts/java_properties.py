@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.admin.contexts.logins import TOKEN_COMMAND, LoginProperties
 from logctl.admin.contexts.properties import MergedProperties, from_file, from_flags
-from logctl.admin.contexts.target import Approach, ClusterTarget, of_context
+from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings, of_context
 from logctl.common.errors import UsageError
 from logctl.security.sasl import jaas
 from logctl.security.sasl.client import Login
@@ -25,7 +25,7 @@ _OAUTH: Final = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLogin"
 _KERBEROS_MODULE: Final = "com.sun.security.auth.module.Krb5LoginModule"
 
 
-def java_properties(target: ClusterTarget, found: Approach, ask: Ask) -> dict[str, str]:
+def java_properties(target: ClusterTarget, found: ConnectionSettings, ask: Ask) -> dict[str, str]:
     """Empty for PLAINTEXT. Raises UsageError for a connection that Java's clients cannot make."""
     if found.access is None or found.protocol == "PLAINTEXT":
         return {}

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.contexts.properties import Given, from_file, from_flags
 from logctl.admin.contexts.property_names import ALIASES
-from logctl.admin.contexts.target import Approach, ClusterTarget, of_context
+from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings, of_context
 from logctl.security.secret_sources import expanded
 
 _SCHEMA_FILE: Final = "logctl.schema.location"
@@ -25,21 +25,21 @@ class RecordSettings(NamedTuple):
     schema_file: str = ""
 
 
-def record_settings(target: ClusterTarget, approach: Approach) -> RecordSettings:
+def record_settings(target: ClusterTarget, connection_settings: ConnectionSettings) -> RecordSettings:
     """Of the context in force, the file of --command-config and the flags, later ones over earlier ones. Raises
     UsageError."""
-    values = {ALIASES.get(one.name, one.name): one.value for one in _given(target, approach)}
-    masks = listed_words(target, approach, "logctl.mask")
+    values = {ALIASES.get(one.name, one.name): one.value for one in _given(target, connection_settings)}
+    masks = listed_words(target, connection_settings, "logctl.mask")
     return RecordSettings(masks, expanded(values.get(_SCHEMA_FILE, ""), _SCHEMA_FILE))
 
 
-def listed_words(target: ClusterTarget, approach: Approach, name: str) -> tuple[str, ...]:
+def listed_words(target: ClusterTarget, connection_settings: ConnectionSettings, name: str) -> tuple[str, ...]:
     """The words of a property whose values in context, file and flags add up. Raises UsageError."""
-    values = (expanded(one.value, name) for one in _given(target, approach) if one.name == name)
+    values = (expanded(one.value, name) for one in _given(target, connection_settings) if one.name == name)
     return tuple(dict.fromkeys(word for value in values for word in value.split()))
 
 
-def _given(target: ClusterTarget, approach: Approach) -> list[Given]:
-    given = of_context(approach.context)[0] if approach.context is not None else []
+def _given(target: ClusterTarget, connection_settings: ConnectionSettings) -> list[Given]:
+    given = of_context(connection_settings.context)[0] if connection_settings.context is not None else []
     given += from_file(target.command_config)[0] if target.command_config else []
     return [*given, *from_flags(target.properties)]

@@ -20,7 +20,7 @@ from urllib.parse import urlsplit
 from logctl.admin.contexts.properties import Given, MergedProperties, from_file, from_flags, tls_settings
 from logctl.admin.contexts.property_names import ALIASES
 from logctl.admin.contexts.service_kinds import CONNECT, FLINK, KINDS, REGISTRY, NoService, ServiceKind
-from logctl.admin.contexts.target import Approach, ClusterTarget, of_context
+from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings, of_context
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import UsageError
@@ -61,9 +61,9 @@ def find_service(cluster: Cluster, kind: ServiceKind, deadline: Deadline) -> Jso
     """As `service_of`; None where no address is known. Nothing is sent to the service. Raises AmbiguousService,
     LocalServiceDown and UsageError."""
     if kind.name not in cluster.services:
-        target, approach = _origin(cluster)
-        settings = service_settings(kind, target, approach)
-        urls = settings.urls or _local_urls(kind, cluster, approach, deadline)
+        target, connection_settings = _origin(cluster)
+        settings = service_settings(kind, target, connection_settings)
+        urls = settings.urls or _local_urls(kind, cluster, connection_settings, deadline)
         if not urls:
             return None
         cluster.services[kind.name] = _client(kind, settings._replace(urls=urls), cluster)
@@ -74,12 +74,12 @@ def find_service(cluster: Cluster, kind: ServiceKind, deadline: Deadline) -> Jso
 def served_cluster_id(cluster: Cluster, kind: ServiceKind, deadline: Deadline) -> str | None:
     """The id of the Kafka cluster that the service belongs to, without a request to a broker. A registry may serve
     several clusters, and need not report an id: the context's id counts for a registry that the context names."""
-    target, approach = _origin(cluster)
-    expected = None if approach.context is None else approach.context.cluster_id
+    target, connection_settings = _origin(cluster)
+    expected = None if connection_settings.context is None else connection_settings.context.cluster_id
     service = service_of(cluster, kind, deadline)
     if kind is FLINK:  # a gateway belongs to no Kafka cluster
         return expected
-    if kind is REGISTRY and (expected is None or service_settings(kind, target, approach).of_context):
+    if kind is REGISTRY and (expected is None or service_settings(kind, target, connection_settings).of_context):
         return expected
     found = service.call("GET", "/" if kind is CONNECT else "/v1/metadata/id", deadline).document
     for key in ("kafka_cluster_id",) if kind is CONNECT else ("scope", "clusters", "kafka-cluster"):
@@ -87,9 +87,11 @@ def served_cluster_id(cluster: Cluster, kind: ServiceKind, deadline: Deadline) -
     return found if isinstance(found, str) else expected
 
 
-def service_settings(kind: ServiceKind, target: ClusterTarget, approach: Approach) -> ServiceSettings:
+def service_settings(
+    kind: ServiceKind, target: ClusterTarget, connection_settings: ConnectionSettings
+) -> ServiceSettings:
     """The settings of context, --command-config, environment and flags. Raises UsageError."""
-    context = approach.context
+    context = connection_settings.context
     saved = _of_kind(kind, of_context(context)[0] if context is not None else ())
     file = _of_kind(kind, from_file(target.command_config)[0] if target.command_config else ())
     flags = _of_kind(kind, from_flags(target.properties))
@@ -150,8 +152,8 @@ def _url(kind: ServiceKind, url: str) -> str:
     return f"{parts.scheme}://{host}{parts.path.rstrip('/')}"
 
 
-def _origin(cluster: Cluster) -> tuple[ClusterTarget, Approach]:
-    return cluster.opened_with or (ClusterTarget(), Approach(cluster.client.bootstrap))
+def _origin(cluster: Cluster) -> tuple[ClusterTarget, ConnectionSettings]:
+    return cluster.opened_with or (ClusterTarget(), ConnectionSettings(cluster.client.bootstrap))
 
 
 def _of_kind(kind: ServiceKind, properties: Iterable[Given]) -> MergedProperties:
@@ -168,10 +170,12 @@ def _urls_in(kind: ServiceKind, properties: MergedProperties) -> tuple[str, ...]
     return parse_urls(kind, properties.text("url") or "")
 
 
-def _local_urls(kind: ServiceKind, cluster: Cluster, approach: Approach, deadline: Deadline) -> tuple[str, ...]:
+def _local_urls(
+    kind: ServiceKind, cluster: Cluster, connection_settings: ConnectionSettings, deadline: Deadline
+) -> tuple[str, ...]:
     from logctl.admin.contexts.local_services import local_urls
 
-    return parse_urls(kind, ",".join(local_urls(kind, cluster, approach, deadline)))
+    return parse_urls(kind, ",".join(local_urls(kind, cluster, connection_settings, deadline)))
 
 
 def _client(kind: ServiceKind, settings: ServiceSettings, cluster: Cluster) -> JsonService:

@@ -9,7 +9,7 @@ from contextlib import AbstractContextManager, contextmanager, nullcontext
 from functools import cache
 from typing import Final, NamedTuple
 
-from logctl.admin.contexts.target import Approach, ClusterTarget, approach, refuse_to_ask
+from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings, refuse_to_ask, resolve_connection
 from logctl.client.deadline import Deadline
 from logctl.client.link import Address
 from logctl.client.routing import Cluster
@@ -45,7 +45,7 @@ class Session(NamedTuple):
 
     `context`: the name of the context in force, None without one; `guard`: what it requires before a change (none,
     confirm, type-name or read-only); `expected_cluster_id`: the cluster it was made for. `target` has the flags,
-    `approach` the connection made from them. `watched`: the command repeats its listing (--watch).
+    `connection_settings` the connection made from them. `watched`: the command repeats its listing (--watch).
     """
 
     cluster: Cluster
@@ -55,7 +55,7 @@ class Session(NamedTuple):
     guard: str = "none"
     expected_cluster_id: str | None = None
     target: ClusterTarget = ClusterTarget()
-    approach: Approach = Approach(())
+    connection_settings: ConnectionSettings = ConnectionSettings(())
     front_end: FrontEnd = SILENT
     watched: bool = False
 
@@ -73,7 +73,7 @@ class Session(NamedTuple):
         without a context. Control characters are the colour's alone: names of contexts cannot hold any."""
         if self.context is None:
             return ""
-        colour = self.approach.context.colour if self.approach.context is not None else None
+        colour = self.connection_settings.context.colour if self.connection_settings.context is not None else None
         if colour is None or not sys.stderr.isatty() or os.environ.get("NO_COLOR"):
             return self.context
         return f"\x1b[1;{_COLOURS[colour]}m{self.context}\x1b[0m"
@@ -90,7 +90,7 @@ def open_session(
 
     At its end, a cluster that is not the one its context was made for is warned about: changes refuse it themselves.
     """
-    found = approach(target, front_end.ask)
+    found = resolve_connection(target, front_end.ask)
     for sentence in found.warnings:
         front_end.warn(sentence)
     return session_with(found, target, timeout_s, front_end)
@@ -98,14 +98,16 @@ def open_session(
 
 @contextmanager
 def session_with(
-    found: Approach, target: ClusterTarget, timeout_s: float, front_end: FrontEnd = SILENT
+    found: ConnectionSettings, target: ClusterTarget, timeout_s: float, front_end: FrontEnd = SILENT
 ) -> Iterator[Session]:
     """As `open_session`, for a target that was looked up before: its passwords are not asked for again."""
     context = found.context
     with found.client() as client:
         client.on_throttle = front_end.on_throttle
         deadline = Deadline(timeout_s, clock_s)
-        session = Session(Cluster(client), deadline, timeout_s, target=target, approach=found, front_end=front_end)
+        session = Session(
+            Cluster(client), deadline, timeout_s, target=target, connection_settings=found, front_end=front_end
+        )
         session.cluster.opened_with = target, found
         session.cluster.ask_operator = front_end.ask
         session.cluster.warn_operator = cache(front_end.warn)  # each warning once

@@ -58,7 +58,7 @@ def mirror_side(word: str) -> ClusterTarget:
     return named_cluster(word)._replace(is_mirror_side=True)
 
 
-class Approach(NamedTuple):
+class ConnectionSettings(NamedTuple):
     """Where to begin, how to enter, and the context in force. `protocol`: as security.protocol names it.
     `is_default`: nothing named a cluster, so this is the current context or the local node."""
 
@@ -91,21 +91,21 @@ def refuse_to_ask(purpose: str) -> NoReturn:
     raise UsageError(f"{purpose}: a secret is needed, but this command cannot prompt for one")
 
 
-def approach(target: ClusterTarget, ask: Ask = refuse_to_ask) -> Approach:
+def resolve_connection(target: ClusterTarget, ask: Ask = refuse_to_ask) -> ConnectionSettings:
     """Resolve the target to addresses and client settings. Nothing is sent; `ask` is called for a password that must be
     typed. Raises UsageError."""
     refuse_credentials(target.bootstrap or "")
     has_more = target.context or target.command_config or target.properties
     if target.bootstrap and not has_more and "://" not in target.bootstrap:
-        return Approach(parse_addresses(target.bootstrap))
+        return ConnectionSettings(parse_addresses(target.bootstrap))
     from logctl.admin.contexts.contexts import there_are_some
 
     if has_more or target.bootstrap or there_are_some():
         return _elaborate(target, ask)
-    return Approach(_local(target), is_default=True)
+    return ConnectionSettings(_local(target), is_default=True)
 
 
-def _elaborate(target: ClusterTarget, ask: Ask) -> Approach:
+def _elaborate(target: ClusterTarget, ask: Ask) -> ConnectionSettings:
     from logctl.admin.contexts import properties
     from logctl.admin.contexts.contexts import load
 
@@ -122,7 +122,9 @@ def _elaborate(target: ClusterTarget, ask: Ask) -> Approach:
         named = context.bootstrap_servers
     known = properties.assemble([*given, *file, *flags], ask, [*more_warnings, *warnings], named or "")
     addresses = _addresses(known, context, target)
-    return Approach(addresses, known.client_id, known.access(), context, known.protocol, known.warnings, is_default)
+    return ConnectionSettings(
+        addresses, known.client_id, known.access(), context, known.protocol, known.warnings, is_default
+    )
 
 
 def of_context(context: Context) -> tuple[list[Given], list[str]]:

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
-from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.groups.groups import describe, unknown_group
 from logctl.admin.groups.kinds import CLASSIC, CONSUMER, SHARE, Member
 from logctl.client.coordinators import Coordinators, GroupResult
@@ -88,8 +88,10 @@ class RemoveMembers(NamedTuple):
             raise unknown_group(self.group, ())
         return self._replace(present=present)
 
-    def wants(self) -> Wants:
-        return Wants(looks=tuple(member_resource(member.member_id, self.group) for member in self._chosen()))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(
+            resources=tuple(member_resource(member.member_id, self.group) for member in self._chosen())
+        )
 
     def plan(self, snapshot: Snapshot) -> Plan:
         for failure in snapshot.failures.values():

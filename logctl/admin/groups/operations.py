@@ -11,7 +11,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
-from logctl.admin.changes.snapshot import Resource, Snapshot, State, Wants
+from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.groups.changes import key, place
 from logctl.admin.groups.groups import group_names, unknown_group
 from logctl.admin.groups.kinds import IDLE_STATES, SHARE
@@ -133,8 +133,8 @@ class CloneOffsets(NamedTuple):
         """The same, with the names that can be suggested."""
         return self._replace(existing=group_names(session.cluster, session.deadline))
 
-    def wants(self) -> Wants:
-        return Wants(looks=(group_resource(self.source), group_resource(self.target)))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(resources=(group_resource(self.source), group_resource(self.target)))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         title = f"copy the committed offsets of group {self.source} to group {self.target}"
@@ -164,7 +164,7 @@ class CloneOffsets(NamedTuple):
         warnings: tuple[str, ...] = ()
         if is_live(source):
             warnings = (f"group {self.source} is {source['state']}: its offsets may advance after they are copied",)
-        wants = Wants(looks=(group_resource(self.target),))
+        wants = SnapshotRequest(resources=(group_resource(self.target),))
         return Plan(title, (change,), (step,), (), warnings, snapshot.cluster_id, wants)
 
     def _includes(self, topic: str) -> bool:
@@ -190,8 +190,8 @@ class DeleteOffsets(NamedTuple):
         """The same, with the names that can be suggested."""
         return self._replace(existing=group_names(session.cluster, session.deadline))
 
-    def wants(self) -> Wants:
-        return Wants(looks=(group_resource(self.group),))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(resources=(group_resource(self.group),))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         title = f"delete committed offsets of group {self.group}"
@@ -272,8 +272,8 @@ class DeleteGroups(NamedTuple):
         """The same, with the names that can be suggested."""
         return self._replace(existing=group_names(session.cluster, session.deadline))
 
-    def wants(self) -> Wants:
-        return Wants(looks=tuple(map(group_resource, self.names)))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(resources=tuple(map(group_resource, self.names)))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         title = "delete " + (f"group {self.names[0]}" if len(self.names) == 1 else f"{len(self.names)} groups")

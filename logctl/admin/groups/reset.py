@@ -20,7 +20,7 @@ from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Step
-from logctl.admin.changes.snapshot import Snapshot, State, Wants
+from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, State
 from logctl.admin.groups.changes import key, observe_groups
 from logctl.admin.groups.groups import unknown_group
 from logctl.admin.groups.kinds import SHARE
@@ -107,8 +107,8 @@ class ResetGroups(NamedTuple):
         if not self.names:
             raise UsageError("there is no group to reset: no group was named or matched")
 
-    def wants(self) -> Wants:
-        return Wants(looks=tuple(map(group_resource, self.names)))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(resources=tuple(map(group_resource, self.names)))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         title = "reset " + (f"group {self.names[0]}" if len(self.names) == 1 else f"{len(self.names)} groups")
@@ -142,7 +142,7 @@ class ResetGroups(NamedTuple):
                 warnings.append(f"the consumers of group {name} will rejoin and may process some records twice")
             changes.append(change)
             steps.append(step)
-        wants = Wants(looks=tuple(change.resource for change in changes))
+        wants = SnapshotRequest(resources=tuple(change.resource for change in changes))
         return Plan(
             title, tuple(changes), tuple(steps), tuple(notes), tuple(warnings), snapshot.cluster_id, wants
         )  # fmt: skip

@@ -10,7 +10,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.executor import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, joined_plans
-from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, Wants
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.changes.state_check import ended_sentence
 from logctl.admin.moves.gates import cancel_gates, pass_gates
 from logctl.admin.moves.held import HeldPartition, every_partition, listed
@@ -46,9 +46,9 @@ class CancelMoves(NamedTuple):
             hint = "name the partitions as TOPIC or TOPIC:PARTITION, or give --all"
             raise UsageError("no partition was named", hint)
 
-    def wants(self) -> Wants:
-        looks = MOVES, CLAIMS, *(() if self.keeps_throttles else (UNCLAIMED,))
-        return Wants(None if self.places is None else tuple(self.places), near=True, looks=looks)
+    def wants(self) -> SnapshotRequest:
+        resources = MOVES, CLAIMS, *(() if self.keeps_throttles else (UNCLAIMED,))
+        return SnapshotRequest(None if self.places is None else tuple(self.places), near=True, resources=resources)
 
     def plan(self, snapshot: Snapshot) -> Plan:
         for failure in snapshot.failures.values():

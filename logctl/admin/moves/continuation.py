@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from logctl.admin.changes.history import INTERRUPTED, UNKNOWN, JournalledPlan
 from logctl.admin.changes.operation import Operation, Plan, Unresolved
-from logctl.admin.changes.snapshot import Snapshot, Wants, observe
+from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe
 from logctl.admin.moves.journalled import reassignments_of
 
 if TYPE_CHECKING:
@@ -27,7 +27,7 @@ class ContinuableMoves(NamedTuple):
     def check(self) -> None:
         self.operation.check()
 
-    def wants(self) -> Wants:
+    def wants(self) -> SnapshotRequest:
         return self.operation.wants()._replace(topics=None)
 
     def interrupted(self, session: Session) -> JournalledPlan | None:
@@ -66,7 +66,7 @@ def _interrupted_plan(session: Session, request: Operation | Unresolved) -> Jour
     """The cluster's last reassignment, if it was interrupted and was planned for the same request."""
     for record in reassignments_of(session.cluster, session.deadline)[-1:]:
         if record.state in (INTERRUPTED, UNKNOWN):
-            digest = _digest(request, observe(session.cluster, Wants(None), session.deadline))
+            digest = _digest(request, observe(session.cluster, SnapshotRequest(None), session.deadline))
             if any(step["arguments"].get("request") == digest for step in record.document["steps"]):
                 return record
     return None

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from logctl.admin.changes.operation import Plan, joined_plans
-from logctl.admin.changes.snapshot import Snapshot, Wants
+from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.moves.held import chosen_partitions, listed, refuse_unknown
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.moves.reassignments import MOVES, TargetReplicas
@@ -26,8 +26,8 @@ class TransferLeader(NamedTuple):
     def check(self) -> None:
         """The partitions were parsed."""
 
-    def wants(self) -> Wants:
-        return Wants(tuple(self.places), near=True, looks=(MOVES,))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(tuple(self.places), near=True, resources=(MOVES,))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         refuse_unknown(self.broker, snapshot)

@@ -15,7 +15,7 @@ from logctl.admin.balance.layout import BalanceGoal, PlacedPartition
 from logctl.admin.balance.planner import balance
 from logctl.admin.changes.executor import Event, ItemFailed, Outcomes, Progressed
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, joined_plans
-from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Resource, Snapshot, Wants
+from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.listings.units import size_text
 from logctl.admin.moves.estimate import CopyHistory
 from logctl.admin.moves.facts import DISKS, RESERVE_PERCENT, MoveFacts, facts_of, is_open, room_of
@@ -59,8 +59,10 @@ class MoveBetweenLogDirs(NamedTuple):
                 "to balance the log directories by size, leave out both the partition arguments and --to",
             )
 
-    def wants(self) -> Wants:
-        return Wants(tuple(self.places), near=True, looks=(DISKS, CLAIMS, *([UNCLAIMED] if self.bytes_per_s else [])))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(
+            tuple(self.places), near=True, resources=(DISKS, CLAIMS, *([UNCLAIMED] if self.bytes_per_s else []))
+        )
 
     def plan(self, snapshot: Snapshot) -> Plan:
         refuse_unknown(self.broker, snapshot)

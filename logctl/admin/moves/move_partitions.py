@@ -6,11 +6,11 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from logctl.admin.changes.operation import Plan
-from logctl.admin.changes.snapshot import Snapshot, Wants
+from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.moves.held import chosen_partitions, listed
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.moves.reassignments import TargetReplicas
-from logctl.admin.moves.schedule import looks_for, schedule
+from logctl.admin.moves.schedule import resources_for, schedule
 from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import counted
 from logctl.client.positions import by_topic
@@ -35,9 +35,9 @@ class MovePartitions(NamedTuple):
         if not self.listed and not (self.places and self.brokers):
             raise UsageError("the partitions to move and their target brokers (--to) must both be given")
 
-    def wants(self) -> Wants:
+    def wants(self) -> SnapshotRequest:
         topics = tuple(dict.fromkeys([*self.places, *(one.place[0] for one in self.listed)]))
-        return Wants(topics, near=True, looks=looks_for(self.pace))
+        return SnapshotRequest(topics, near=True, resources=resources_for(self.pace))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         for failure in snapshot.failures.values():

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from logctl.admin.changes.operation import Plan, joined_plans
-from logctl.admin.changes.snapshot import Snapshot, Wants
+from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.moves.facts import WRITE_RATES, facts_of
 from logctl.admin.moves.goals import MoveGoal, unevenness_warnings
 from logctl.admin.moves.held import chosen_partitions, refuse_unknown
@@ -16,7 +16,7 @@ from logctl.admin.moves.log_dir_moves import moves_in_file
 from logctl.admin.moves.plan_listing import ListedReassignmentPlan, summary_lines
 from logctl.admin.moves.reassignments import TargetReplicas
 from logctl.admin.moves.report import report_of
-from logctl.admin.moves.schedule import MoveSchedule, looks_for, schedule
+from logctl.admin.moves.schedule import MoveSchedule, resources_for, schedule
 from logctl.client.positions import by_topic
 from logctl.common.errors import OperationFailed, UsageError
 
@@ -37,9 +37,9 @@ class Reassign(NamedTuple):
         if self.goal is not None:
             self.goal.check()
 
-    def wants(self) -> Wants:
+    def wants(self) -> SnapshotRequest:
         rates = (WRITE_RATES,) if self.goal is not None and "rate" in (self.goal.by, self.goal.then_by) else ()
-        return Wants(None, looks=(*looks_for(self.limits), *rates))
+        return SnapshotRequest(None, resources=(*resources_for(self.limits), *rates))
 
     def scheduled(self, snapshot: Snapshot) -> tuple[MoveSchedule, ListedReassignmentPlan]:
         """Closed gates are reported here, and refuse in `plan`."""
@@ -76,8 +76,8 @@ class FillNode(NamedTuple):
         """Raises UsageError."""
         self.pace.check()
 
-    def wants(self) -> Wants:
-        return Wants(None, looks=looks_for(self.pace))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(None, resources=resources_for(self.pace))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         refuse_unknown(self.node_id, snapshot)

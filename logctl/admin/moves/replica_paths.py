@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from logctl.admin.changes.operation import Plan, Risk, Step
-from logctl.admin.changes.snapshot import Snapshot, Wants
+from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.moves.reassignments import TargetReplicas
 from logctl.admin.topics.logdirs import describe_log_dirs
 from logctl.admin.topics.partitions import place_text
@@ -51,8 +51,8 @@ class CancelLogDirMoves(NamedTuple):
     def check(self) -> None:
         """The replicas were reported by the cluster."""
 
-    def wants(self) -> Wants:
-        return Wants()
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest()
 
     def plan(self, snapshot: Snapshot) -> Plan:
         steps = tuple(

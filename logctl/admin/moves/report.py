@@ -12,7 +12,7 @@ from logctl.admin.balance.evenness import TopicGaps, gaps_of
 from logctl.admin.balance.planner import BalancedReplicas
 from logctl.admin.balance.waves import ReplicaMove, duration_s
 from logctl.admin.changes.operation import Plan
-from logctl.admin.changes.snapshot import Snapshot, Wants, observe
+from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe
 from logctl.admin.listings.units import size_text
 from logctl.admin.moves.facts import DISKS, MIN_ISR, facts_of, racks_of
 from logctl.admin.moves.gates import write_warnings
@@ -99,7 +99,7 @@ def moves_of_plan(plan: Plan, cluster: Cluster, deadline: Deadline, *, is_resume
     if not planned:
         return None
     targets = {place: target.replicas for place, target in planned.items()}
-    snapshot = observe(cluster, Wants(None, looks=(MOVES, DISKS)), deadline)
+    snapshot = observe(cluster, SnapshotRequest(None, resources=(MOVES, DISKS)), deadline)
     partitions, sizes = every_partition(snapshot, snapshot.states.get(MOVES) or {}), facts_of(snapshot).sizes
     copied, arrived = dict.fromkeys(targets, 0), {}
     for held in partitions:
@@ -117,7 +117,7 @@ def moves_of_plan(plan: Plan, cluster: Cluster, deadline: Deadline, *, is_resume
 def write_warnings_of(plan: Plan, cluster: Cluster, deadline: Deadline) -> tuple[str, ...]:
     """For moves that were not scheduled against the present cluster, such as those of an undo."""
     targets = {target.place: target.replicas for target in targets_of_plan(plan)}
-    snapshot = observe(cluster, Wants(tuple(by_topic(targets)), looks=(MOVES, MIN_ISR)), deadline)
+    snapshot = observe(cluster, SnapshotRequest(tuple(by_topic(targets)), resources=(MOVES, MIN_ISR)), deadline)
     partitions = every_partition(snapshot, snapshot.states.get(MOVES) or {})
     moves = [ReplicaMove(held.place, held.settled, targets.get(held.place, ()), -1) for held in partitions]
     return tuple(write_warnings(moves, facts_of(snapshot).min_isr))

@@ -32,7 +32,7 @@ from logctl.admin.topics.partitions import place_text
 from logctl.common.errors import OperationFailed, StalePlan
 
 
-def looks_for(limits: MoveLimits) -> tuple[Resource, ...]:
+def resources_for(limits: MoveLimits) -> tuple[Resource, ...]:
     """What the snapshot for `schedule` must have."""
     rates = () if limits.bytes_per_s is None else (WRITE_RATES,)
     return MOVES, DISKS, MIN_ISR, CLAIMS, UNCLAIMED, *rates, *((THROTTLE_ACCESS,) if limits.is_default else ())

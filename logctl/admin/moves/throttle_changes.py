@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from logctl.admin.changes.operation import Operation, Plan, joined_plans
-from logctl.admin.changes.snapshot import Snapshot, Wants
+from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.listings.units import rate_text
 from logctl.admin.moves.leftovers import (
@@ -56,8 +56,8 @@ class NothingThrottled(NamedTuple):
     def check(self) -> None:
         """There is nothing to be wrong."""
 
-    def wants(self) -> Wants:
-        return Wants()
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest()
 
     def plan(self, snapshot: Snapshot) -> Plan:
         return Plan(_TITLE, notes=("no replication throttle is set",), cluster_id=snapshot.cluster_id)
@@ -69,8 +69,8 @@ class RemoveLeftovers(NamedTuple):
     def check(self) -> None:
         """There is nothing to be wrong."""
 
-    def wants(self) -> Wants:
-        return Wants(None, looks=(CLAIMS, UNCLAIMED))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(None, resources=(CLAIMS, UNCLAIMED))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         claims = claims_in(snapshot)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.operation import Operation, Plan
-from logctl.admin.changes.snapshot import Snapshot, Wants
+from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.moves.held import refuse_unknown
 from logctl.admin.topics.changes import CombinedOperation
@@ -29,7 +29,7 @@ class CordonBroker(NamedTuple):
     def check(self) -> None:
         """Its id is all there is to it."""
 
-    def wants(self) -> Wants:
+    def wants(self) -> SnapshotRequest:
         return self._change.wants()
 
     def plan(self, snapshot: Snapshot) -> Plan:

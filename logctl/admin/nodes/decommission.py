@@ -27,12 +27,12 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.balance.waves import Wave
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
-from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants, observe
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State, observe
 from logctl.admin.moves.goals import MoveGoal, unevenness_warnings
 from logctl.admin.moves.held import held_by, summary
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.moves.reassignments import MOVES
-from logctl.admin.moves.schedule import looks_for, schedule
+from logctl.admin.moves.schedule import resources_for, schedule
 from logctl.admin.nodes.voters import (
     KRAFT_VERSION,
     QUORUM,
@@ -75,12 +75,12 @@ class Decommission(NamedTuple):
     def check(self) -> None:
         self.pace.check()
 
-    def wants(self) -> Wants:
+    def wants(self) -> SnapshotRequest:
         mine = (_directory(self.here.log_dir),) if self.here else ()
         asks = (QUORUM, voter(self.node_id), KRAFT_VERSION)
-        moves = looks_for(self.pace) if self.drain else (MOVES,)
+        moves = resources_for(self.pace) if self.drain else (MOVES,)
         broker = _broker(self.node_id), hidden_topics(self.node_id)
-        return Wants(None, looks=(*moves, *broker, *(() if self.only_drain else asks), *mine))
+        return SnapshotRequest(None, resources=(*moves, *broker, *(() if self.only_drain else asks), *mine))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         for failure in snapshot.failures.values():
@@ -98,8 +98,8 @@ class Decommission(NamedTuple):
         if not steps:
             notes = (self._nothing(snapshot),)
             return Plan(title, notes=notes, warnings=parts[0].warnings, cluster_id=snapshot.cluster_id)
-        looks = tuple(change.resource for change in changes)
-        return Plan(title, changes, steps, (), warnings, snapshot.cluster_id, Wants(looks=looks))
+        resources = tuple(change.resource for change in changes)
+        return Plan(title, changes, steps, (), warnings, snapshot.cluster_id, SnapshotRequest(resources=resources))
 
     def _refuse_strangers(self, snapshot: Snapshot) -> None:
         if self._broker(snapshot) or self._vote(snapshot) or self._own(snapshot) or held_by(self.node_id, snapshot, {}):
@@ -365,7 +365,7 @@ def _refuse_hidden_topics(node_id: int, snapshot: Snapshot) -> None:
 
 
 def _refuse_while_it_holds(cluster: Cluster, node_id: int, deadline: Deadline) -> None:
-    now = observe(cluster, Wants(None, looks=(hidden_topics(node_id),)), deadline)
+    now = observe(cluster, SnapshotRequest(None, resources=(hidden_topics(node_id),)), deadline)
     _refuse_hidden_topics(node_id, now)
     mine = held_by(node_id, now, {})
     if mine:

@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from logctl.admin.changes.operation import Plan
-from logctl.admin.changes.snapshot import Partition, Snapshot, Wants
+from logctl.admin.changes.snapshot import Partition, Snapshot, SnapshotRequest
 from logctl.admin.moves.held import HeldPartition, every_partition, refuse_unknown
 from logctl.admin.moves.leader_transfer import reordered_and_elected
 from logctl.admin.moves.reassignments import MOVES, TargetReplicas
@@ -25,8 +25,8 @@ class DemoteNode(NamedTuple):
     def check(self) -> None:
         """Its id is all there is to it."""
 
-    def wants(self) -> Wants:
-        return Wants(None, looks=(MOVES,))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(None, resources=(MOVES,))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         refuse_unknown(self.node_id, snapshot)

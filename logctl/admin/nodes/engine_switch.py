@@ -16,7 +16,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.executor import Event, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
-from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, State, Wants
+from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.nodes.restart import LocalNodeService, RestartNodes, rolled
 from logctl.admin.nodes.rolling import NODE_TIMEOUT_S, RollingOptions
 from logctl.admin.nodes.tiered_switch import ClusterTiering, cluster_tiering
@@ -81,8 +81,10 @@ class SwitchLocalNodes(NamedTuple):
                 "run the remaining stages of `logctl node secure`, up to `require`, then repeat the command",
             )
 
-    def wants(self) -> Wants:
-        return Wants(None, looks=tuple(_resource(node.node_id, self.restart.folder) for node in self.restart.nodes))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(
+            None, resources=tuple(_resource(node.node_id, self.restart.folder) for node in self.restart.nodes)
+        )
 
     def plan(self, snapshot: Snapshot) -> Plan:
         title = f"switch the nodes to {ENGINE_NAMES[self.engine]}"
@@ -108,8 +110,8 @@ class SwitchLocalNodes(NamedTuple):
             Change(step.about[0], {"engine": stored[node.node_id]}, {"engine": self.engine, BY_STEP: True})
             for node, step in zip(nodes, steps, strict=True)
         )
-        looks = tuple(change.resource for change in changes)
-        return Plan(title, changes, steps, (), warnings, snapshot.cluster_id, Wants(looks=looks))
+        resources = tuple(change.resource for change in changes)
+        return Plan(title, changes, steps, (), warnings, snapshot.cluster_id, SnapshotRequest(resources=resources))
 
     def _step(self, node: local_nodes.LocalNode, previous: str) -> Step:
         arguments = {**self.restart.arguments(node), "timeout_s": self.restart.options.timeout_s or NODE_TIMEOUT_S}

@@ -12,7 +12,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
-from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.client.capabilities import ask_each, need
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster, refusal
@@ -183,8 +183,8 @@ class ChangeFeatures(NamedTuple):
             if not 0 <= level <= 32767:
                 raise UsageError(f"{name}={level}: the feature level must be from 0 to 32767")
 
-    def wants(self) -> Wants:
-        return Wants(looks=tuple(Resource("feature", name) for name in self.levels))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(resources=tuple(Resource("feature", name) for name in self.levels))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         self.check()

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Step
-from logctl.admin.changes.snapshot import Snapshot, Wants
+from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.nodes.features import ChangeFeatures
 from logctl.admin.nodes.voters import KRAFT_VERSION, QUORUM, addition, voter
 
@@ -35,8 +35,8 @@ class GrowQuorum(NamedTuple):
     def check(self) -> None:
         """Nothing can be wrong before the cluster is asked."""
 
-    def wants(self) -> Wants:
-        return Wants(looks=(QUORUM, KRAFT_VERSION, *(voter(one.node_id) for one in self.candidates)))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(resources=(QUORUM, KRAFT_VERSION, *(voter(one.node_id) for one in self.candidates)))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         for failure in snapshot.failures.values():

@@ -15,7 +15,7 @@ from logctl.admin.changes.cluster_lock import only_restart_on
 from logctl.admin.changes.executor import Event, ExplainedOutcomes, Outcomes
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
-from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, Wants
+from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.nodes.local_node import local_nodes_of
 from logctl.admin.nodes.rolling import NodeService, RollingFacts, RollingOptions, roll_node, rolling_facts
 from logctl.admin.nodes.start import resume, start_node
@@ -63,8 +63,8 @@ class RestartNodes(NamedTuple):
     def check(self) -> None:
         """The request has checked the arguments."""
 
-    def wants(self) -> Wants:
-        return Wants(None, looks=tuple(map(_restart, self.nodes)))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(None, resources=tuple(map(_restart, self.nodes)))
 
     def warnings(self, snapshot: Snapshot) -> tuple[str, ...]:
         """Raises Declined for restarts that would interrupt clients."""
@@ -75,9 +75,17 @@ class RestartNodes(NamedTuple):
         ids = ", ".join(str(node.node_id) for node in self.nodes)
         title = f"restart node{'s' if len(self.nodes) > 1 else ''} {ids}"
         changes = tuple(Change(_restart(node), {"restarted": False}, RESTARTED) for node in self.nodes)
-        looks = tuple(change.resource for change in changes)
+        resources = tuple(change.resource for change in changes)
         steps = tuple(map(self._step, self.nodes))
-        return Plan(title, changes, steps, (), self.warnings(snapshot), snapshot.cluster_id, Wants(looks=looks))
+        return Plan(
+            title,
+            changes,
+            steps,
+            (),
+            self.warnings(snapshot),
+            snapshot.cluster_id,
+            SnapshotRequest(resources=resources),
+        )
 
     def arguments(self, node: local_nodes.LocalNode) -> dict[str, Any]:
         """What `LocalNodeService` and `roll_node` need."""

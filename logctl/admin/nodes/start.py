@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.executor import Event, Outcomes, Progressed
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
-from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.nodes.local_node import EMPTIED, emptied_nodes, local_nodes_of
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
@@ -80,8 +80,8 @@ class StartNodes(NamedTuple):
     def check(self) -> None:
         """The request has checked the arguments."""
 
-    def wants(self) -> Wants:
-        return Wants(looks=tuple(_resource(node.node_id, node.log_dir) for node in self.nodes))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(resources=tuple(_resource(node.node_id, node.log_dir) for node in self.nodes))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         changes, actions, notes, nodes = [], [], [], []

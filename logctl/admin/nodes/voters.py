@@ -22,7 +22,7 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
-from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.nodes.quorum import Quorum, QuorumReplica, describe_quorum
 from logctl.admin.wording import counted
 from logctl.client.capabilities import need
@@ -64,8 +64,8 @@ class AddVoter(NamedTuple):
         if self.directory_id is not None:
             _parse_directory(self.directory_id)
 
-    def wants(self) -> Wants:
-        return Wants(looks=(QUORUM, voter(self.node_id), KRAFT_VERSION))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(resources=(QUORUM, voter(self.node_id), KRAFT_VERSION))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         self.check()
@@ -127,8 +127,8 @@ class RemoveVoter(NamedTuple):
         if self.directory_id is not None:
             _parse_directory(self.directory_id)
 
-    def wants(self) -> Wants:
-        return Wants(looks=(QUORUM, voter(self.node_id), KRAFT_VERSION))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(resources=(QUORUM, voter(self.node_id), KRAFT_VERSION))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         self.check()

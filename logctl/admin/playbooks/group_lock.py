@@ -58,7 +58,7 @@ def held_by_group(session: Session, owner: str) -> Iterator[None]:
         session.front_end.warn(_NO_GROUPS)
         yield
         return
-    with session_with(session.approach, session.target, _TIMEOUT_S) as own:
+    with session_with(session.connection_settings, session.target, _TIMEOUT_S) as own:
         lock = _GroupLock(own, owner, session.deadline.cancel)
         try:
             lock.acquire(Coordinators(session.cluster))

@@ -32,7 +32,7 @@ class PlaybookParameter(NamedTuple):
     check: Expression | None = None
 
 
-class ChangeAct(NamedTuple):
+class ChangeStep(NamedTuple):
     """A change of the registry. `arguments`: by name, with templates in them."""
 
     noun: str
@@ -40,7 +40,7 @@ class ChangeAct(NamedTuple):
     arguments: Mapping[str, Any]
 
 
-class CheckAct(NamedTuple):
+class CheckStep(NamedTuple):
     """A condition that must hold: at once, or within `deadline_s`. `otherwise`: what to say when it does not.
     `question`: both can read its result as `rows`."""
 
@@ -50,7 +50,7 @@ class CheckAct(NamedTuple):
     question: SqlQuestion | None = None
 
 
-class RemoteAct(NamedTuple):
+class RemoteStep(NamedTuple):
     """Work on nodes over SSH. `verb`: run, upload, service or read. `sudo`: as root. `deadline_s`: for each host; 0
     where the step states none. `hide_output`: the output is a secret."""
 
@@ -62,19 +62,19 @@ class RemoteAct(NamedTuple):
     hide_output: bool = False
 
 
-class ApprovalAct(NamedTuple):
+class ApprovalStep(NamedTuple):
     """The operator says yes or no."""
 
     question: Any
 
 
-class TellAct(NamedTuple):
+class TellStep(NamedTuple):
     """Something is said to the operator."""
 
     text: Any
 
 
-class LoopAct(NamedTuple):
+class LoopStep(NamedTuple):
     """Steps for each broker, topic, partition or machine; `variable` names the current item. `order`: one of
     `facts.ORDERS`."""
 
@@ -85,7 +85,7 @@ class LoopAct(NamedTuple):
     steps: tuple[PlaybookStep, ...]
 
 
-Act = ChangeAct | CheckAct | RemoteAct | ApprovalAct | TellAct | LoopAct
+StepKind = ChangeStep | CheckStep | RemoteStep | ApprovalStep | TellStep | LoopStep
 
 
 class PlaybookStep(NamedTuple):
@@ -94,7 +94,7 @@ class PlaybookStep(NamedTuple):
     `retries`: the attempts after the first one."""
 
     title: Any
-    act: Act
+    kind: StepKind
     when: Expression | None = None
     register: str = ""
     on_failure: str = STOP
@@ -111,23 +111,25 @@ UNCHANGED: Final = {"changed": False}
 
 def skipped_value(step: PlaybookStep) -> Any:
     """What a step registers that is skipped, so that later steps can read it all the same."""
-    return UNCHANGED if isinstance(step.act, ChangeAct) else None
+    return UNCHANGED if isinstance(step.kind, ChangeStep) else None
 
 
-def restarts_nodes(act: Act) -> bool:
+def restarts_nodes(kind: StepKind) -> bool:
     """Whether it is a rolling operation, which checks the cluster before each stop."""
-    return isinstance(act, ChangeAct) and act.noun == "node" and act.verb in _RESTARTING
+    return isinstance(kind, ChangeStep) and kind.noun == "node" and kind.verb in _RESTARTING
 
 
 def gate_of(step: PlaybookStep, *, has_started: bool) -> tuple[str, ...]:
     """An interrupted rolling operation has no gate: it must first start the node that it has stopped."""
-    return () if has_started and restarts_nodes(step.act) else step.gate
+    return () if has_started and restarts_nodes(step.kind) else step.gate
 
 
 def only_reads(steps: tuple[PlaybookStep, ...]) -> bool:
     """Whether no step is a change or runs on a machine, whatever its conditions."""
     return all(
-        only_reads(step.act.steps) if isinstance(step.act, LoopAct) else not isinstance(step.act, ChangeAct | RemoteAct)
+        only_reads(step.kind.steps)
+        if isinstance(step.kind, LoopStep)
+        else not isinstance(step.kind, ChangeStep | RemoteStep)
         for step in steps
     )
 
@@ -135,7 +137,7 @@ def only_reads(steps: tuple[PlaybookStep, ...]) -> bool:
 def only_reports(steps: tuple[PlaybookStep, ...]) -> bool:
     """Whether all steps are `tell`, also those in loops."""
     return all(
-        only_reports(step.act.steps) if isinstance(step.act, LoopAct) else isinstance(step.act, TellAct)
+        only_reports(step.kind.steps) if isinstance(step.kind, LoopStep) else isinstance(step.kind, TellStep)
         for step in steps
     )
 

@@ -18,7 +18,7 @@ from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import Operation, Plan, Step, Unresolved
 from logctl.admin.changes.registry import find, written_operation
 from logctl.admin.changes.risk import Risk
-from logctl.admin.changes.snapshot import Snapshot, Wants, observe
+from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe
 from logctl.admin.configs.losses import inherited
 from logctl.admin.configs.setting_names import OF_TOPICS, settings_known
 from logctl.admin.contexts.session import Session
@@ -27,14 +27,14 @@ from logctl.admin.playbooks.expressions import shown
 from logctl.admin.playbooks.model import (
     CONTINUE,
     MACHINE,
-    ApprovalAct,
-    ChangeAct,
-    CheckAct,
-    LoopAct,
+    ApprovalStep,
+    ChangeStep,
+    CheckStep,
+    LoopStep,
     Playbook,
     PlaybookStep,
-    RemoteAct,
-    TellAct,
+    RemoteStep,
+    TellStep,
     gate_of,
     only_reads,
     only_reports,
@@ -130,12 +130,12 @@ class PlaybookPlanner:
         self.projection.add(plan)
         return plan
 
-    def _with_new_topics(self, snapshot: Snapshot, wants: Wants) -> Snapshot:
+    def _with_new_topics(self, snapshot: Snapshot, wants: SnapshotRequest) -> Snapshot:
         """The snapshot with the settings of topics that an earlier step will create: what every new topic inherits."""
         new = [one for one in wants.settings if one not in snapshot.settings and self.projection.creates(one)]
         if not new:
             return snapshot
-        known = observe(self._session.cluster, Wants(looks=(OF_TOPICS,)), self._session.deadline)
+        known = observe(self._session.cluster, SnapshotRequest(resources=(OF_TOPICS,)), self._session.deadline)
         settings = tuple(
             one._replace(value=inherited(one) if one.is_set else one.value, is_set=False)
             for one in settings_known(known, OF_TOPICS)
@@ -172,8 +172,8 @@ class PlaybookPlanner:
             title = shown(variables.filled(step.title, self._session))
             if step.when is not None and not started and not variables.truth(step.when, self._session):
                 yield self._skipped(step, key, title, variables)
-            elif isinstance(step.act, LoopAct):
-                yield from self._loop(step, step.act, key, variables)
+            elif isinstance(step.kind, LoopStep):
+                yield from self._loop(step, step.kind, key, variables)
             else:
                 yield _with_retries(self._planned(step, key, title, variables), step)
         except LogctlError as error:
@@ -195,7 +195,9 @@ class PlaybookPlanner:
             variables.values[step.register] = skipped_value(step)
         return PlannedStep(key, title, SKIPPED, (f"the playbook step's condition {step.when.text} is false",))
 
-    def _loop(self, step: PlaybookStep, loop: LoopAct, key: str, variables: PlaybookVariables) -> Iterator[PlannedStep]:
+    def _loop(
+        self, step: PlaybookStep, loop: LoopStep, key: str, variables: PlaybookVariables
+    ) -> Iterator[PlannedStep]:
         begun = None if self._record is None else self._record.items.get(key)
         items = variables.items(loop, self._session, self._nodes) if begun is None else begun
         is_fixed = begun is not None or (loop.noun == MACHINE and not variables.reads_cluster(loop.where))
@@ -209,42 +211,44 @@ class PlaybookPlanner:
             yield from self._steps(loop.steps, f"{key}.{item_name(loop.noun, item)}.", inner)
 
     def _planned(self, step: PlaybookStep, key: str, title: str, variables: PlaybookVariables) -> PlannedStep:
-        act = step.act
-        if isinstance(act, ChangeAct):
-            return self._change(step, act, key, title, variables)
+        kind = step.kind
+        if isinstance(kind, ChangeStep):
+            return self._change(step, kind, key, title, variables)
         if step.register:
             variables.unknown.add(step.register)
-        if isinstance(act, CheckAct):
-            return self._check(step, act, key, title, variables)
-        if isinstance(act, RemoteAct):
-            return self._remote(act, key, title, variables)
-        if isinstance(act, ApprovalAct):
+        if isinstance(kind, CheckStep):
+            return self._check(step, kind, key, title, variables)
+        if isinstance(kind, RemoteStep):
+            return self._remote(kind, key, title, variables)
+        if isinstance(kind, ApprovalStep):
             self._unforeseen = key
-            return PlannedStep(key, title, ASKED, (shown(variables.filled(act.question, self._session)),))
-        assert isinstance(act, TellAct)
+            return PlannedStep(key, title, ASKED, (shown(variables.filled(kind.question, self._session)),))
+        assert isinstance(kind, TellStep)
         return PlannedStep(key, title, TOLD)
 
-    def _remote(self, act: RemoteAct, key: str, title: str, variables: PlaybookVariables) -> PlannedStep:
-        hosts = host_names(variables.filled(act.hosts, self._session))
+    def _remote(self, kind: RemoteStep, key: str, title: str, variables: PlaybookVariables) -> PlannedStep:
+        hosts = host_names(variables.filled(kind.hosts, self._session))
         if self._nodes is not None:
             self._nodes.names(hosts)
-        arguments = variables.describe(act, self._session)
-        if act.verb != "read":
+        arguments = variables.describe(kind, self._session)
+        if kind.verb != "read":
             self._unforeseen = key
-        sentence = f"{act.verb} on {', '.join(hosts)}{' as root' if act.sudo else ''}: {arguments}"
+        sentence = f"{kind.verb} on {', '.join(hosts)}{' as root' if kind.sudo else ''}: {arguments}"
         return PlannedStep(key, title, REMOTE, (sentence,), risk=Risk.DISRUPTIVE)
 
     def _check(
-        self, step: PlaybookStep, act: CheckAct, key: str, title: str, variables: PlaybookVariables
+        self, step: PlaybookStep, kind: CheckStep, key: str, title: str, variables: PlaybookVariables
     ) -> PlannedStep:
-        waits = f"waits up to {duration_text(int(act.deadline_s * 1000))} for the condition " if act.deadline_s else ""
-        action = f"playbook step {key} {waits or 'checks the condition '}{act.condition.text}"
+        waits = (
+            f"waits up to {duration_text(int(kind.deadline_s * 1000))} for the condition " if kind.deadline_s else ""
+        )
+        action = f"playbook step {key} {waits or 'checks the condition '}{kind.condition.text}"
         behind = self._unforeseen or self._projected
-        if act.question is not None and (behind or waits):
+        if kind.question is not None and (behind or waits):
             return self._question_later(key, title, action, bool(waits))
-        variables = variables.with_rows(act, self._session)
-        holds = variables.truth(act.condition, self._session)  # also for a forecast, which shows the error
-        if behind and variables.reads_cluster(act.condition):
+        variables = variables.with_rows(kind, self._session)
+        holds = variables.truth(kind.condition, self._session)  # also for a forecast, which shows the error
+        if behind and variables.reads_cluster(kind.condition):
             if waits:
                 self._unforeseen = key
             moment = "after the step's health checks pass" if behind == key else f"after step {behind} has run"
@@ -253,8 +257,8 @@ class PlaybookPlanner:
         if not holds and waits:
             self._unforeseen = key
         elif not (holds or self.projection or step.on_failure == CONTINUE):
-            otherwise = "" if act.otherwise is None else shown(variables.filled(act.otherwise, self._session))
-            refusal = f"the step's condition {act.condition.text} {state}"
+            otherwise = "" if kind.otherwise is None else shown(variables.filled(kind.otherwise, self._session))
+            refusal = f"the step's condition {kind.condition.text} {state}"
             return PlannedStep(key, title, REFUSED, tuple(filter(None, (refusal, otherwise))))
         return PlannedStep(key, title, CHECKED, (f"{action}, which {state}",))
 
@@ -265,9 +269,9 @@ class PlaybookPlanner:
         return PlannedStep(key, title, CHECKED, (f"{condition}, evaluated when the playbook reaches this step",))
 
     def _change(
-        self, step: PlaybookStep, act: ChangeAct, key: str, title: str, variables: PlaybookVariables
+        self, step: PlaybookStep, kind: ChangeStep, key: str, title: str, variables: PlaybookVariables
     ) -> PlannedStep:
-        operation = written_operation(act.noun, act.verb, variables.filled(act.arguments, self._session))
+        operation = written_operation(kind.noun, kind.verb, variables.filled(kind.arguments, self._session))
         operation.check()
         behind = self._unforeseen
         try:
@@ -286,7 +290,7 @@ class PlaybookPlanner:
         if not plan.steps:
             return PlannedStep(key, title, NOTHING, plan.notes, plan)
         self._projected = key
-        if act.noun == "node":
+        if kind.noun == "node":
             self._unforeseen = key
         planned = PlannedStep(key, title, CHANGES, tuple(one.sentence for one in plan.steps), plan, plan.risk)
         return _as_forecast(planned, plan) if behind else planned
@@ -360,23 +364,23 @@ def refuse_other_context(session: Session, playbook: Playbook) -> None:
 
 def _read_by(step: PlaybookStep) -> list[Any]:
     """The values of a step that its plan reads."""
-    act = step.act
-    if isinstance(act, LoopAct):
-        return [act.where]
-    if isinstance(act, CheckAct):
-        return [act.condition, *(act.question.values if act.question else ())]
-    return [value for value in act if not isinstance(value, str)]
+    kind = step.kind
+    if isinstance(kind, LoopStep):
+        return [kind.where]
+    if isinstance(kind, CheckStep):
+        return [kind.condition, *(kind.question.values if kind.question else ())]
+    return [value for value in kind if not isinstance(value, str)]
 
 
 def worst(steps: Sequence[PlaybookStep]) -> Risk:
     """The most that these steps can cost, as the registry has it."""
     found = [Risk.SAFE]
     for step in steps:
-        if isinstance(step.act, ChangeAct):
-            is_preferred_election = step.act[:2] == ("partition", "elect") and not step.act.arguments.get("unclean")
-            found.append(Risk.SAFE if is_preferred_election else find(step.act.noun, step.act.verb).risk)
-        elif isinstance(step.act, RemoteAct):
+        if isinstance(step.kind, ChangeStep):
+            is_preferred_election = step.kind[:2] == ("partition", "elect") and not step.kind.arguments.get("unclean")
+            found.append(Risk.SAFE if is_preferred_election else find(step.kind.noun, step.kind.verb).risk)
+        elif isinstance(step.kind, RemoteStep):
             found.append(Risk.DISRUPTIVE)
-        elif isinstance(step.act, LoopAct):
-            found.append(worst(step.act.steps))
+        elif isinstance(step.kind, LoopStep):
+            found.append(worst(step.kind.steps))
     return max(found)

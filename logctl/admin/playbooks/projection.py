@@ -11,7 +11,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
 from logctl.admin.changes.operation import Change, Plan
-from logctl.admin.changes.snapshot import Partition, Resource, Snapshot, State, Topic, Wants
+from logctl.admin.changes.snapshot import Partition, Resource, Snapshot, SnapshotRequest, State, Topic
 from logctl.admin.topics.partitions import parse_place
 from logctl.client.configs import Config, Entity
 
@@ -40,9 +40,9 @@ class Projection:
         """Is it a topic that a step will have changed or created?"""
         return entity.kind == "topic" and self._after.get(Resource(*entity)) is not None
 
-    def affects(self, wants: Wants) -> bool:
+    def affects(self, wants: SnapshotRequest) -> bool:
         """Whether the changes can matter to an operation. Only changes of other topics are known not to."""
-        if wants.topics is None or wants.looks or any(resource.kind != "topic" for resource in self._after):
+        if wants.topics is None or wants.resources or any(resource.kind != "topic" for resource in self._after):
             return True
         named = {*wants.topics, *(entity.name for entity in wants.settings)}
         return not self._after or any(resource.name in named for resource in self._after)
@@ -53,7 +53,7 @@ class Projection:
             return change.after
         return joined(before, change.after)
 
-    def onto(self, snapshot: Snapshot, wants: Wants) -> Snapshot:
+    def onto(self, snapshot: Snapshot, wants: SnapshotRequest) -> Snapshot:
         """The snapshot with these changes in it, as far as `wants` asks for them."""
         if not self._after:
             return snapshot

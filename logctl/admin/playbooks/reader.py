@@ -34,16 +34,16 @@ from logctl.admin.playbooks.model import (
     ROLLBACK,
     SECRET,
     STOP,
-    Act,
-    ApprovalAct,
-    ChangeAct,
-    CheckAct,
-    LoopAct,
+    ApprovalStep,
+    ChangeStep,
+    CheckStep,
+    LoopStep,
     Playbook,
     PlaybookParameter,
     PlaybookStep,
-    RemoteAct,
-    TellAct,
+    RemoteStep,
+    StepKind,
+    TellStep,
 )
 from logctl.admin.playbooks.parameters import TYPES, converted
 from logctl.admin.playbooks.retries import read_retries
@@ -70,9 +70,9 @@ class _Scope(NamedTuple):
         alike = {variable: fact for variable, fact in {**self.alike, name: like}.items() if fact}
         return _Scope(self.names | {name}, alike, self.secrets)
 
-    def with_result(self, name: str, act: Act) -> _Scope:
+    def with_result(self, name: str, kind: StepKind) -> _Scope:
         """The scope behind a step that registers `name`."""
-        hidden = {name} if isinstance(act, RemoteAct) and act.hide_output else set()
+        hidden = {name} if isinstance(kind, RemoteStep) and kind.hide_output else set()
         return self.plus(name)._replace(secrets=self.secrets | hidden)
 
 
@@ -150,7 +150,7 @@ class _Reader:
             with self._collecting():
                 found.append(self._step(field, scope))
                 if found[-1].register:
-                    scope = scope.with_result(found[-1].register, found[-1].act)
+                    scope = scope.with_result(found[-1].register, found[-1].kind)
         return tuple(found)
 
     def _step(self, given: PlaybookField, scope: _Scope) -> PlaybookStep:
@@ -162,26 +162,26 @@ class _Reader:
                 f"a step {said} `{'`, `'.join(kinds or STEP_KINDS)}`",
                 "give each playbook step exactly one action field, such as `change`, `check` or `run`",
             )
-        kind = STEP_KINDS[kinds[0]]
-        fields = given.table((*COMMON_FIELDS, kinds[0], *kind.fields), f"a step with `{kinds[0]}`")
-        for needed in kind.needs:
+        syntax = STEP_KINDS[kinds[0]]
+        fields = given.table((*COMMON_FIELDS, kinds[0], *syntax.fields), f"a step with `{kinds[0]}`")
+        for needed in syntax.needs:
             if needed not in fields:
                 given.refuse(f"a step with `{kinds[0]}` needs the field `{needed}`")
-        act = kind.read(self, fields[kinds[0]], fields, scope)
+        kind = syntax.read(self, fields[kinds[0]], fields, scope)
         register = _variable(fields["register"]) if "register" in fields else ""
         if register in scope.names:
             fields["register"].refuse(f"playbook variable {register} is already defined")
-        inside = scope.with_result(register, act) if register else scope
+        inside = scope.with_result(register, kind) if register else scope
         return PlaybookStep(
-            _text(fields["name"], scope) if "name" in fields else _title(act),
-            act,
+            _text(fields["name"], scope) if "name" in fields else _title(kind),
+            kind,
             _condition(fields["when"], scope) if "when" in fields else None,
             register,
             fields["on_failure"].one_of((STOP, ROLLBACK, CONTINUE)) if "on_failure" in fields else STOP,
             self._undo(fields["undo"], inside) if "undo" in fields else None,
             _gate(fields["gate"]) if "gate" in fields else (),
             given.where,
-            *read_retries(fields, act),
+            *read_retries(fields, kind),
         )
 
     def _undo(self, given: PlaybookField, scope: _Scope) -> tuple[PlaybookStep, ...]:
@@ -190,7 +190,7 @@ class _Reader:
             return ()
         return self._steps(given, scope)
 
-    def change(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> Act:
+    def change(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> StepKind:
         noun, _, verb = given.text().partition(" ")
         try:
             change = find(noun, verb.strip())
@@ -214,16 +214,16 @@ class _Reader:
             change.refuse_empty(arguments)
         except UsageError as error:
             given.refuse(error.message, error.hint)
-        return ChangeAct(noun, change.verb, arguments)
+        return ChangeStep(noun, change.verb, arguments)
 
-    def check(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> Act:
+    def check(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> StepKind:
         question = _question(fields["sql"], scope) if "sql" in fields else None
         scope = scope if question is None else scope.plus(ROWS)
         otherwise = _text(fields["otherwise"], scope) if "otherwise" in fields else None
         deadline_s = fields["deadline"].duration_s() if "deadline" in fields else 0.0
-        return CheckAct(_condition(given, scope), deadline_s, otherwise, question)
+        return CheckStep(_condition(given, scope), deadline_s, otherwise, question)
 
-    def loop(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> Act:
+    def loop(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> StepKind:
         noun = given.one_of(tuple(ORDERS))
         variable = _variable(fields["as"]) if "as" in fields else noun
         if variable in scope.names:
@@ -234,15 +234,15 @@ class _Reader:
         inside = scope.plus(variable, f"{noun}s")
         order = fields["order"].one_of(tuple(ORDERS[noun])) if "order" in fields else next(iter(ORDERS[noun]))
         where = _condition(fields["where"], inside) if "where" in fields else None
-        return LoopAct(noun, variable, order, where, self._steps(fields["steps"], inside))
+        return LoopStep(noun, variable, order, where, self._steps(fields["steps"], inside))
 
-    def approval(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> Act:
-        return ApprovalAct(_text(given, scope))
+    def approval(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> StepKind:
+        return ApprovalStep(_text(given, scope))
 
-    def tell(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> Act:
-        return TellAct(_text(given, scope))
+    def tell(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> StepKind:
+        return TellStep(_text(given, scope))
 
-    def run(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> Act:
+    def run(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> StepKind:
         whole = given.node.id == "scalar" and re.fullmatch(r"\$\{[^{}]+\}", given.node.value)
         if given.node.id != "sequence" and not whole:
             given.refuse(
@@ -251,7 +251,7 @@ class _Reader:
             )
         return _remote("run", {"command": _value(given, scope._replace(secrets=frozenset()))}, fields, scope)
 
-    def upload(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> Act:
+    def upload(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> StepKind:
         _refuse_outside(given)
         arguments = {"source": given.text(), "target": _value(fields["to"], scope)}
         if "mode" in fields:
@@ -263,33 +263,33 @@ class _Reader:
             arguments["owner"] = _text(fields["owner"], scope)
         return _remote("upload", arguments, fields, scope)
 
-    def service(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> Act:
+    def service(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> StepKind:
         action = given.one_of(("start", "stop", "restart"))
         return _remote("service", {"action": action}, fields, scope)
 
-    def read(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> Act:
+    def read(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> StepKind:
         return _remote("read", {"path": _text(given, scope)}, fields, scope)
 
 
-class StepKind(NamedTuple):
+class StepSyntax(NamedTuple):
     """`fields`: those that a step of this kind can have besides the common ones; `needs`: those that it must have."""
 
-    read: Callable[[_Reader, PlaybookField, Mapping[str, PlaybookField], _Scope], Act]
+    read: Callable[[_Reader, PlaybookField, Mapping[str, PlaybookField], _Scope], StepKind]
     fields: tuple[str, ...] = ()
     needs: tuple[str, ...] = ()
 
 
-STEP_KINDS: Final[Mapping[str, StepKind]] = {
-    "change": StepKind(_Reader.change, ("with",)),
-    "check": StepKind(_Reader.check, ("sql", "otherwise")),
-    "until": StepKind(_Reader.check, ("deadline", "sql", "otherwise"), ("deadline",)),
-    "approve": StepKind(_Reader.approval),
-    "tell": StepKind(_Reader.tell),
-    "for_each": StepKind(_Reader.loop, ("as", "order", "where", "steps"), ("steps",)),
-    "run": StepKind(_Reader.run, ("hosts", "sudo", "deadline", "hide_output"), ("hosts",)),
-    "upload": StepKind(_Reader.upload, ("hosts", "to", "mode", "owner", "sudo", "deadline"), ("hosts", "to")),
-    "service": StepKind(_Reader.service, ("hosts", "deadline"), ("hosts",)),
-    "read": StepKind(_Reader.read, ("hosts", "sudo", "deadline", "hide_output"), ("hosts",)),
+STEP_KINDS: Final[Mapping[str, StepSyntax]] = {
+    "change": StepSyntax(_Reader.change, ("with",)),
+    "check": StepSyntax(_Reader.check, ("sql", "otherwise")),
+    "until": StepSyntax(_Reader.check, ("deadline", "sql", "otherwise"), ("deadline",)),
+    "approve": StepSyntax(_Reader.approval),
+    "tell": StepSyntax(_Reader.tell),
+    "for_each": StepSyntax(_Reader.loop, ("as", "order", "where", "steps"), ("steps",)),
+    "run": StepSyntax(_Reader.run, ("hosts", "sudo", "deadline", "hide_output"), ("hosts",)),
+    "upload": StepSyntax(_Reader.upload, ("hosts", "to", "mode", "owner", "sudo", "deadline"), ("hosts", "to")),
+    "service": StepSyntax(_Reader.service, ("hosts", "deadline"), ("hosts",)),
+    "read": StepSyntax(_Reader.read, ("hosts", "sudo", "deadline", "hide_output"), ("hosts",)),
 }
 """The field that says what a step does -> how it is read."""
 
@@ -441,13 +441,13 @@ def _gate(field: PlaybookField) -> tuple[str, ...]:
     return names
 
 
-def _remote(verb: str, arguments: dict[str, Any], fields: Mapping[str, PlaybookField], scope: _Scope) -> RemoteAct:
-    """The act of a step on other machines, with the fields that all of them have."""
+def _remote(verb: str, arguments: dict[str, Any], fields: Mapping[str, PlaybookField], scope: _Scope) -> RemoteStep:
+    """Reads a step on other machines, with the fields that all of them have."""
     sudo, hide_output = (
         name in fields and fields[name].one_of(("true", "false")) == "true" for name in ("sudo", "hide_output")
     )
     deadline_s = fields["deadline"].duration_s() if "deadline" in fields else 0.0
-    return RemoteAct(verb, _value(fields["hosts"], scope), arguments, sudo, deadline_s, hide_output)
+    return RemoteStep(verb, _value(fields["hosts"], scope), arguments, sudo, deadline_s, hide_output)
 
 
 def _refuse_outside(field: PlaybookField) -> None:
@@ -461,14 +461,14 @@ def _refuse_outside(field: PlaybookField) -> None:
         field.refuse(f"there is no file {field.text()} in {folder}")
 
 
-def _title(act: Act) -> str:
+def _title(kind: StepKind) -> str:
     """For a step without a name."""
-    if isinstance(act, ChangeAct):
-        return f"{act.noun} {act.verb}"
-    if isinstance(act, CheckAct):
-        return act.condition.text
-    if isinstance(act, LoopAct):
-        return f"each {act.noun}"
-    if isinstance(act, RemoteAct):
-        return f"{act.verb} on nodes"
-    return "approval" if isinstance(act, ApprovalAct) else "report"
+    if isinstance(kind, ChangeStep):
+        return f"{kind.noun} {kind.verb}"
+    if isinstance(kind, CheckStep):
+        return kind.condition.text
+    if isinstance(kind, LoopStep):
+        return f"each {kind.noun}"
+    if isinstance(kind, RemoteStep):
+        return f"{kind.verb} on nodes"
+    return "approval" if isinstance(kind, ApprovalStep) else "report"

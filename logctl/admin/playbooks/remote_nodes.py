@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple, Protocol
 
 from logctl.admin.contexts.inventory import RemoteHost
-from logctl.admin.playbooks.model import MACHINE, LoopAct, PlaybookStep, RemoteAct
+from logctl.admin.playbooks.model import MACHINE, LoopStep, PlaybookStep, RemoteStep
 from logctl.admin.remote.events import RemoteOutput
 from logctl.common.errors import UsageError
 
@@ -56,8 +56,8 @@ class NodeAccess(Protocol):
 def needs_nodes(steps: Sequence[PlaybookStep]) -> bool:
     """Does one of these steps work on other machines, or loop over them?"""
     return any(
-        isinstance(one.act, RemoteAct)
-        or (isinstance(one.act, LoopAct) and (one.act.noun == MACHINE or needs_nodes(one.act.steps)))
+        isinstance(one.kind, RemoteStep)
+        or (isinstance(one.kind, LoopStep) and (one.kind.noun == MACHINE or needs_nodes(one.kind.steps)))
         or bool(one.undo and needs_nodes(one.undo))
         for one in steps
     )
@@ -68,13 +68,13 @@ def host_names(hosts: Any) -> tuple[str, ...]:
     return tuple(map(str, hosts)) if isinstance(hosts, list | tuple) else (str(hosts),)
 
 
-def work_of(act: RemoteAct, hosts: Any, arguments: Mapping[str, Any], description: str) -> RemoteWork:
+def work_of(kind: RemoteStep, hosts: Any, arguments: Mapping[str, Any], description: str) -> RemoteWork:
     """`hosts` and `arguments`: of the step, with their expressions replaced. Raises UsageError."""
-    if act.verb == "run":
+    if kind.verb == "run":
         command = arguments["command"]
         if not isinstance(command, list | tuple) or not command:
             raise UsageError(
                 f"the field `run` of a playbook step must be a list of a program and its arguments, not {description!r}"
             )
         arguments = {"command": [str(word) for word in command]}
-    return RemoteWork(act.verb, host_names(hosts), arguments, act.sudo, act.deadline_s or TIMEOUT_S, description)
+    return RemoteWork(kind.verb, host_names(hosts), arguments, kind.sudo, kind.deadline_s or TIMEOUT_S, description)

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from logctl.admin.changes.plan_files import secrets_missing
-from logctl.admin.playbooks.model import RemoteAct
+from logctl.admin.playbooks.model import RemoteStep
 from logctl.admin.playbooks.remote_nodes import HostAnswer, NodeAccess, RemoteWork
 from logctl.admin.playbooks.secret_values import mask, mask_lines, secrets_in
 from logctl.admin.remote.events import RemoteOutput, last_lines
@@ -22,12 +22,12 @@ class HostsFailed(OperationFailed):
     is_final = False
 
 
-class RemoteStep:
+class RemoteStepRun:
     """`values`: the variables, whose secrets are masked. `succeeded`: the results of hosts that an earlier attempt has
     finished. `started`: whether a host was reached."""
 
-    def __init__(self, act: RemoteAct, values: Mapping[str, Any], succeeded: Mapping[str, Any]) -> None:
-        self._act = act
+    def __init__(self, kind: RemoteStep, values: Mapping[str, Any], succeeded: Mapping[str, Any]) -> None:
+        self._act = kind
         self._values = values
         self._held: dict[tuple[str, str], RemoteOutput] = {}
         self._failed: list[HostAnswer] = []

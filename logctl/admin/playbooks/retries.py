@@ -6,14 +6,22 @@ from collections.abc import Mapping
 from typing import Final
 
 from logctl.admin.playbooks.fields import PlaybookField
-from logctl.admin.playbooks.model import RETRY_DELAY_S, Act, ChangeAct, CheckAct, LoopAct, RemoteAct, restarts_nodes
+from logctl.admin.playbooks.model import (
+    RETRY_DELAY_S,
+    ChangeStep,
+    CheckStep,
+    LoopStep,
+    RemoteStep,
+    StepKind,
+    restarts_nodes,
+)
 from logctl.admin.playbooks.remote_step import HostsFailed
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, StalePlan, UsageError
 
 MOST_RETRIES: Final = 100
 
 
-def read_retries(fields: Mapping[str, PlaybookField], act: Act) -> tuple[int, float]:
+def read_retries(fields: Mapping[str, PlaybookField], kind: StepKind) -> tuple[int, float]:
     """The number of retries and the seconds between two attempts. Raises UsageError."""
     if "retries" not in fields:
         if "retry_delay" in fields:
@@ -21,7 +29,7 @@ def read_retries(fields: Mapping[str, PlaybookField], act: Act) -> tuple[int, fl
                 "a playbook step's `retry_delay` has no effect without `retries`", "add `retries: NUMBER`"
             )
         return 0, RETRY_DELAY_S
-    if objection := _objection(act):
+    if objection := _objection(kind):
         fields["retries"].refuse(*objection)
     count = fields["retries"].value()
     if isinstance(count, bool) or not isinstance(count, int) or not 0 <= count <= MOST_RETRIES:
@@ -29,20 +37,20 @@ def read_retries(fields: Mapping[str, PlaybookField], act: Act) -> tuple[int, fl
     return count, fields["retry_delay"].duration_s() if "retry_delay" in fields else RETRY_DELAY_S
 
 
-def _objection(act: Act) -> tuple[str, str] | None:
+def _objection(kind: StepKind) -> tuple[str, str] | None:
     """Why the step cannot be retried, with a hint."""
-    if isinstance(act, CheckAct):
+    if isinstance(kind, CheckStep):
         return (
             "a playbook's `check` or `until` step cannot have retries",
             "to wait for a condition, use a playbook step with `until` and a `deadline`",
         )
-    if isinstance(act, LoopAct):
+    if isinstance(kind, LoopStep):
         return "a playbook loop cannot have `retries`", "set `retries` on the playbook steps inside the loop"
-    if not isinstance(act, ChangeAct | RemoteAct):
+    if not isinstance(kind, ChangeStep | RemoteStep):
         message = "retries have no effect on a playbook's `approve` or `tell` step"
         return message, "remove `retries` from the playbook step"
-    name = f"{act.noun} {act.verb}" if isinstance(act, ChangeAct) else f"service: {act.arguments.get('action')}"
-    if restarts_nodes(act) or name == "service: restart":
+    name = f"{kind.noun} {kind.verb}" if isinstance(kind, ChangeStep) else f"service: {kind.arguments.get('action')}"
+    if restarts_nodes(kind) or name == "service: restart":
         message = f"`{name}` cannot have retries: another attempt could stop a node that is still recovering"
         return message, "remove the step's `retries`; after a failure, check the node and run `logctl playbook resume`"
     if name == "token create":

@@ -38,19 +38,19 @@ from logctl.admin.playbooks.model import (
     CONTINUE,
     ROLLBACK,
     UNCHANGED,
-    ApprovalAct,
-    ChangeAct,
-    CheckAct,
-    LoopAct,
+    ApprovalStep,
+    ChangeStep,
+    CheckStep,
+    LoopStep,
     Playbook,
     PlaybookStep,
-    RemoteAct,
-    TellAct,
+    RemoteStep,
+    TellStep,
     gate_of,
     skipped_value,
 )
 from logctl.admin.playbooks.remote_nodes import NodeAccess, work_of
-from logctl.admin.playbooks.remote_step import HostsFailed, RemoteStep
+from logctl.admin.playbooks.remote_step import HostsFailed, RemoteStepRun
 from logctl.admin.playbooks.retries import can_retry
 from logctl.admin.playbooks.runs import (
     BEGUN,
@@ -278,9 +278,9 @@ class PlaybookRun:
             reason = f"the playbook step's condition {step.when.text} is false"
             yield self._note(PlaybookStepRecord(key, title, SKIPPED, value), reason)
             return value
-        if isinstance(step.act, LoopAct):
+        if isinstance(step.kind, LoopStep):
             yield from self._pass_gate(step, key)
-            yield from self._loop(step.act, key, variables)
+            yield from self._loop(step.kind, key, variables)
             self._note(PlaybookStepRecord(key, title, DONE))
             return None
         yield self._note(self._first_record(key, title))
@@ -299,7 +299,7 @@ class PlaybookRun:
             raise
         attempt = self._step_records[key].attempt
         done = self._note(PlaybookStepRecord(key, title, DONE, value if step.register else None, attempt=attempt))
-        if not isinstance(step.act, TellAct):
+        if not isinstance(step.kind, TellStep):
             yield done._replace(sentences=("nothing to do", *self._notes.pop(key, ())) if value == UNCHANGED else ())
         return value
 
@@ -336,7 +336,7 @@ class PlaybookRun:
         if self._step_records[key].started != started:
             self._note(self._step_records[key]._replace(started=started))
 
-    def _loop(self, loop: LoopAct, key: str, variables: PlaybookVariables) -> Events:
+    def _loop(self, loop: LoopStep, key: str, variables: PlaybookVariables) -> Events:
         begun = None if self._record is None else self._record.items.get(key)
         items = begun
         if items is None:
@@ -367,26 +367,26 @@ class PlaybookRun:
             backoff.pause(patience)
 
     def _act(self, step: PlaybookStep, key: str, variables: PlaybookVariables) -> Events:
-        act = step.act
-        if isinstance(act, ChangeAct):
-            return (yield from self._change(act, key, variables))
-        if isinstance(act, CheckAct):
-            return (yield from self._check(act, key, variables))
-        if isinstance(act, RemoteAct):
-            return (yield from self._remote(step, act, key, variables))
-        if isinstance(act, ApprovalAct):
-            question = shown(variables.filled(act.question, self._now()))
+        kind = step.kind
+        if isinstance(kind, ChangeStep):
+            return (yield from self._change(kind, key, variables))
+        if isinstance(kind, CheckStep):
+            return (yield from self._check(kind, key, variables))
+        if isinstance(kind, RemoteStep):
+            return (yield from self._remote(step, kind, key, variables))
+        if isinstance(kind, ApprovalStep):
+            question = shown(variables.filled(kind.question, self._now()))
             if not self._front.approve(question):
                 raise Declined(f"the playbook step was not approved: {question}")
             return True
-        assert isinstance(act, TellAct)
-        text = variables.filled(act.text, self._now())
+        assert isinstance(kind, TellStep)
+        text = variables.filled(kind.text, self._now())
         yield PlaybookTells("\n".join(map(shown, text)) if isinstance(text, list) else shown(text))
         return None
 
     # -- kinds of steps ------------------------------------------------------------------------------------------------
 
-    def _change(self, act: ChangeAct, key: str, variables: PlaybookVariables) -> Events:
+    def _change(self, kind: ChangeStep, key: str, variables: PlaybookVariables) -> Events:
         session = self._now()
         is_repeated = self._record is not None or self._step_records[key].attempt > 1
         earlier = plans_of(read_history(self._journal), self._writes.run_id, key) if is_repeated else []
@@ -394,9 +394,9 @@ class PlaybookRun:
             return {"changed": True}
         run = taken_up(session, earlier[-1], self._front.command) if earlier else None
         if run is None:
-            arguments = variables.filled(act.arguments, session)
+            arguments = variables.filled(kind.arguments, session)
             origin = Origin(self._front.command, part_of=f"{self._writes.run_id}:{key}")
-            run = plan_change(session, written_operation(act.noun, act.verb, arguments), origin)
+            run = plan_change(session, written_operation(kind.noun, kind.verb, arguments), origin)
         return (yield from self._carry_out(run, key))
 
     def _carry_out(self, run: ChangeRun, key: str) -> Events:
@@ -421,45 +421,47 @@ class PlaybookRun:
             events.close()
         return {"changed": True}
 
-    def _check(self, act: CheckAct, key: str, variables: PlaybookVariables) -> Events:
-        patience = self._now(act.deadline_s).deadline
+    def _check(self, kind: CheckStep, key: str, variables: PlaybookVariables) -> Events:
+        patience = self._now(kind.deadline_s).deadline
         backoff = Backoff()
         while True:
             started_s = patience.elapsed_s
-            holds, seen = self._holds(act, variables, patience)
+            holds, seen = self._holds(kind, variables, patience)
             if holds:
                 return True
             if self._session.deadline.cancelled:
                 raise Cancelled("the playbook run was cancelled while it waited for a condition")
-            if patience.expired and (act.question is None or seen is not variables):
-                waited = f" after {act.deadline_s:g} s" if act.deadline_s else ""
-                otherwise = "" if act.otherwise is None else shown(seen.filled(act.otherwise, self._now()))
-                unmet = f"the step's condition `{act.condition.text}` does not hold{waited}"
-                raise OperationFailed(otherwise or unmet, act.condition.where)
-            yield PlaybookWaits(key, f"waiting for the step's condition `{act.condition.text}`", patience.left_s)
-            if act.question is not None:
+            if patience.expired and (kind.question is None or seen is not variables):
+                waited = f" after {kind.deadline_s:g} s" if kind.deadline_s else ""
+                otherwise = "" if kind.otherwise is None else shown(seen.filled(kind.otherwise, self._now()))
+                unmet = f"the step's condition `{kind.condition.text}` does not hold{waited}"
+                raise OperationFailed(otherwise or unmet, kind.condition.where)
+            yield PlaybookWaits(key, f"waiting for the step's condition `{kind.condition.text}`", patience.left_s)
+            if kind.question is not None:
                 patience.pause(patience.elapsed_s - started_s)  # topics are read half of the time at most
             backoff.pause(patience)
 
-    def _holds(self, act: CheckAct, variables: PlaybookVariables, patience: Deadline) -> tuple[bool, PlaybookVariables]:
+    def _holds(
+        self, kind: CheckStep, variables: PlaybookVariables, patience: Deadline
+    ) -> tuple[bool, PlaybookVariables]:
         """The truth of the condition, and the variables that it has read. A cluster that does not answer for a while is
         waited for, where there is a deadline."""
         try:
-            seen = variables.with_rows(act, self._now())
-            return seen.truth(act.condition, self._now()), seen
+            seen = variables.with_rows(kind, self._now())
+            return seen.truth(kind.condition, self._now()), seen
         except (Unreachable, DeadlineExceeded):
-            if not act.deadline_s or (act.question is not None and patience.expired):
+            if not kind.deadline_s or (kind.question is not None and patience.expired):
                 raise
             return False, variables
 
-    def _remote(self, step: PlaybookStep, act: RemoteAct, key: str, variables: PlaybookVariables) -> Events:
-        hosts, arguments = variables.filled([act.hosts, act.arguments], self._now(), for_command=True)
-        work = work_of(act, hosts, arguments, variables.describe(act, self._now()))
+    def _remote(self, step: PlaybookStep, kind: RemoteStep, key: str, variables: PlaybookVariables) -> Events:
+        hosts, arguments = variables.filled([kind.hosts, kind.arguments], self._now(), for_command=True)
+        work = work_of(kind, hosts, arguments, variables.describe(kind, self._now()))
         assert self._front.nodes is not None, "a front end that runs such steps gives access to nodes"
         self._front.nodes.names(work.hosts)
         self._changed = True
         before = self._step_records[key]
-        remote = RemoteStep(act, variables.values, before.succeeded or {})
+        remote = RemoteStepRun(kind, variables.values, before.succeeded or {})
         self._note_started(key)  # before the work: the process may be killed during it
         try:
             for event in remote.attempt(self._front.nodes, work):
@@ -485,7 +487,7 @@ class PlaybookRun:
             stays = ""
             if one.step.undo:
                 yield from self._steps(one.step.undo, f"{one.done.key}.undo.", one.variables)
-            elif isinstance(one.step.act, RemoteAct):
+            elif isinstance(one.step.kind, RemoteStep):
                 stays = NO_WAY_BACK
             else:
                 stays = yield from self._change_back(one, plans)

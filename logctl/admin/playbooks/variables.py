@@ -11,7 +11,7 @@ from logctl.admin.changes.plan_files import secrets_missing
 from logctl.admin.contexts.session import Session
 from logctl.admin.playbooks.expressions import Expression, filled, names_in, shown
 from logctl.admin.playbooks.facts import FACTS, ORDERS, machines_of, observed
-from logctl.admin.playbooks.model import MACHINE, CheckAct, LoopAct, RemoteAct
+from logctl.admin.playbooks.model import MACHINE, CheckStep, LoopStep, RemoteStep
 from logctl.admin.playbooks.projection import Projection
 from logctl.admin.playbooks.remote_nodes import NodeAccess
 from logctl.admin.playbooks.secret_values import evaluate, secrets_in
@@ -56,26 +56,26 @@ class PlaybookVariables:
             )
         return evaluate(partial(filled, value), names, self._read(names, session))
 
-    def describe(self, act: RemoteAct, session: Session) -> str:
+    def describe(self, kind: RemoteStep, session: Session) -> str:
         """The arguments of a remote step for the operator, without the words that read a secret."""
         secret = {name for name, value in self.values.items() if any(secrets_in(value))}
-        words = [word for value in act.arguments.values() for word in (value if isinstance(value, list) else [value])]
+        words = [word for value in kind.arguments.values() for word in (value if isinstance(value, list) else [value])]
         return shown([HIDDEN if names_in(word) & secret else self.filled(word, session) for word in words])
 
     def truth(self, condition: Expression, session: Session) -> bool:
         """Raises OperationFailed."""
         return evaluate(condition.truth, condition.names, self._read(condition.names, session))
 
-    def with_rows(self, act: CheckAct, session: Session) -> PlaybookVariables:
+    def with_rows(self, kind: CheckStep, session: Session) -> PlaybookVariables:
         """The variables of a check, with the present result of its question if it has one."""
-        if act.question is None:
+        if kind.question is None:
             return self
-        text = act.question.text(self.filled(act.question.values, session))
+        text = kind.question.text(self.filled(kind.question.values, session))
         rows = question_rows(session, text)
         session.deadline.renew()  # the time limit applies to each request of a question, not to the whole question
         return self.inside(ROWS, rows)
 
-    def items(self, loop: LoopAct, session: Session, nodes: NodeAccess | None) -> list[Any]:
+    def items(self, loop: LoopStep, session: Session, nodes: NodeAccess | None) -> list[Any]:
         """What the loop goes through now, in its order."""
         found: list[Any]
         if loop.noun == MACHINE:

@@ -10,7 +10,7 @@ from logctl.admin.changes.history import DONE, UNDONE, History, JournalledPlan, 
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.undo import TakeBack
 from logctl.admin.contexts.session import Session
-from logctl.admin.playbooks.model import ChangeAct, LoopAct, Playbook, PlaybookStep, RemoteAct
+from logctl.admin.playbooks.model import ChangeStep, LoopStep, Playbook, PlaybookStep, RemoteStep
 from logctl.admin.playbooks.planning import CHANGES, LATER, NOTHING, PlannedStep, PlaybookPlan, PlaybookPlanner, worst
 from logctl.admin.playbooks.projection import joined
 from logctl.admin.playbooks.runs import BEGUN, FAILED, STAYS, PlaybookRecord, PlaybookStepRecord
@@ -30,7 +30,7 @@ class StepToTakeBack(NamedTuple):
     @property
     def has_no_undo(self) -> bool:
         """Does the playbook leave it as it is?"""
-        return not self.step.undo and (self.step.undo is not None or isinstance(self.step.act, RemoteAct))
+        return not self.step.undo and (self.step.undo is not None or isinstance(self.step.kind, RemoteStep))
 
 
 def steps_to_take_back(
@@ -42,11 +42,11 @@ def steps_to_take_back(
         if step.register and key in record.steps:
             variables.values[step.register] = record.steps[key].value
     for key, step in reversed(keyed):
-        if isinstance(step.act, LoopAct):
+        if isinstance(step.kind, LoopStep):
             for item in reversed(record.items.get(key, [])):
-                name = f"{key}.{item_name(step.act.noun, item)}."
-                inner = variables.inside(step.act.variable, item)
-                yield from steps_to_take_back(step.act.steps, record, inner, name)
+                name = f"{key}.{item_name(step.kind.noun, item)}."
+                inner = variables.inside(step.kind.variable, item)
+                yield from steps_to_take_back(step.kind.steps, record, inner, name)
         elif key in record.steps and _has_done_something(step, record.steps[key]):
             yield StepToTakeBack(record.steps[key], step, variables)
 
@@ -54,7 +54,7 @@ def steps_to_take_back(
 def _has_done_something(step: PlaybookStep, record: PlaybookStepRecord) -> bool:
     if not record.started or record.state not in (BEGUN, DONE, FAILED):
         return False
-    return bool(step.undo) or isinstance(step.act, ChangeAct | RemoteAct)
+    return bool(step.undo) or isinstance(step.kind, ChangeStep | RemoteStep)
 
 
 class PlansToTakeBack:
@@ -120,7 +120,7 @@ def _planned(one: StepToTakeBack, planner: PlaybookPlanner, plans: PlansToTakeBa
     if one.step.undo:
         sentence = f"the rollback will run the `undo` steps of playbook step {key}"
         yield PlannedStep(key, title, LATER, (sentence,), risk=worst(one.step.undo))
-    elif isinstance(one.step.act, RemoteAct):
+    elif isinstance(one.step.kind, RemoteStep):
         yield PlannedStep(key, title, STAYS, (NO_WAY_BACK,))
     else:
         for plan in plans.of(key):

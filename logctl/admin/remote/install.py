@@ -26,7 +26,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
-from logctl.admin.changes.snapshot import Resource, Snapshot, Wants
+from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.listings.units import size_text
 from logctl.admin.remote.executable import LogctlExecutable, digest_of
@@ -109,8 +109,8 @@ class InstallNodes(NamedTuple):
     def check(self) -> None:
         """All was checked when the request was resolved."""
 
-    def wants(self) -> Wants:
-        return Wants(looks=tuple(Resource(KIND, node.host.name) for node in self.nodes))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(resources=tuple(Resource(KIND, node.host.name) for node in self.nodes))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         for failure in snapshot.failures.values():
@@ -128,7 +128,7 @@ class InstallNodes(NamedTuple):
             notes = (f"the nodes are already installed and running: {names}",)
             return Plan(f"install {names}", notes=notes, warnings=tuple(warnings), cluster_id=cluster_id)
         changes, steps = zip(*pairs, strict=True)
-        wants = Wants(looks=tuple(change.resource for change in changes))
+        wants = SnapshotRequest(resources=tuple(change.resource for change in changes))
         return Plan(f"install {names}", changes, steps, (), tuple(warnings), cluster_id, wants, self.summary)
 
     def _machine(self, node: PlannedNode, seen: Mapping[str, Any]) -> tuple[Change, Step]:

@@ -9,7 +9,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.access.secured_folder import ADMIN
-from logctl.admin.changes.snapshot import Snapshot, Wants, observe
+from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe
 from logctl.admin.contexts.contexts import Context, command_config_of
 from logctl.admin.contexts.inventory import RemoteHost, hosts_of, refuse_secret, select
 from logctl.admin.nodes.voters import tolerance
@@ -103,7 +103,7 @@ class InstallRequest(NamedTuple):
 
 def inventory_context(session: Session) -> Context:
     """Raises UsageError without an inventory."""
-    context = session.approach.context
+    context = session.connection_settings.context
     if context is None or not context.nodes:
         raise UsageError(
             "this command requires an inventory of machines",
@@ -222,7 +222,7 @@ class _Site:
             lacking = {kind for other in installed.values() for kind in missing_protections(other)}
         else:
             is_joining = self._membership is not None and self._membership.quorum is not None
-            lacking = {"ACLs"} | _lacking_in(self._session.approach.protocol if is_joining else "PLAINTEXT")
+            lacking = {"ACLs"} | _lacking_in(self._session.connection_settings.protocol if is_joining else "PLAINTEXT")
         if weaker := {kind: names for kind, names in missing.items() if kind not in lacking}:
             raise UsageError(
                 f"the cluster is secured, but {host.name} would have {missing_text(weaker)} after the installation",
@@ -329,7 +329,7 @@ class _Site:
         session.deadline.renew()
         if has_listening_server(session.cluster):
             with suppress(LogctlError):
-                return observe(session.cluster, Wants(None), session.deadline)
+                return observe(session.cluster, SnapshotRequest(None), session.deadline)
         return None
 
     def _generated(self, host: RemoteHost) -> dict[str, str]:

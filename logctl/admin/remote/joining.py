@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any, Final
 
-from logctl.admin.contexts.target import ClusterTarget, approach
+from logctl.admin.contexts.target import ClusterTarget, resolve_connection
 from logctl.admin.nodes.join import wait_until_in
 from logctl.admin.remote.events import RemoteDone
 from logctl.admin.remote.nodes import RemoteNodes
@@ -54,7 +54,7 @@ def wait_until_joined(cluster: Cluster, nodes: RemoteNodes, awaited: Mapping[str
         backoff.pause(deadline)
     # The session's own connection was configured before the cluster's login existed.
     address = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
-    with approach(ClusterTarget(address, cluster.context)).client() as client:
+    with resolve_connection(ClusterTarget(address, cluster.context)).client() as client:
         _wait_for_each(Cluster(client), nodes, awaited["machines"], deadline)
     return True
 

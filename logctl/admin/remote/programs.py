@@ -15,7 +15,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.executor import Event, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
-from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, State, Wants
+from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.nodes.engine_switch import LOSSES, METRICS_WARNINGS, or_put_back
 from logctl.admin.nodes.restart import rolled
@@ -204,8 +204,8 @@ class ReplacePrograms(NamedTuple):
     def check(self) -> None:
         """The machines were checked when they were read."""
 
-    def wants(self) -> Wants:
-        return Wants(None)
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(None)
 
     def plan(self, snapshot: Snapshot) -> Plan:
         engine = self.choice.engine
@@ -220,8 +220,8 @@ class ReplacePrograms(NamedTuple):
         warnings = (*self.nodes.warnings(snapshot), *self.tier_warnings)
         if engine is not None:
             warnings += (*LOSSES[engine], METRICS_WARNINGS[engine], *self._inventory_warnings(engine))
-        steps, looks = tuple(map(self._step, self.nodes.hosts)), tuple(change.resource for change in changes)
-        return Plan(title, changes, steps, (), warnings, snapshot.cluster_id, Wants(looks=looks))
+        steps, resources = tuple(map(self._step, self.nodes.hosts)), tuple(change.resource for change in changes)
+        return Plan(title, changes, steps, (), warnings, snapshot.cluster_id, SnapshotRequest(resources=resources))
 
     def _inventory_warnings(self, engine: str) -> list[str]:
         names = ", ".join(host.name for host in self.nodes.hosts if host.engine != engine)

@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.executor import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, joined_plans
-from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.inventory import RemoteHost, hosts_of, select
 from logctl.admin.nodes.rolling import RollingOptions
 from logctl.admin.remote.file_edits import unit_entries
@@ -157,8 +157,12 @@ class _Renewal(NamedTuple):
     def check(self) -> None:
         """The machines were checked when they were read."""
 
-    def wants(self) -> Wants:
-        return self.restart.wants() if self.restart else Wants(looks=tuple(node.resource for node in self.nodes))
+    def wants(self) -> SnapshotRequest:
+        return (
+            self.restart.wants()
+            if self.restart
+            else SnapshotRequest(resources=tuple(node.resource for node in self.nodes))
+        )
 
     def plan(self, snapshot: Snapshot) -> Plan:
         title = f"renew the certificates of {', '.join(node.host.name for node in self.nodes)}"

@@ -33,7 +33,7 @@ class RollingTarget(NamedTuple):
     accepted: tuple[str, ...] = ()
 
     def is_remote(self, session: Session) -> bool:
-        context = session.approach.context
+        context = session.connection_settings.context
         if self.ssh or self.data is not None or context is None:
             return self.ssh
         return any(host.node_id is not None for host in hosts_of(context).values())

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.executor import Event, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
-from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.inventory import RemoteHost, inventory, select
 from logctl.admin.nodes.restart import RESTARTED, rolled
 from logctl.admin.nodes.rolling import NODE_TIMEOUT_S, RollingFacts, RollingOptions, rolling_facts
@@ -150,15 +150,23 @@ class RestartServices(NamedTuple):
     def check(self) -> None:
         """The request has checked the arguments."""
 
-    def wants(self) -> Wants:
-        return Wants(None)
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(None)
 
     def plan(self, snapshot: Snapshot) -> Plan:
         steps = tuple(map(self._step, self.nodes.hosts))
-        looks = tuple(step.about[0] for step in steps)
-        changes = tuple(Change(resource, {"restarted": False}, RESTARTED) for resource in looks)
+        resources = tuple(step.about[0] for step in steps)
+        changes = tuple(Change(resource, {"restarted": False}, RESTARTED) for resource in resources)
         title = f"restart {', '.join(host.name for host in self.nodes.hosts)}"
-        return Plan(title, changes, steps, (), self.nodes.warnings(snapshot), snapshot.cluster_id, Wants(looks=looks))
+        return Plan(
+            title,
+            changes,
+            steps,
+            (),
+            self.nodes.warnings(snapshot),
+            snapshot.cluster_id,
+            SnapshotRequest(resources=resources),
+        )
 
     def _step(self, host: RemoteHost) -> Step:
         since = self.nodes.runs[host.name]

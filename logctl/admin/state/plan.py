@@ -24,7 +24,7 @@ from logctl.admin.access import acls, quotas, users
 from logctl.admin.access.acl_rules import Rule
 from logctl.admin.changes.config_values import Types, same_value
 from logctl.admin.changes.operation import Change, Operation, Plan, Step, Undo
-from logctl.admin.changes.snapshot import Resource, Snapshot, State, Topic, Wants
+from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, State, Topic
 from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.configs.losses import inherited
 from logctl.admin.configs.setting_names import OF_TOPICS, settings_known
@@ -83,23 +83,23 @@ class ApplyState(NamedTuple):
     def check(self) -> None:
         """Reading the files has checked everything that needs no request."""
 
-    def wants(self) -> Wants:
+    def wants(self) -> SnapshotRequest:
         topics: tuple[str, ...] | None = tuple(item.wanted.name for item in _declared_topics(self.declared))
-        looks: list[Resource] = []
+        resources: list[Resource] = []
         if self.declared.scoped("topics"):
             topics = None
         if any(item.wanted.configs for item in _declared_topics(self.declared)):
-            looks.append(OF_TOPICS)
+            resources.append(OF_TOPICS)
         for kind, every in (("acls", acls.EVERY), ("quotas", quotas.EVERY), ("users", users.EVERY)):
             if self.declared.of(kind) or self.declared.scoped(kind):
-                looks.append(every)
-        looks += acls.range_looks(_declared_rules(self.declared))
+                resources.append(every)
+        resources += acls.range_resources(_declared_rules(self.declared))
         if self.declared.of("users"):
-            looks.append(users.LOGIN_SETTINGS)
+            resources.append(users.LOGIN_SETTINGS)
         if self.services is not None:
             operations = (*self.services.given, *self.services.taken)
-            looks += merged([operation.wants() for operation in operations]).looks
-        return Wants(topics, configs=topics != (), looks=tuple(looks))
+            resources += merged([operation.wants() for operation in operations]).resources
+        return SnapshotRequest(topics, configs=topics != (), resources=tuple(resources))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         self._refuse_unseen(snapshot)

@@ -12,7 +12,7 @@ from graphlib import CycleError, TopologicalSorter
 from typing import TYPE_CHECKING, NamedTuple
 
 from logctl.admin.changes.operation import Operation, Plan, Risk
-from logctl.admin.changes.snapshot import Snapshot, Wants, observe
+from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe
 from logctl.admin.state.files import Declared
 from logctl.admin.state.plan import KindPlan, ServiceOperations, is_undeclared
 from logctl.admin.state.service_files import DeclaredConnector, DeclaredRegistry, DeclaredSubject
@@ -71,7 +71,7 @@ class _Adjusted(NamedTuple):
     def check(self) -> None:
         self.operation.check()
 
-    def wants(self) -> Wants:
+    def wants(self) -> SnapshotRequest:
         return self.operation.wants()
 
     def plan(self, snapshot: Snapshot) -> Plan:

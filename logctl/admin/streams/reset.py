@@ -18,7 +18,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Step
-from logctl.admin.changes.snapshot import Snapshot, State, Wants
+from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, State
 from logctl.admin.groups.operations import group_resource, is_live, moves_text, moving, positions, state_of_group
 from logctl.admin.groups.reset import ResetGroups, ResetScope, ResetTarget, ResetTo, prepare, with_removal
 from logctl.admin.groups.reset_request import read_offsets_file
@@ -193,8 +193,8 @@ class ResetApplication(NamedTuple):
     def check(self) -> None:
         """The request was checked."""
 
-    def wants(self) -> Wants:
-        return Wants(self.topics, looks=(group_resource(self.name),))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(self.topics, resources=(group_resource(self.name),))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         title = f"reset application {self.name}"

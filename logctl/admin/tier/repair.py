@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.executor import Action, Event, ExplainedOutcomes, Outcomes, Progressed
 from logctl.admin.changes.operation import Change, Plan, Step
-from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, Wants, observe
+from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, SnapshotRequest, observe
 from logctl.admin.listings.units import size_text
 from logctl.admin.tier.store_access import open_named_store, reported_url
 from logctl.admin.tier.verify import TierVerifier
@@ -108,8 +108,8 @@ class RepairSegments(NamedTuple):
     def check(self) -> None:
         """Resolving has checked the arguments."""
 
-    def wants(self) -> Wants:
-        return Wants()
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest()
 
     def plan(self, snapshot: Snapshot) -> Plan:
         title, request = "repair remote segments", self.request
@@ -215,7 +215,7 @@ class _RepairRun:
         reporting the object. Raises AccessDenied."""
         name, _, number = segment.partition
         self._deadline.renew()
-        topic = observe(self._cluster, Wants((name,)), self._deadline).topics.get(name)
+        topic = observe(self._cluster, SnapshotRequest((name,)), self._deadline).topics.get(name)
         for partition in (one for one in (topic.partitions if topic else ()) if one.number == number):
             for node in sorted(partition.replicas, key=lambda node: node == partition.leader):
                 try:

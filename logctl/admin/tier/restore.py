@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Step
-from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, Wants, observe
+from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, SnapshotRequest, observe
 from logctl.admin.listings.units import size_text
 from logctl.admin.tier.histories import histories_text
 from logctl.admin.tier.restore_batches import RestoredBatches
@@ -157,7 +157,7 @@ class RestoreTopic(NamedTuple):
     def check(self) -> None:
         self.request.check()
 
-    def wants(self) -> Wants:
+    def wants(self) -> SnapshotRequest:
         return self.request.create.wants()
 
     def plan(self, snapshot: Snapshot) -> Plan:

@@ -7,7 +7,7 @@ from collections.abc import Generator, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.executor import Event, ExplainedOutcomes, Outcomes, Progressed
-from logctl.admin.changes.snapshot import BY_STEP, Resource, Topic, Wants, observe
+from logctl.admin.changes.snapshot import BY_STEP, Resource, SnapshotRequest, Topic, observe
 from logctl.admin.tier.restore_batches import SKIP_HINT, PlainBatch, RestoredBatches
 from logctl.admin.tier.restore_selection import PartitionSelection, select_records
 from logctl.admin.tier.restore_target import RestoreCheckpoint, RestorePosition, TargetRecords, other_records
@@ -141,7 +141,7 @@ class _RestoreRun:
     def _target(self) -> Topic:
         """A new topic may take a moment to reach all brokers."""
         self._deadline.renew()
-        backoff, wants = Backoff(), Wants((self._topic,), configs=True)
+        backoff, wants = Backoff(), SnapshotRequest((self._topic,), configs=True)
         while (topic := observe(self._cluster, wants, self._deadline).topics.get(self._topic)) is None:
             backoff.pause(self._deadline)
             if self._deadline.expired:

@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.changes.config_values import entries_of
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
-from logctl.admin.changes.snapshot import Snapshot, Wants
+from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.changes.tier_undo import CONFIGURE, TOTAL_LIMITS
 from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.configs.local_size import local_size_warnings
@@ -92,11 +92,13 @@ class _TopicSettings:
         resource = tier_of(self.topic)
         change = Change(resource, tier_state(self.values), tier_state(self.after(edits)))
         step = step._replace(action=CONFIGURE, about=(resource,))
-        return Plan(title, (change,), (step,), (), (), self._snapshot.cluster_id, Wants(looks=(resource,)))
+        return Plan(
+            title, (change,), (step,), (), (), self._snapshot.cluster_id, SnapshotRequest(resources=(resource,))
+        )
 
 
-def _wants(topic: str) -> Wants:
-    return Wants((topic,), near=True, settings=(Entity("topic", topic),))
+def _wants(topic: str) -> SnapshotRequest:
+    return SnapshotRequest((topic,), near=True, settings=(Entity("topic", topic),))
 
 
 class EnableTier(NamedTuple):
@@ -109,8 +111,8 @@ class EnableTier(NamedTuple):
         """Raises UsageError."""
         check_name(self.topic)
 
-    def wants(self) -> Wants:
-        return _wants(self.topic)._replace(looks=(STORES,))
+    def wants(self) -> SnapshotRequest:
+        return _wants(self.topic)._replace(resources=(STORES,))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         title, settings = f"enable tiered storage for topic {self.topic}", _TopicSettings(self.topic, snapshot)
@@ -196,7 +198,7 @@ class DisableTier(NamedTuple):
         """Raises UsageError."""
         check_name(self.topic)
 
-    def wants(self) -> Wants:
+    def wants(self) -> SnapshotRequest:
         return _wants(self.topic)
 
     def plan(self, snapshot: Snapshot) -> Plan:

@@ -24,7 +24,7 @@ from fnmatch import fnmatchcase
 from threading import Lock
 from typing import Final
 
-from logctl.admin.changes.snapshot import Topic, Wants, observe
+from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import size_text
@@ -157,7 +157,7 @@ class TierVerifier:
 
     def _topics(self, is_wanted: Callable[[str], bool]) -> dict[_TopicKey, Topic]:
         self._session.deadline.renew()
-        snapshot = observe(self._session.cluster, Wants(None, configs=True), self._session.deadline)
+        snapshot = observe(self._session.cluster, SnapshotRequest(None, configs=True), self._session.deadline)
         self.failures.update((name, error) for name, error in snapshot.failures.items() if is_wanted(name))
         return {(topic.name, topic.topic_id): topic for topic in snapshot.topics.values()}
 

@@ -7,7 +7,7 @@ from types import MappingProxyType
 from typing import NamedTuple
 
 from logctl.admin.changes.operation import Change, Operation, Plan
-from logctl.admin.changes.snapshot import Resource, Snapshot, Wants
+from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
 from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.topics.changes import AddPartitions, merged
 from logctl.client.configs import Entity
@@ -36,7 +36,7 @@ class AlterTopic(NamedTuple):
         for operation in self._parts():
             operation.check()
 
-    def wants(self) -> Wants:
+    def wants(self) -> SnapshotRequest:
         return merged([operation.wants() for operation in self._parts()])
 
     def plan(self, snapshot: Snapshot) -> Plan:
@@ -49,7 +49,7 @@ class AlterTopic(NamedTuple):
             tuple(note for plan in plans for note in plan.notes),
             tuple(warning for plan in plans for warning in plan.warnings),
             snapshot.cluster_id,
-            Wants((self.name,), configs=bool(self.settings)),
+            SnapshotRequest((self.name,), configs=bool(self.settings)),
         )
 
     def _parts(self) -> list[Operation]:

@@ -9,7 +9,7 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.config_values import same_value
 from logctl.admin.changes.executor import ExplainedOutcomes
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, Undo
-from logctl.admin.changes.snapshot import Resource, Snapshot, Topic, Wants
+from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, Topic
 from logctl.admin.configs.local_size import local_size_warnings
 from logctl.admin.configs.setting_names import OF_BROKERS, settings_known
 from logctl.admin.topics.topics import TopicSelection, no_match
@@ -37,7 +37,7 @@ class CombinedOperation(NamedTuple):
         for operation in self.operations:
             operation.check()
 
-    def wants(self) -> Wants:
+    def wants(self) -> SnapshotRequest:
         return merged([operation.wants() for operation in self.operations])
 
     def plan(self, snapshot: Snapshot) -> Plan:
@@ -54,15 +54,15 @@ class CombinedOperation(NamedTuple):
         )
 
 
-def merged(wants: list[Wants]) -> Wants:
+def merged(wants: list[SnapshotRequest]) -> SnapshotRequest:
     """Everything that each of them wants."""
     every = any(one.topics is None for one in wants)
-    return Wants(
+    return SnapshotRequest(
         None if every else tuple(dict.fromkeys(name for one in wants for name in one.topics or ())),
         any(one.configs for one in wants),
         any(one.near for one in wants),
         tuple(dict.fromkeys(entity for one in wants for entity in one.settings)),
-        tuple(dict.fromkeys(look for one in wants for look in one.looks)),
+        tuple(dict.fromkeys(look for one in wants for look in one.resources)),
     )
 
 
@@ -80,8 +80,10 @@ class CreateTopic(NamedTuple):
     assignment: tuple[tuple[int, ...], ...] = ()
     if_not_exists: bool = False
 
-    def wants(self) -> Wants:
-        return Wants((self.name,), configs=True, looks=(OF_BROKERS,) if TOPIC_SWITCH in self.configs else ())
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(
+            (self.name,), configs=True, resources=(OF_BROKERS,) if TOPIC_SWITCH in self.configs else ()
+        )
 
     def plan(self, snapshot: Snapshot) -> Plan:
         self.check()
@@ -101,7 +103,7 @@ class CreateTopic(NamedTuple):
         )
         step = Step("topic.create", self._sentence(), self._arguments(), about=(there,), undo=back)
         warnings = tuple(self._warnings(snapshot))
-        return Plan(title, (change,), (step,), (), warnings, snapshot.cluster_id, self.wants()._replace(looks=()))
+        return Plan(title, (change,), (step,), (), warnings, snapshot.cluster_id, self.wants()._replace(resources=()))
 
     def check(self) -> None:
         """Check the arguments without a request to the cluster. Raises UsageError."""
@@ -227,8 +229,8 @@ class AddPartitions(NamedTuple):
     total: int
     assignment: tuple[tuple[int, ...], ...] = ()
 
-    def wants(self) -> Wants:
-        return Wants((self.name,), near=True)
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest((self.name,), near=True)
 
     def check(self) -> None:
         """Check the arguments without a request to the cluster. Raises UsageError."""
@@ -267,7 +269,7 @@ class AddPartitions(NamedTuple):
         )
         effect = _LOST_BY_GROWTH.get(self.name, remapped)
         warning = f"{effect}, and partitions cannot be removed"
-        return Plan(title, (change,), (step,), (), (warning,), snapshot.cluster_id, Wants((self.name,)))
+        return Plan(title, (change,), (step,), (), (warning,), snapshot.cluster_id, SnapshotRequest((self.name,)))
 
     def _check_growth(self, have: int) -> None:
         if have > self.total:
@@ -317,8 +319,8 @@ class DeleteTopics(NamedTuple):
             raise UsageError("no topic was named", "name the topics to delete, or give --matching PATTERN")
         refuse_patterns(self.names)
 
-    def wants(self) -> Wants:
-        return Wants(None if self._searches else self.names, near=not self.if_exists)
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(None if self._searches else self.names, near=not self.if_exists)
 
     def plan(self, snapshot: Snapshot) -> Plan:
         for failure in snapshot.failures.values():
@@ -340,7 +342,7 @@ class DeleteTopics(NamedTuple):
             (*(f"topic {name} does not exist" for name in absent), *self._spared(chosen, present)),
             tuple(f"topic {topic.name} is an internal topic" for topic in present if topic.internal),
             snapshot.cluster_id,
-            Wants(tuple(topic.name for topic in present)),
+            SnapshotRequest(tuple(topic.name for topic in present)),
         )
 
     @property

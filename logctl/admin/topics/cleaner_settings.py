@@ -23,7 +23,7 @@ from logctl.admin.changes.executor import Event, ExplainedOutcomes, Outcomes, Pr
 from logctl.admin.changes.history import DONE, read_history
 from logctl.admin.changes.journal import Journal, entry_time
 from logctl.admin.changes.operation import Change, Plan, Step, Undo
-from logctl.admin.changes.snapshot import Resource, Snapshot, Wants
+from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
 from logctl.admin.configs.changes import change_settings
 from logctl.admin.listings.units import size_text
 from logctl.admin.topics.logdirs import leader_sizes
@@ -295,8 +295,8 @@ class CloseTriggers(NamedTuple):
 
     def check(self) -> None: ...
 
-    def wants(self) -> Wants:
-        return Wants(tuple(self.triggers), configs=True)
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(tuple(self.triggers), configs=True)
 
     def plan(self, snapshot: Snapshot) -> Plan:
         for failure in snapshot.failures.values():

@@ -8,7 +8,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.changes.operation import Plan
-from logctl.admin.changes.snapshot import Snapshot, Topic, Wants
+from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic
 from logctl.admin.topics.changes import CreateTopic
 from logctl.admin.topics.partitions import Moves, replication_factor
 from logctl.admin.topics.tier_status import COPY_DISABLE
@@ -87,9 +87,9 @@ class CloneTopic(NamedTuple):
             raise UsageError(f"topic {self.source} cannot be a clone of itself", "give the new topic another name")
         CreateTopic(self.target, self.partitions, self.replication_factor, self.configs).check()
 
-    def wants(self) -> Wants:
+    def wants(self) -> SnapshotRequest:
         names = (self.target,) if self.definition is not None else (self.source, self.target)
-        return Wants(names, configs=True, near=True)
+        return SnapshotRequest(names, configs=True, near=True)
 
     def plan(self, snapshot: Snapshot) -> Plan:
         self.check()

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.executor import Event, ExplainedOutcomes, Outcomes, Progressed
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step
-from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.listings.units import size_text
 from logctl.admin.topics.cleaner_settings import (
     BY_SETTINGS,
@@ -262,8 +262,8 @@ class TriggerCompaction(NamedTuple):
 
     def check(self) -> None: ...
 
-    def wants(self) -> Wants:
-        return Wants(looks=tuple(map(compaction_of, self.settings)))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(resources=tuple(map(compaction_of, self.settings)))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         topics = list(self.settings)

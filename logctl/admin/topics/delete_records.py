@@ -19,7 +19,7 @@ from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
-from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.topics.logdirs import leader_sizes
 from logctl.admin.topics.partition_files import read_partition_file, whole_number
 from logctl.admin.topics.partitions import parse_place, place_text
@@ -72,8 +72,8 @@ class Trim(NamedTuple):
             if offset < 0:
                 raise UsageError(f"partition {place_text(place)}: {offset} is not a valid offset")
 
-    def wants(self) -> Wants:
-        return Wants(looks=tuple(_log(place) for place in self.cuts))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(resources=tuple(_log(place) for place in self.cuts))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         self.check()
@@ -97,7 +97,7 @@ class Trim(NamedTuple):
             else (f"the logs of {len(so)} partitions already start at or after the requested offset",),
             _emptied([one for one, (cut, seen) in cuts.items() if cut == seen["end"]]),
             snapshot.cluster_id,
-            Wants(looks=tuple(_log(place) for place in cuts)),
+            SnapshotRequest(resources=tuple(_log(place) for place in cuts)),
         )
 
 

@@ -14,7 +14,16 @@ from enum import Enum
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
-from logctl.admin.changes.snapshot import ObservedStates, Partition, Resource, Snapshot, State, Topic, Wants, topic_from
+from logctl.admin.changes.snapshot import (
+    ObservedStates,
+    Partition,
+    Resource,
+    Snapshot,
+    SnapshotRequest,
+    State,
+    Topic,
+    topic_from,
+)
 from logctl.admin.topics.partition_files import read_partition_file
 from logctl.admin.topics.partitions import parse_place, place_text
 from logctl.client.deadline import Deadline
@@ -52,8 +61,8 @@ class Elect(NamedTuple):
             hint = "name the partitions as TOPIC or TOPIC:PARTITION, or give --all-topic-partitions"
             raise UsageError("no partition was named", hint)
 
-    def wants(self) -> Wants:
-        return Wants(None if self.places is None else tuple(self.places), near=True)
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(None if self.places is None else tuple(self.places), near=True)
 
     def plan(self, snapshot: Snapshot) -> Plan:
         self.check()
@@ -69,7 +78,7 @@ class Elect(NamedTuple):
             raise OperationFailed(f"no leader can be elected: {'; '.join(warnings[:_NAMED_AT_MOST])}", _HOPE)
         named = self.places is not None
         elected = {place: one for place, one in candidates.items() if named or place not in hopeless}
-        looks = tuple(_resource(place) for place in elected)
+        resources = tuple(_resource(place) for place in elected)
         return Plan(
             title,
             tuple(self._change(place, one) for place, one in elected.items()),
@@ -77,7 +86,7 @@ class Elect(NamedTuple):
             (),
             warnings + self._warnings(list(elected)),
             snapshot.cluster_id,
-            Wants(looks=looks),
+            SnapshotRequest(resources=resources),
         )
 
     def _chosen(self, snapshot: Snapshot) -> dict[TopicPartition, Partition]:

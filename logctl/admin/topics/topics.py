@@ -16,7 +16,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from logctl.admin.changes.snapshot import Snapshot, Topic, Wants, observe, topic_from
+from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic, observe, topic_from
 from logctl.client.deadline import Deadline
 from logctl.client.names import is_pattern, legal, unknown_topics
 from logctl.client.routing import Cluster
@@ -55,9 +55,9 @@ class TopicSelection(NamedTuple):
         """Are names all there is? Then nothing else needs to be asked for."""
         return bool(self.names) and self.regex is None and len(self.exact()) == len(self.names)
 
-    def wants(self) -> Wants:
+    def wants(self) -> SnapshotRequest:
         """Ask for the named topics only, when names are all there is."""
-        return Wants(self.names if self.only_names() else None, near=not self.missing_ok)
+        return SnapshotRequest(self.names if self.only_names() else None, near=not self.missing_ok)
 
     def includes(self, name: str, internal: bool) -> bool:
         if internal and not self.internal:

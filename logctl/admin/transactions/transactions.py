@@ -17,7 +17,7 @@ from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
-from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.listings.units import iso_time
 from logctl.admin.transactions.producers import ProducerState, holds, ids_may_be_hidden, producers_of, transactions_of
 from logctl.admin.transactions.states import TransactionDescription, describe_transactions
@@ -58,8 +58,8 @@ class AbortHanging(NamedTuple):
             if number < 0:
                 raise UsageError(f"{what} {number}: must be 0 or more")
 
-    def wants(self) -> Wants:
-        return Wants(looks=(self.resource,))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(resources=(self.resource,))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         self.check()
@@ -220,8 +220,8 @@ class Terminate(NamedTuple):
         if not self.transactional_id:
             raise UsageError("no transactional id was named", "run `logctl txn list` to list the transactional ids")
 
-    def wants(self) -> Wants:
-        return Wants(looks=(self.resource,))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(resources=(self.resource,))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         self.check()

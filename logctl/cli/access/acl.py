@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from logctl.admin.catalogue.acl import PATTERN_FILTER, acl_filter
-from logctl.cli.shell.command import talking
+from logctl.cli.shell.command import cluster_command
 from logctl.cli.shell.documents import DocumentForm, write_document
 from logctl.cli.shell.output import Format
 from logctl.cli.shell.registered import Arguments, add_noun, with_arguments_of
@@ -27,7 +27,7 @@ def register(app: typer.Typer) -> None:
     acl.command("export")(export_command)
 
 
-@talking
+@cluster_command
 @with_arguments_of("acl", "revoke", ("principal", "topic", "group"))
 def export_command(
     session: Session, wanted: Arguments, pattern: AnyPattern = "any", form: DocumentForm = Format.YAML

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from logctl.cli.shell.command import talking
+from logctl.cli.shell.command import cluster_command
 from logctl.cli.shell.documents import DocumentForm, write_document
 from logctl.cli.shell.output import Format
 from logctl.cli.shell.registered import add_noun
@@ -42,7 +42,7 @@ def _split(text: str | None) -> list[str]:
     return [part for part in (text or "").split(",") if part.strip()]
 
 
-@talking
+@cluster_command
 def export_command(session: Session, form: DocumentForm = Format.YAML) -> None:
     """Print all quotas as YAML or JSON, for `logctl quota import` or `logctl state apply`.
 

@@ -9,7 +9,7 @@ import typer
 
 from logctl.admin.access.certificates import LISTED
 from logctl.admin.listings.listing import View
-from logctl.cli.shell.command import telling
+from logctl.cli.shell.command import local_listing
 from logctl.cli.shell.output import note, warn
 from logctl.local import local_nodes
 
@@ -89,7 +89,7 @@ def init_command(
 LOCAL_NAMES = ("localhost", "127.0.0.1", "::1")
 
 
-@telling(LISTED)
+@local_listing(LISTED)
 def list_command(
     _: None,
     paths: Annotated[

@@ -99,9 +99,9 @@ def run_command(
     _check_jvm_options(heap, log_level, kafka_version, kafka_home)
     given = with_listener(read_settings(config, settings or (), call.ask, warn, embedded_secrets), host, port)
     check_listeners(given, insecure=insecure)
-    bootstrap = ",".join(map(str, call.approach.addresses))
+    bootstrap = ",".join(map(str, call.connection_settings.addresses))
     check_bootstrap(given, bootstrap)
-    security, home = java_properties(call.target, call.approach, call.ask), plugins_home(plugins)
+    security, home = java_properties(call.target, call.connection_settings, call.ask), plugins_home(plugins)
     jars = jars_of(kafka_version or KAFKA_VERSION, kafka_home)
     secrets = {secret for value in given.values() for secret in embedded_secrets(value)}
     setup = WorkerSetup(given, bootstrap, security, jars, home, heap, log_level, secrets)

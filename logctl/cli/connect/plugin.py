@@ -10,7 +10,7 @@ import typer
 
 from logctl.admin.listings.columns import USEFUL, plain, size
 from logctl.admin.listings.listing import Listing, View
-from logctl.cli.shell.command import telling
+from logctl.cli.shell.command import local_listing
 from logctl.cli.shell.output import Progress, note, warn
 from logctl.common.errors import OperationFailed, UsageError
 
@@ -144,7 +144,7 @@ LISTED: Final = Listing(
 )
 
 
-@telling(LISTED)
+@local_listing(LISTED)
 def list_command(_: None, plugins: PluginFolder = None) -> View:
     """List the Connect plugins that are installed on this machine.
 

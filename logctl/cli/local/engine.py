@@ -12,7 +12,7 @@ import typer
 from logctl.admin.listings.columns import DETAIL, Column, plain
 from logctl.admin.listings.listing import Listing, View
 from logctl.admin.listings.units import size_text
-from logctl.cli.shell.command import telling
+from logctl.cli.shell.command import local_listing
 from logctl.cli.shell.output import Progress, note
 from logctl.common.errors import UsageError
 
@@ -70,7 +70,7 @@ LISTED = Listing(
 )
 
 
-@telling(LISTED)
+@local_listing(LISTED)
 def list_command(session: None) -> View:
     """List this machine's engines (logctl's broker, Apache Kafka, Flink), with their paths and Java runtimes.
 

@@ -22,10 +22,10 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.access.users import AlterUser, CreateUser, Credential, Secret, list_users
 from logctl.admin.changes.operation import Operation
-from logctl.admin.changes.snapshot import Snapshot, Topic, Wants, observe
+from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic, observe
 from logctl.admin.contexts.session import ClusterTarget, Session, open_session
 from logctl.admin.nodes.nodes import list_nodes
-from logctl.admin.playbooks.model import ChangeAct, LoopAct, Playbook, PlaybookStep
+from logctl.admin.playbooks.model import ChangeStep, LoopStep, Playbook, PlaybookStep
 from logctl.admin.playbooks.planning import PlaybookPlanner
 from logctl.admin.playbooks.remote_access import machines
 from logctl.admin.playbooks.run import Events, PlaybookFront, PlaybookRun, PlaybookStepChanged
@@ -123,7 +123,7 @@ def _brokers_of(session: Session, seen: Snapshot) -> dict[int, _CopiedBroker]:
 @contextmanager
 def rehearsed(session: Session) -> Iterator[RehearsedCluster]:
     """A cluster like that of the session. While it is there, the folders of the user are its own."""
-    seen = observe(session.cluster, Wants(None, configs=True), session.deadline)
+    seen = observe(session.cluster, SnapshotRequest(None, configs=True), session.deadline)
     brokers = _brokers_of(session, seen)
     if len(brokers) > LARGEST:
         raise Declined(
@@ -274,7 +274,7 @@ def check_rehearsal(
         return
     planner = PlaybookPlanner(session, nodes=machines(session, playbook))
     steps = [one.key for one in planner.whole(playbook, dict(values)).steps]
-    nodes = sorted(_brokers_of(session, observe(session.cluster, Wants(None), session.deadline)))
+    nodes = sorted(_brokers_of(session, observe(session.cluster, SnapshotRequest(None), session.deadline)))
     for fault in faults:
         if fault.step not in steps:
             raise UsageError(
@@ -308,21 +308,21 @@ def _without_folders(steps: Sequence[PlaybookStep]) -> tuple[PlaybookStep, ...]:
     """The same steps for the data folder of the rehearsal, whichever folder or machines they name."""
     found = []
     for one in steps:
-        act = one.act
-        if isinstance(act, LoopAct):
-            act = act._replace(steps=_without_folders(act.steps))
-        elif isinstance(act, ChangeAct):
-            act = _on_rehearsed_nodes(act)
-        found.append(one._replace(act=act, undo=one.undo and _without_folders(one.undo)))
+        kind = one.kind
+        if isinstance(kind, LoopStep):
+            kind = kind._replace(steps=_without_folders(kind.steps))
+        elif isinstance(kind, ChangeStep):
+            kind = _on_rehearsed_nodes(kind)
+        found.append(one._replace(kind=kind, undo=one.undo and _without_folders(one.undo)))
     return tuple(found)
 
 
-def _on_rehearsed_nodes(act: ChangeAct) -> ChangeAct:
+def _on_rehearsed_nodes(kind: ChangeStep) -> ChangeStep:
     """An upgrade, and a restart over SSH, become a restart of the rehearsal's nodes."""
     dropped: tuple[str, ...] = ("data",)
-    if act.noun == "node" and act.verb in ("restart", "upgrade"):
-        act, dropped = act._replace(verb="restart"), ("data", "ssh", "before", "executable", "kafka_home")
-    return act._replace(arguments={name: value for name, value in act.arguments.items() if name not in dropped})
+    if kind.noun == "node" and kind.verb in ("restart", "upgrade"):
+        kind, dropped = kind._replace(verb="restart"), ("data", "ssh", "before", "executable", "kafka_home")
+    return kind._replace(arguments={name: value for name, value in kind.arguments.items() if name not in dropped})
 
 
 def _with_faults(events: Events, cluster: RehearsedCluster, faults: list[RehearsedFault]) -> Events:

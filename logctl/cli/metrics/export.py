@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from logctl.cli.service.run_command import Port, ServiceCall, service_command
-from logctl.cli.shell.command import talking
+from logctl.cli.shell.command import cluster_command
 from logctl.cli.shell.output import write_bytes
 from logctl.common.durations import parse_timeout_s
 from logctl.common.errors import PartialFailure, UsageError
@@ -109,7 +109,7 @@ def run_command(
     return lambda service: ExporterService(service, call, scope, timeout_s).serve(host, port)
 
 
-@talking
+@cluster_command
 def show_command(
     session: Session,
     topic_filter: _TopicFilter = None,
@@ -134,7 +134,7 @@ def show_command(
     from logctl.services.exporter.server.reading import ClusterReader
 
     scope = _scope((topic_filter, topic_exclude), (group_filter, group_exclude), skip, time_lag_fetches)
-    with ClusterReader(session.approach, session.target, scope) as reader:
+    with ClusterReader(session.connection_settings, session.target, scope) as reader:
         reading = reader.read(session.deadline.left_s)
     _print(render(ClusterExporter().families(reading)))
     if reading.metadata is None:

@@ -35,8 +35,8 @@ class ExporterService:
 
     def __init__(self, service: Service, call: ServiceCall, scope: ExportScope, timeout_s: float) -> None:
         self._service = service
-        self._context = call.approach.context
-        self._reader = ClusterReader(call.approach, call.target, scope)
+        self._context = call.connection_settings.context
+        self._reader = ClusterReader(call.connection_settings, call.target, scope)
         self._timeout_s = timeout_s
         self._exporter = ClusterExporter()
         self._cluster_error: LogctlError | None = None

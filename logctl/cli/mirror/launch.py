@@ -56,7 +56,7 @@ def prepare_mirror(
         raise typer.Exit
     if once:
         for call in (source, target):
-            with call.approach.client() as client:
+            with call.connection_settings.client() as client:
                 Cluster(client).refresh(Deadline(launch.timeout_s))
 
     def main(service: Service) -> None:
@@ -77,8 +77,8 @@ def _resolve(launch: ServiceLaunch, options: Mapping[str, Any], name: str, side:
     if registry is not None and not options.get("schemas"):
         raise UsageError(f"--{side}-registry requires --schemas")
     call = launch.call(mirror_side(options[name])._replace(registry=registry), writes=writes)
-    service_settings(REGISTRY, call.target, call.approach)  # refuses an invalid URL
-    if record_settings(call.target, call.approach).masks:
+    service_settings(REGISTRY, call.target, call.connection_settings)  # refuses an invalid URL
+    if record_settings(call.target, call.connection_settings).masks:
         raise Declined(
             f"the mirror cannot run: masking rules apply to the {side} cluster, but a mirror copies records unmasked",
             "run the mirror with contexts (saved cluster connections) that set no masking rules (property logctl.mask)",
@@ -87,8 +87,8 @@ def _resolve(launch: ServiceLaunch, options: Mapping[str, Any], name: str, side:
 
 
 def _mirror_source(call: ServiceCall) -> MirrorSource:
-    context = call.approach.context
-    return MirrorSource(call.approach.client, None if context is None else context.cluster_id)
+    context = call.connection_settings.context
+    return MirrorSource(call.connection_settings.client, None if context is None else context.cluster_id)
 
 
 def _show_dry_run(
@@ -99,8 +99,8 @@ def _show_dry_run(
     from logctl.services.mirror.server import start
 
     with (
-        session_with(source.approach, source.target, timeout_s) as reading,
-        session_with(target.approach, target.target, timeout_s) as writing,
+        session_with(source.connection_settings, source.target, timeout_s) as reading,
+        session_with(target.connection_settings, target.target, timeout_s) as writing,
     ):
         clusters, deadline = (reading.cluster, writing.cluster), writing.deadline
         control = read_control(writing.cluster, requested.name, deadline)
@@ -142,8 +142,8 @@ class _RegistrySchemas:
 @contextmanager
 def _registries(source: ServiceCall, target: ServiceCall) -> Iterator[_RegistrySchemas]:
     with (
-        session_with(source.approach, source.target, _REGISTRY_TIMEOUT_S) as reading,
-        session_with(target.approach, target.target, _REGISTRY_TIMEOUT_S) as writing,
+        session_with(source.connection_settings, source.target, _REGISTRY_TIMEOUT_S) as reading,
+        session_with(target.connection_settings, target.target, _REGISTRY_TIMEOUT_S) as writing,
     ):
         yield _RegistrySchemas(reading.cluster, writing.cluster)
 

@@ -29,7 +29,7 @@ import typer
 from logctl.cli.local.local_cluster import NodeStart, bring_up, parent_pipe, prepare, start_of, stay
 from logctl.cli.local.starting import StartChoice, check_format, given_settings
 from logctl.cli.local.up import Data, LogFormat, Settings
-from logctl.cli.shell.command import talking
+from logctl.cli.shell.command import cluster_command
 from logctl.cli.shell.output import note, warn
 from logctl.common.errors import AccessDenied, Declined, OperationFailed, UsageError
 from logctl.common.files.properties import escaped
@@ -72,7 +72,7 @@ def register_joining(node: typer.Typer) -> None:
     node.command("join")(join_command)
 
 
-@talking
+@cluster_command
 def join_command(
     session: Session,
     directory: LogDirectory = None,
@@ -235,7 +235,7 @@ def _in_directory(log_dir: Path, asked: _Asked, welcome: JoinInfo, session: Sess
     _write(config, wanted)
     if inherited:
         note(f"settings taken from the other brokers: {', '.join(map('='.join, inherited.items()))}")
-    if session.approach.protocol != "PLAINTEXT" and (warning := close_if_unused(log_dir, create=True)):
+    if session.connection_settings.protocol != "PLAINTEXT" and (warning := close_if_unused(log_dir, create=True)):
         warn(warning)
     return NodeStart(node_id, entries, log_dir, log_dir.with_name(f"{log_dir.name}.log"))
 
@@ -288,10 +288,12 @@ def _defaults(session: Session, asked: _Asked, welcome: JoinInfo) -> list[str]:
     """Listeners at the address by which this machine reaches the cluster."""
     from logctl.engine.config.settings import LOOPBACK
 
-    if session.approach.protocol != "PLAINTEXT" and not any(entry.name == _PROTOCOLS for entry in asked.given):
+    if session.connection_settings.protocol != "PLAINTEXT" and not any(
+        entry.name == _PROTOCOLS for entry in asked.given
+    ):
         raise UsageError(
-            f"this cluster uses the security protocol {session.approach.protocol}, and the new node would listen in "
-            "plain text",
+            f"this cluster uses the security protocol {session.connection_settings.protocol}, and the new node would "
+            "listen in plain text",
             "give the node's listeners with --listener, and the cluster's security settings with -c: docs/security.md",
         )
     address = session.cluster.entrance(session.deadline)

@@ -29,7 +29,7 @@ from logctl.cli.local.up import (
 from logctl.cli.node.join import register_joining
 from logctl.cli.node.remote import register_remote
 from logctl.cli.node.start import start_local
-from logctl.cli.shell.command import StartingOptions, starting, telling
+from logctl.cli.shell.command import StartingOptions, local_listing, starting
 from logctl.cli.shell.output import note
 from logctl.cli.shell.registered import add_changes, add_reads
 from logctl.common.durations import parse_timeout_s
@@ -364,7 +364,7 @@ STATUS = Listing(
 
 
 @node_app.command()
-@telling(STATUS)
+@local_listing(STATUS)
 def status(session: None, data: Data = None) -> View:
     """Show each node of a data folder: id, engine, process, address, state, roles, memory, metadata offset, settings.
 

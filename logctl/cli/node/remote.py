@@ -11,7 +11,7 @@ import typer
 from logctl.admin.listings.columns import USEFUL, plain
 from logctl.admin.listings.listing import Listing, View
 from logctl.cli.shell import output
-from logctl.cli.shell.command import telling
+from logctl.cli.shell.command import local_listing
 from logctl.cli.shell.exits import Exit, exit_code_for
 from logctl.cli.shell.options import ContextName, Yes
 from logctl.common.durations import parse_duration_s, parse_timeout_s
@@ -89,7 +89,7 @@ CHECKED: Final = Listing(
 )
 
 
-@telling(CHECKED)
+@local_listing(CHECKED)
 def ssh_check_command(
     _: None,
     nodes: Nodes = None,

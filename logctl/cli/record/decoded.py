@@ -29,7 +29,7 @@ class RecordDecoding:
     """`parts`: 'key', 'value' or both. Raises UsageError without a registry or a schema file."""
 
     def __init__(self, session: Session, parts: Sequence[str]) -> None:
-        view = record_view(*record_settings(session.target, session.approach)).connect(session)
+        view = record_view(*record_settings(session.target, session.connection_settings)).connect(session)
         if not view.schemas.has_file:
             service_of(session.cluster, REGISTRY, session.deadline)
         self._parts = parts

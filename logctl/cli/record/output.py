@@ -40,7 +40,7 @@ def masked(session: Session) -> Masked | None:
     from logctl.admin.contexts.record_settings import record_settings
     from logctl.admin.records.record_view import record_view
 
-    settings = record_settings(target, session.approach)
+    settings = record_settings(target, session.connection_settings)
     return record_view(*settings).connect(session).masked if settings.masks else None
 
 
@@ -52,7 +52,7 @@ def searched(session: Session, text: str | None) -> Keep | None:
     from logctl.admin.records.record_view import record_view
     from logctl.admin.records.search import parse_search
 
-    decoder = record_view(*record_settings(session.target, session.approach)).connect(session).decoder
+    decoder = record_view(*record_settings(session.target, session.connection_settings)).connect(session).decoder
     return parse_search(text, decoder.structure)
 
 

@@ -25,7 +25,7 @@ from logctl.common.durations import parse_timeout_s
 from logctl.common.errors import Declined, LogctlError, UsageError
 
 if TYPE_CHECKING:
-    from logctl.admin.contexts.target import Approach, ClusterTarget
+    from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
     from logctl.services.runtime.process import ServiceMain, ServiceSetup
 
 Host = Annotated[
@@ -98,7 +98,7 @@ class ServiceCall(NamedTuple):
     """The cluster that the options name. `ask` reads a secret that must be typed."""
 
     target: ClusterTarget
-    approach: Approach
+    connection_settings: ConnectionSettings
     ask: Callable[[str], str]
 
 
@@ -200,14 +200,14 @@ def _metrics_address(common: dict[str, Any]) -> tuple[str, int] | None:
 
 
 def _call(target: ClusterTarget, ask: Callable[[str], str], writes: bool) -> ServiceCall:
-    from logctl.admin.contexts.target import approach, refuse_empty_variables
+    from logctl.admin.contexts.target import refuse_empty_variables, resolve_connection
 
     if writes and os.environ.get("LOGCTL_READ_ONLY", "") not in ("", "0"):
         raise Declined(
             "cannot start a service that writes to the cluster: LOGCTL_READ_ONLY=1 refuses every change",
             "unset LOGCTL_READ_ONLY to allow changes",
         )
-    found = approach(target, ask)
+    found = resolve_connection(target, ask)
     for warning in found.warnings:
         warn(warning)
     if writes and found.is_default:
@@ -223,14 +223,16 @@ def _call(target: ClusterTarget, ask: Callable[[str], str], writes: bool) -> Ser
 def _setup(kind: str, common: dict[str, Any], call: ServiceCall) -> ServiceSetup:
     from logctl.services.runtime.process import ServiceSetup
 
-    context = call.approach.context
-    setup = ServiceSetup(kind, call.approach.client, _bootstrap(call), common["name"], log_format=common["log_format"])
+    context = call.connection_settings.context
+    setup = ServiceSetup(
+        kind, call.connection_settings.client, _bootstrap(call), common["name"], log_format=common["log_format"]
+    )
     setup = setup._replace(metrics_address=_metrics_address(common))
     return setup._replace(context=context.name, expected_cluster_id=context.cluster_id) if context else setup
 
 
 def _bootstrap(call: ServiceCall) -> str:
-    return ",".join(map(str, call.approach.addresses))
+    return ",".join(map(str, call.connection_settings.addresses))
 
 
 def _start(kind: str, common: dict[str, Any], prepare: _Prepare) -> None:
@@ -306,6 +308,6 @@ def _words(common: dict[str, Any], call: ServiceCall) -> list[str]:
         else:
             words += [word for item in values for word in (parameter.opts[-1], str(getattr(item, "value", item)))]
     if not (call.target.bootstrap or call.target.context):
-        context = call.approach.context
+        context = call.connection_settings.context
         words += ["--context", context.name] if context else ["--bootstrap-server", _bootstrap(call)]
     return [*words, "--", *arguments] if arguments else words

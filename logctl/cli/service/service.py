@@ -10,7 +10,7 @@ import typer
 
 from logctl.admin.listings.columns import DETAIL, USEFUL, moment, plain
 from logctl.admin.listings.listing import Listing, View
-from logctl.cli.shell.command import telling
+from logctl.cli.shell.command import local_listing
 from logctl.cli.shell.output import flush, note, warn, write_remote
 from logctl.common.durations import parse_duration_s, parse_timeout_s
 from logctl.common.errors import OperationFailed, UsageError
@@ -78,7 +78,7 @@ LISTED: Final = Listing(
 )
 
 
-@telling(LISTED)
+@local_listing(LISTED)
 def list_command(_: None) -> View:
     """List this user's services on this machine, such as schema registries, Connect workers and mirrors.
 

@@ -6,18 +6,17 @@ Typer reads the signature of a function. A command is written as if there were n
 the session, the others are its own. A decorator here gives Typer a function whose signature has the common flags added,
 and which does around the command what all commands of its kind do:
 
-    talking    -b -C --command-config -X --timeout            the command prints for itself
-    streaming  the same, with --timeout for each request      the command reads or writes any number of records
-    reading    those, -o --columns --sort --no-headers        the command returns a View, which is shown
-               --schema
-    polling    the same, and --watch where it makes sense     the command returns a function for the View of each round
-    telling    -o --columns --sort --no-headers --schema      the command reads files of this machine, and returns a
-                                                              View
-    changing   those of talking, -o -y --confirm --dry-run    the command returns an Operation, which goes the same way
-               --exit-code --plan                             as every change (cli/shell/change.py)
-    following  the same without --plan                        the command continues a change of the journal
-    answering  those of changing, --no-headers                the command runs statements that read or change
-    starting   those of changing                              the command starts nodes, also without a cluster
+    cluster_command  -b -C --command-config -X --timeout         the command prints for itself
+    streaming        the same, with --timeout for each request   the command reads or writes any number of records
+    reading          those, -o --columns --sort --no-headers     the command returns a View, which is shown
+                     --schema
+    polling          the same, and --watch where it makes sense  the command returns a function for each round's View
+    local_listing    -o --columns --sort --no-headers --schema   the command reads local files, and returns a View
+    changing         those of cluster_command, -o -y --confirm   the command returns an Operation, which goes the same
+                     --dry-run --exit-code --plan                way as every change (cli/shell/change.py)
+    journal_command  the same without --plan                     the command continues a change of the journal
+    sql_command      those of changing, --no-headers             the command runs statements that read or change
+    starting         those of changing                           the command starts nodes, also without a cluster
 
 What a command needs beyond the flags is imported when it runs: help and usage errors cost nothing but Typer.
 """
@@ -102,7 +101,7 @@ FLAG_NAMES: Final = tuple(name for name in {**_WATCHING, **_CHANGING} if name no
 """Parameters that are added to commands: they mean the same everywhere."""
 
 
-def talking(command: Callable[..., int | None], flags: Flags = CONNECTION_FLAGS) -> Command:
+def cluster_command(command: Callable[..., int | None], flags: Flags = CONNECTION_FLAGS) -> Command:
     """A command that connects to a cluster and prints its output itself: (session, ...) -> exit code."""
 
     def run(common: dict[str, Any], own: dict[str, Any]) -> int | None:
@@ -115,8 +114,8 @@ def talking(command: Callable[..., int | None], flags: Flags = CONNECTION_FLAGS)
 
 
 def streaming(command: Callable[..., int | None]) -> Command:
-    """As `talking`, for a command that runs for as long as there are records."""
-    return talking(command, CONNECTION_FLAGS | _RECORD_TIMEOUT)
+    """As `cluster_command`, for a command that runs for as long as there are records."""
+    return cluster_command(command, CONNECTION_FLAGS | _RECORD_TIMEOUT)
 
 
 def reading(listing: Listing, *, streams: bool = False) -> Callable[[Callable[..., View]], Command]:
@@ -164,7 +163,7 @@ def _listing(
     return decorated
 
 
-def telling(listing: Listing) -> Callable[[Callable[..., View]], Command]:
+def local_listing(listing: Listing) -> Callable[[Callable[..., View]], Command]:
     """A command that lists what lies on this machine: (None, ...) -> View of `listing`."""
 
     def decorate(command: Callable[..., View]) -> Command:
@@ -212,7 +211,7 @@ class CommonOptions(NamedTuple):
     flags: ChangeFlags
 
 
-def following(command: Callable[..., int | None]) -> Command:
+def journal_command(command: Callable[..., int | None]) -> Command:
     """A command that continues a change of the journal: (Call, ...) -> exit code."""
 
     def run(common: dict[str, Any], own: dict[str, Any]) -> int | None:
@@ -256,7 +255,7 @@ class StatementOptions(NamedTuple):
     plan_file: str | None
 
 
-def answering(command: Callable[..., int | None]) -> Command:
+def sql_command(command: Callable[..., int | None]) -> Command:
     """A command that runs statements: (StatementOptions, ...) -> exit code."""
 
     def run(common: dict[str, Any], own: dict[str, Any]) -> int | None:

@@ -56,7 +56,7 @@ class ClusterSqlNames:
         with self._lock:
             if key not in kept:
                 try:
-                    with session_with(first.approach, first.target, _TIMEOUT_S) as session:
+                    with session_with(first.connection_settings, first.target, _TIMEOUT_S) as session:
                         kept[key] = read(session)
                 except LogctlError:
                     kept[key] = ()

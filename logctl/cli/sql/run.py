@@ -84,7 +84,7 @@ def run_command(
     _refuse_masks(call)
     idle_s = parse_timeout_s(idle_after)
     folder = folders.state_home() / "sql" if state_dir is None else Path(state_dir).absolute()
-    service_settings(REGISTRY, call.target, call.approach)  # refuses an invalid URL
+    service_settings(REGISTRY, call.target, call.connection_settings)  # refuses an invalid URL
 
     def main(service: Service) -> None:
         from logctl.services.sql.server.inputs import StepLimits
@@ -100,7 +100,7 @@ def run_command(
 def _refuse_masks(call: ServiceCall) -> None:
     from logctl.admin.contexts.record_settings import record_settings
 
-    if record_settings(call.target, call.approach).masks:
+    if record_settings(call.target, call.connection_settings).masks:
         raise Declined(
             "the SQL service cannot run: masking rules (property logctl.mask) apply to this cluster, but the service "
             "copies records unmasked into the output topics of its queries",
@@ -113,5 +113,5 @@ def _schemas(call: ServiceCall) -> Iterator[SqlSchemas]:
     from logctl.admin.contexts.session import session_with
     from logctl.services.sql.admin.registry_schemas import registry_schemas
 
-    with session_with(call.approach, call.target, _REGISTRY_TIMEOUT_S) as session:
+    with session_with(call.connection_settings, call.target, _REGISTRY_TIMEOUT_S) as session:
         yield registry_schemas(session)

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final
 import typer
 from typer.core import TyperGroup
 
-from logctl.cli.shell.command import StatementOptions, answering
+from logctl.cli.shell.command import StatementOptions, sql_command
 from logctl.cli.sql.run import run_command
 from logctl.common.errors import UsageError
 
@@ -77,8 +77,8 @@ _Parquet = Annotated[
 _Overwrite = Annotated[bool, typer.Option("--overwrite", help="With --parquet: replace the file if it exists.")]
 
 
-@answering
-def sql_command(
+@sql_command
+def run_sql(
     common: StatementOptions,
     statement: _Statement = None,
     files: _File = None,
@@ -226,6 +226,6 @@ class _SqlGroup(TyperGroup):
 
 def register(app: typer.Typer) -> None:
     group = typer.Typer(cls=_SqlGroup, rich_markup_mode=None, subcommand_metavar="| run [OPTIONS]")
-    group.callback(invoke_without_command=True)(sql_command)
+    group.callback(invoke_without_command=True)(run_sql)
     group.command("run")(run_command)
     app.add_typer(group, name="sql")

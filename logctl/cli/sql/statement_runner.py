@@ -93,7 +93,7 @@ class StatementRunner:
     def _new_session(self) -> AbstractContextManager[Session]:
         """Each statement has its own connections: Ctrl-C can leave a request without its response."""
         first = self.session
-        return session_with(first.approach, first.target, first.timeout_s, first.front_end)
+        return session_with(first.connection_settings, first.target, first.timeout_s, first.front_end)
 
     def _check_parquet(self, statements: Sequence[ScriptStatement]) -> None:
         if self._options.parquet_file is None:

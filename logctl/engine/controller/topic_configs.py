@@ -236,7 +236,7 @@ def check_topic_configs(values: Mapping[str, str], layers: Layers) -> None:
 
 
 class Layers(NamedTuple):
-    """What lies below a topic's own configs: dynamic configs of the broker and of all brokers, then the settings file."""
+    """What lies below a topic's configs: dynamic configs of the broker and of all brokers, then the settings file."""
 
     broker: Mapping[str, str]
     all_brokers: Mapping[str, str]

@@ -149,7 +149,7 @@ def _replicas(controller: Controller, topic: CreatableTopic) -> list[tuple[int, 
 
 
 def _next_start(controller: Controller, name: str) -> int:
-    """Where to begin in the row of brokers, so that one-partition topics do not all land on the first: by their name."""
+    """Chooses the first broker by the topic's name, so that topics of one partition do not all land on one broker."""
     return sum(name.encode()) + len(controller.image.topics)
 
 

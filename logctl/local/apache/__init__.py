@@ -7,7 +7,7 @@
     temporary_controllers    a quorum for the last brokers that stop
     cluster    the nodes of a data folder: started together, watched, and stopped in order
 
-Each can be used without those below it. `logctl.jvm` finds the JDK and the jars.
+Each can be used without those below it. `logctl.local.jvm` finds the JDK and the jars.
 """
 
 from __future__ import annotations

@@ -15,7 +15,7 @@ from textual.containers import Vertical
 from textual.widgets import Input, Static
 
 from logctl.admin.contexts.session import FrontEnd
-from logctl.admin.contexts.target import ClusterTarget, approach
+from logctl.admin.contexts.target import ClusterTarget, resolve_connection
 from logctl.admin.listings.text import neutral
 from logctl.common.errors import Cancelled, LogctlError, OperationFailed
 from logctl.tui.data.cluster import ShownCluster
@@ -46,7 +46,9 @@ def _reach(app: DashboardApp, context: str) -> None:
     read_only = app.cluster is not None and app.cluster.read_only
     try:
         target = ClusterTarget(context=context)
-        cluster = ShownCluster(target, approach(target, lambda purpose: _ask(app, purpose)), read_only=read_only)
+        cluster = ShownCluster(
+            target, resolve_connection(target, lambda purpose: _ask(app, purpose)), read_only=read_only
+        )
         with cluster.connect(FrontEnd(warn=warnings.append)) as session:
             session.cluster.refresh(session.deadline)
     except LogctlError as error:

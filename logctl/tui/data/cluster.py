@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.changes.guard import READ_ONLY
 from logctl.admin.contexts.session import SILENT, FrontEnd, Session, session_with
-from logctl.admin.contexts.target import Approach, ClusterTarget
+from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
 from logctl.admin.listings import shell_words
 
 _SERVICE_FLAGS: Final = (
@@ -19,11 +19,11 @@ _SERVICE_FLAGS: Final = (
 
 
 class ShownCluster(NamedTuple):
-    """`approach` was looked up once, so that passwords are asked for once. `read_only`: --read-only was given.
-    `name`: what it is called on the screen, where it has no context."""
+    """`connection_settings` was looked up once, so that passwords are asked for once. `read_only`: --read-only was
+    given. `name`: what it is called on the screen, where it has no context."""
 
     target: ClusterTarget
-    approach: Approach
+    connection_settings: ConnectionSettings
     timeout_s: float = 10.0
     read_only: bool = False
     name: str = ""
@@ -31,19 +31,19 @@ class ShownCluster(NamedTuple):
     @property
     def label(self) -> str:
         """The context's name, the cluster's, or the first bootstrap address."""
-        context = self.approach.context
-        return context.name if context is not None else self.name or str(self.approach.addresses[0])
+        context = self.connection_settings.context
+        return context.name if context is not None else self.name or str(self.connection_settings.addresses[0])
 
     @property
     def colour(self) -> str:
         """The colour of the context; empty without one."""
-        context = self.approach.context
+        context = self.connection_settings.context
         return (context.colour or "") if context is not None else ""
 
     @property
     def guarded(self) -> bool:
         """Whether a name is to be typed before a risky change."""
-        context = self.approach.context
+        context = self.connection_settings.context
         return context is not None and context.guard == "type-name"
 
     @property
@@ -53,7 +53,7 @@ class ShownCluster(NamedTuple):
             return "the dashboard was started with --read-only"
         if os.environ.get("LOGCTL_READ_ONLY", "") not in ("", "0"):
             return "LOGCTL_READ_ONLY=1 refuses every change"
-        context = self.approach.context
+        context = self.connection_settings.context
         if context is not None and context.guard == READ_ONLY:
             return f"context {context.name} is read-only"
         return ""
@@ -90,5 +90,5 @@ class ShownCluster(NamedTuple):
     @contextmanager
     def connect(self, front_end: FrontEnd = SILENT, timeout_s: float | None = None) -> Iterator[Session]:
         """A session of its own, for one thread."""
-        with session_with(self.approach, self.target, timeout_s or self.timeout_s, front_end) as session:
+        with session_with(self.connection_settings, self.target, timeout_s or self.timeout_s, front_end) as session:
             yield session._replace(guard=READ_ONLY) if self.read_only else session

@@ -94,7 +94,7 @@ class TopicBrowsing:
 
     def __init__(self, topic: str, partition: int | None, cluster: ShownCluster, collector: Collector) -> None:
         """Raises UsageError for settings of the context that cannot be used: nothing is shown unmasked."""
-        settings = record_settings(cluster.target, cluster.approach)
+        settings = record_settings(cluster.target, cluster.connection_settings)
         self.topic = topic
         self.partition = partition
         self.masks = settings.masks

@@ -1,4 +1,4 @@
-"""ConsumerGroupTargetAssignmentMetadata: which epoch the target assignment was made for, type 6 (__consumer_offsets)."""
+"""ConsumerGroupTargetAssignmentMetadata: the epoch of the target assignment, type 6 (__consumer_offsets)."""
 
 from __future__ import annotations
 

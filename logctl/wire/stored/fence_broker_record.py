@@ -1,4 +1,4 @@
-"""FenceBrokerRecord: a broker may no longer serve (metadata log). BrokerRegistrationChangeRecord has taken its place."""
+"""FenceBrokerRecord: a broker may no longer serve (metadata log). BrokerRegistrationChangeRecord replaces it."""
 
 from __future__ import annotations
 

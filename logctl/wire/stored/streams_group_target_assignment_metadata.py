@@ -1,4 +1,4 @@
-"""StreamsGroupTargetAssignmentMetadata: which epoch the target assignment was made for, type 20 (__consumer_offsets)."""
+"""StreamsGroupTargetAssignmentMetadata: the epoch of the target assignment, type 20 (__consumer_offsets)."""
 
 from __future__ import annotations
 

@@ -15,7 +15,7 @@ from support.live_groups import share_member
 from support.scrape import Scrape
 from support.waiting import wait_until
 
-from logctl.admin.contexts.target import ClusterTarget, approach
+from logctl.admin.contexts.target import ClusterTarget, resolve_connection
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.producer import ProduceOptions
@@ -64,7 +64,7 @@ class Orders:
         target = ClusterTarget(self.cluster.bootstrap)
         filters = name_filter("topic", [f"^{self.topic}$"]), name_filter("group", [f"^{self.topic}-"])
         scope = ExportScope(*filters, parts_without(["health"]), fetch_limit)
-        return ClusterReader(approach(target), target, scope)
+        return ClusterReader(resolve_connection(target), target, scope)
 
     def lag(self) -> dict:
         return self.logctl("group", "lag", self.group, "-o", "json").json["groups"][0]
@@ -241,7 +241,7 @@ def test_a_suspended_broker_costs_only_its_own_values(cluster: MatrixCluster, lo
     logctl("topic", "create", topic, "--replica-assignment", "1,2,3")
     target, exporter = ClusterTarget(cluster.bootstrap), ClusterExporter()
     scope = ExportScope(name_filter("topic", [f"^{topic}$"]), parts=parts_without(["groups", "health"]))
-    with ClusterReader(approach(target), target, scope) as reader:
+    with ClusterReader(resolve_connection(target), target, scope) as reader:
         seen: list[Scrape] = []
 
         def has_offsets(*partitions: int) -> bool:

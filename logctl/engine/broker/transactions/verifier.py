@@ -73,7 +73,7 @@ class TransactionVerifier:
     def verify(
         self, producer: ProducerIdentity, replicas: Collection[Replica], done: Callable[[Codes], None], *, adds: bool
     ) -> None:
-        """Calls `done` with an error code for each partition, possibly before this returns. `done` must append at once."""
+        """Calls `done` with an error code for each partition, possibly before returning. `done` must append at once."""
         check = _Check(producer, adds, done, {replica: replica.leader_epoch for replica in replicas})
         self._in_flight.setdefault(producer.producer_id, []).append(check)
         leader = self._broker.transactions.leader_for(producer.transactional_id)

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Step, Undo
-from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError
@@ -53,8 +53,8 @@ class SetLogLevel(NamedTuple):
         if self.level not in LEVELS:
             raise UsageError(f"{self.level} is not a log level", f"choose from: {', '.join(LEVELS)}")
 
-    def wants(self) -> Wants:
-        return Wants(looks=(Resource(KIND, self.logger),))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(resources=(Resource(KIND, self.logger),))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         resource = Resource(KIND, self.logger)

@@ -9,7 +9,7 @@ from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
-from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.listings.cells import counted
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
@@ -115,8 +115,8 @@ class ChangeOffsets(NamedTuple):
     def check(self) -> None:
         pass
 
-    def wants(self) -> Wants:
-        return Wants(looks=(Resource(CONNECTOR, self.name), Resource(KIND, self.name)))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(resources=(Resource(CONNECTOR, self.name), Resource(KIND, self.name)))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         name, resource = self.name, Resource(KIND, self.name)

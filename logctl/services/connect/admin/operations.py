@@ -11,7 +11,7 @@ from difflib import get_close_matches
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
-from logctl.admin.changes.snapshot import Resource, Snapshot, Wants
+from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
 from logctl.admin.listings.cells import counted
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.security.secrets import HIDDEN, Secret, fits_mask
@@ -38,10 +38,10 @@ class ApplyConnectors(NamedTuple):
                 raise UsageError(f"connector {definition.name} is defined twice: {earlier.where}, {definition.where}")
             first[definition.name] = definition
 
-    def wants(self) -> Wants:
+    def wants(self) -> SnapshotRequest:
         plugins = {plugin for definition in self.definitions for plugin in plugins_in(definition.config).values()}
         connectors = (Resource(CONNECTOR, definition.name) for definition in self.definitions)
-        return Wants(looks=(*connectors, *(Resource(PLUGIN, plugin) for plugin in sorted(plugins))))
+        return SnapshotRequest(resources=(*connectors, *(Resource(PLUGIN, plugin) for plugin in sorted(plugins))))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         parts = [_applied(definition, snapshot) for definition in self.definitions]
@@ -55,7 +55,7 @@ class DeleteConnectors(NamedTuple):
     def check(self) -> None:
         pass
 
-    def wants(self) -> Wants:
+    def wants(self) -> SnapshotRequest:
         return _wants(self.names)
 
     def plan(self, snapshot: Snapshot) -> Plan:
@@ -77,7 +77,7 @@ class SetConnectorState(NamedTuple):
     def check(self) -> None:
         pass
 
-    def wants(self) -> Wants:
+    def wants(self) -> SnapshotRequest:
         return _wants(self.names)
 
     def plan(self, snapshot: Snapshot) -> Plan:
@@ -110,7 +110,7 @@ class RestartConnectors(NamedTuple):
         if self.tasks and (self.failed or self.without_tasks):
             raise UsageError("--task cannot be combined with --failed or --no-tasks")
 
-    def wants(self) -> Wants:
+    def wants(self) -> SnapshotRequest:
         return _wants(self.names)
 
     def plan(self, snapshot: Snapshot) -> Plan:
@@ -145,12 +145,12 @@ class RestartConnectors(NamedTuple):
         return Plan("", (Change(resource, {}, {}),), (step,))
 
 
-def _wants(names: Iterable[str]) -> Wants:
+def _wants(names: Iterable[str]) -> SnapshotRequest:
     """Without any resource of Connect the snapshot would be taken from a broker."""
-    return Wants(looks=tuple(Resource(CONNECTOR, name) for name in names) or (Resource(NAMES, "all"),))
+    return SnapshotRequest(resources=tuple(Resource(CONNECTOR, name) for name in names) or (Resource(NAMES, "all"),))
 
 
-def _joined(verb: str, names: Sequence[str], parts: Sequence[Plan], wants: Wants) -> Plan:
+def _joined(verb: str, names: Sequence[str], parts: Sequence[Plan], wants: SnapshotRequest) -> Plan:
     steps = tuple(step for part in parts for step in part.steps)
     return Plan(
         f"{verb} {f'connector {names[0]}' if len(names) == 1 else counted(len(names), 'connector')}",

@@ -19,7 +19,7 @@ from typing import Final, TypeVar
 from logctl.admin.changes.snapshot import Topic, topics_of
 from logctl.admin.contexts.contexts import Context
 from logctl.admin.contexts.session import session_with
-from logctl.admin.contexts.target import Approach, ClusterTarget
+from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
 from logctl.admin.nodes.health import unanswered
 from logctl.client.deadline import Deadline
 from logctl.client.partition_offsets import Edges, OffsetsByPartition, edges
@@ -75,11 +75,11 @@ class ClusterReading:
 class ClusterReader:
     """Makes one reading at a time. Use as a context manager."""
 
-    def __init__(self, approach: Approach, target: ClusterTarget, scope: ExportScope) -> None:
+    def __init__(self, connection_settings: ConnectionSettings, target: ClusterTarget, scope: ExportScope) -> None:
         self._scope = scope
-        self._context = approach.context
+        self._context = connection_settings.context
         self._exits = ExitStack()
-        clusters = [self._exits.enter_context(session_with(approach, target, 0.0)).cluster for _ in range(3)]
+        clusters = [self._exits.enter_context(session_with(connection_settings, target, 0.0)).cluster for _ in range(3)]
         self._topic_worker, self._group_worker, self._health_worker = self._workers = list(map(ClusterWorker, clusters))
         self._time_lag = TimeLagReader(scope.fetch_limit if TIME_LAG in scope.parts else 0)
         self._health = HealthReader(scope.parts)

@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 from logctl.admin.changes.executor import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
-from logctl.admin.changes.snapshot import Wants
+from logctl.admin.changes.snapshot import SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups import changes as group_changes
 from logctl.admin.topics import changes as topic_changes
@@ -50,7 +50,9 @@ class DeleteMirror(NamedTuple):
         before = {"topics": {topic: found for topic, found in state["topics"].items() if topic == control_topic(name)}}
         warnings = (_consequence(cluster, name, session.deadline),)
         changes = (Change(resource, before, None),)
-        return PlannedMirrorChange(Plan(title, changes, (step,), warnings=warnings, wants=Wants(looks=(resource,))))
+        return PlannedMirrorChange(
+            Plan(title, changes, (step,), warnings=warnings, wants=SnapshotRequest(resources=(resource,)))
+        )
 
 
 def _consequence(cluster: Cluster, name: str, deadline: Deadline) -> str:

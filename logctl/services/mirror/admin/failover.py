@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
-from logctl.admin.changes.snapshot import Wants
+from logctl.admin.changes.snapshot import SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.cells import counted
 from logctl.admin.listings.units import time_text
@@ -145,7 +145,7 @@ def _completion_plan(name: str, stage: FailoverStage) -> Plan:
     resource, sentence = failover_resource(name), f"mark the failover of mirror {name} as complete"
     change = Change(resource, failover_state(stage), failover_state(FailoverStage.COMPLETE))
     step = Step("mirror.complete", sentence, {"mirror": name}, Risk.DISRUPTIVE, (resource,))
-    return Plan("", (change,), (step,), wants=Wants(looks=(resource,)))
+    return Plan("", (change,), (step,), wants=SnapshotRequest(resources=(resource,)))
 
 
 def _loss_warnings(session: Session, mirror: FoundMirror) -> list[str]:
@@ -174,4 +174,4 @@ def _groups_plan(mirror: FoundMirror, groups: GroupsPlan, arguments: Mapping[str
         about=resources or (failover_resource(mirror.name),),
     )
     changes = tuple(Change(resource, None, {}) for resource in resources)
-    return Plan("", changes, (step,), warnings=warnings, wants=Wants(looks=resources))
+    return Plan("", changes, (step,), warnings=warnings, wants=SnapshotRequest(resources=resources))

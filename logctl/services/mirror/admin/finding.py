@@ -7,7 +7,7 @@ from contextlib import ExitStack, contextmanager
 from typing import Final, NamedTuple
 
 from logctl.admin.contexts.session import FrontEnd, Session, session_with
-from logctl.admin.contexts.target import approach, mirror_side
+from logctl.admin.contexts.target import mirror_side, resolve_connection
 from logctl.admin.wording import listed
 from logctl.client.cluster_identity import ExpectedCluster
 from logctl.client.deadline import Deadline
@@ -142,7 +142,7 @@ def _source_session(
 ) -> Iterator[Session]:
     target = mirror_side(definition.source if source is None else source)
     try:
-        found = approach(target, front_end.ask)
+        found = resolve_connection(target, front_end.ask)
     except UsageError as error:
         if source:
             raise

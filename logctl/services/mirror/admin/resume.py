@@ -7,7 +7,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.executor import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
-from logctl.admin.changes.snapshot import Wants
+from logctl.admin.changes.snapshot import SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.cells import counted
 from logctl.admin.topics.partitions import parse_places
@@ -63,7 +63,7 @@ class ResumeMirror(NamedTuple):
             ],
         }
         step = Step("mirror.resume", title, arguments, Risk.DESTRUCTIVE, resources)
-        return PlannedMirrorChange(Plan(title, changes, (step,), notes, wants=Wants(looks=resources)))
+        return PlannedMirrorChange(Plan(title, changes, (step,), notes, wants=SnapshotRequest(resources=resources)))
 
     def _chosen_stops(
         self, mirror: FoundMirror, known: set[TopicPartition]

@@ -9,7 +9,7 @@ from enum import IntEnum
 from typing import Any, NamedTuple
 
 from logctl.admin.changes.operation import Plan
-from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants, topics_of
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State, topics_of
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
@@ -44,8 +44,8 @@ class PlannedMirrorChange(NamedTuple):
     def check(self) -> None:
         """The command has been checked."""
 
-    def wants(self) -> Wants:
-        return Wants()
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest()
 
     def plan(self, snapshot: Snapshot) -> Plan:
         return self.planned

@@ -9,7 +9,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.executor import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
-from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, Wants
+from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.wording import listed
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -62,10 +62,10 @@ class DeleteSchemas(NamedTuple):
         for subject in self.subjects:
             check_subject(subject)
 
-    def wants(self) -> Wants:
+    def wants(self) -> SnapshotRequest:
         names = dict.fromkeys(self.subjects)
         subjects = (Resource(SUBJECT, subject) for subject in names)
-        return Wants(looks=(*subjects, *map(settings_resource, names), GLOBAL, self._usage()))
+        return SnapshotRequest(resources=(*subjects, *map(settings_resource, names), GLOBAL, self._usage()))
 
     def _usage(self) -> Resource:
         return Resource("schema-usage", json.dumps([self.subjects, self.version, self.permanent]))
@@ -81,7 +81,9 @@ class DeleteSchemas(NamedTuple):
         ]
         changes, steps = tuple(change for change, _ in planned), tuple(step for _, step in planned)
         title = f"{'permanently delete' if self.permanent else 'soft-delete'} {self._named(listed(chosen))}"
-        return Plan(title, changes, steps, notes, wants=Wants(looks=tuple(change.resource for change in changes)))
+        return Plan(
+            title, changes, steps, notes, wants=SnapshotRequest(resources=tuple(change.resource for change in changes))
+        )
 
     def _named(self, subject: str) -> str:
         return f"subject {subject}" if self.version is None else f"version {self.version} of subject {subject}"

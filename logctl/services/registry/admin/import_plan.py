@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from logctl.admin.changes.history import INTERRUPTED, PARTLY, UNKNOWN, JournalledPlan, read_history
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, Undo
-from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, Wants
+from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, SnapshotRequest
 from logctl.admin.listings.cells import counted
 from logctl.admin.wording import listed
 from logctl.common.errors import OperationFailed
@@ -211,8 +211,8 @@ class _ComparedImport(NamedTuple):
     def check(self) -> None:
         """The comparison has checked everything."""
 
-    def wants(self) -> Wants:
-        return Wants(looks=(GLOBAL,))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(resources=(GLOBAL,))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         directory, found = self.request.directory, observed(snapshot, GLOBAL)
@@ -229,7 +229,7 @@ class _ComparedImport(NamedTuple):
             changes.append(Change(GLOBAL, {name: found[name] for name in wanted}, wanted))
             steps += [setting_step(None, key, found[key], wanted[key], Risk.DISRUPTIVE, force=True) for key in wanted]
         notes = () if steps else (f"the registry already has everything in the export folder {directory}",)
-        wants = Wants(looks=tuple(change.resource for change in changes))
+        wants = SnapshotRequest(resources=tuple(change.resource for change in changes))
         return Plan(f"import {directory}", tuple(changes), tuple(steps), notes, tuple(warnings), wants=wants)
 
     def _step(self) -> Step:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
 from logctl.admin.changes.executor import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
-from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, Wants
+from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.wording import listed
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
@@ -58,8 +58,10 @@ class RegisterSchema(NamedTuple):
     def check(self) -> None:
         check_subject(self.subject)
 
-    def wants(self) -> Wants:
-        return Wants(looks=(Resource(SUBJECT, self.subject), settings_resource(self.subject), GLOBAL, self._verdict()))
+    def wants(self) -> SnapshotRequest:
+        return SnapshotRequest(
+            resources=(Resource(SUBJECT, self.subject), settings_resource(self.subject), GLOBAL, self._verdict())
+        )
 
     def _verdict(self) -> Resource:
         """The name holds the whole request. It is no part of the plan."""
@@ -87,7 +89,9 @@ class RegisterSchema(NamedTuple):
         before = {"latest": latest, "id": state["id"]} if latest else {"latest": None}
         change = Change(resource, before, {"latest": version, BY_STEP: True})
         step = self._step(verdict, latest, version)
-        return Plan(title, (change,), (step,), warnings=tuple(verdict["warnings"]), wants=Wants(looks=(resource,)))
+        return Plan(
+            title, (change,), (step,), warnings=tuple(verdict["warnings"]), wants=SnapshotRequest(resources=(resource,))
+        )
 
     def _step(self, verdict: Mapping[str, Any], latest: int | None, version: int) -> Step:
         schema = {**self.source.body(), "references": verdict["references"]}

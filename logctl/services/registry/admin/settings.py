@@ -8,7 +8,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.executor import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
-from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, Wants
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.wording import listed
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -118,9 +118,11 @@ class SetRegistrySetting(NamedTuple):
         for subject in self.subjects or ():
             check_subject(subject)
 
-    def wants(self) -> Wants:
+    def wants(self) -> SnapshotRequest:
         subjects = dict.fromkeys(self.subjects or ())
-        return Wants(looks=(GLOBAL, *map(settings_resource, subjects), *(Resource(SUBJECT, s) for s in subjects)))
+        return SnapshotRequest(
+            resources=(GLOBAL, *map(settings_resource, subjects), *(Resource(SUBJECT, s) for s in subjects))
+        )
 
     def plan(self, snapshot: Snapshot) -> Plan:
         changes, steps, notes, warnings = [], [], [], []
@@ -142,7 +144,7 @@ class SetRegistrySetting(NamedTuple):
                 step = step._replace(arguments={**step.arguments, OTHER_CONFIG: kept})
             steps.append(step)
         target = "the schema registry" if self.subjects is None else f"subject {listed(self.subjects)}"
-        wants = Wants(looks=tuple(change.resource for change in changes))
+        wants = SnapshotRequest(resources=tuple(change.resource for change in changes))
         title = f"set the {self.setting} of {target}"
         return Plan(title, tuple(changes), tuple(steps), tuple(notes), tuple(warnings), wants=wants)
 

@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, cast
 
 from logctl.admin.changes.operation import Plan
-from logctl.admin.changes.snapshot import Snapshot, Topic, Wants, observe
+from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic, observe
 from logctl.admin.listings.cells import counted
 from logctl.admin.topics.changes import CreateTopic
 from logctl.client.deadline import now_ms
@@ -342,7 +342,9 @@ class _DefinitionDraft:
         """Those made on the topic itself, as far as the user may see them."""
         if name in self._new_topics:
             return dict(self._new_topics[name].configs)
-        topic = observe(self._session.cluster, Wants((name,), configs=True), self._session.deadline).topics.get(name)
+        topic = observe(
+            self._session.cluster, SnapshotRequest((name,), configs=True), self._session.deadline
+        ).topics.get(name)
         return (topic.configs if topic else None) or {}
 
     def _use_topic(self, relation: SqlRelation, properties: WithProperties) -> bool:

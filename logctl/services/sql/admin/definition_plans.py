@@ -10,7 +10,7 @@ from collections.abc import Iterable, Sequence
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
-from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.topics.changes import merged
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -33,7 +33,7 @@ class PlannedStatement(NamedTuple):
     def check(self) -> None:
         """The statement has been checked."""
 
-    def wants(self) -> Wants:
+    def wants(self) -> SnapshotRequest:
         return self.planned.wants
 
     def plan(self, snapshot: Snapshot) -> Plan:
@@ -92,7 +92,7 @@ def edit_plan(edit: DefinitionEdit, definitions: SqlDefinitions) -> Plan:
         undo = Undo("definition.edit", _sentence(back), back.arguments(), _risk(back))
     resources = tuple(change.resource for change in changes)
     step = Step("definition.edit", _sentence(edit), edit.arguments(), _risk(edit), resources, undo)
-    return Plan("", changes, (step,), wants=Wants(looks=resources))
+    return Plan("", changes, (step,), wants=SnapshotRequest(resources=resources))
 
 
 def _identity(definitions: SqlDefinitions, query_id: str) -> dict[str, Any]:
@@ -122,14 +122,14 @@ def pause_plan(query: QueryDefinition, is_paused: bool) -> Plan:
 
     step = Step(*act(is_paused), about=(resource,), undo=act(not is_paused))
     change = Change(resource, {"paused": not is_paused}, {"paused": is_paused})
-    return Plan("", (change,), (step,), wants=Wants(looks=(resource,)))
+    return Plan("", (change,), (step,), wants=SnapshotRequest(resources=(resource,)))
 
 
 def submit_plan(query: QueryDefinition) -> Plan:
     resource = Resource(FLINK_JOB, query.id)
     sentence, undo = f"submit query {query.id} to Flink", _stop_job(query)
     step = Step("definition.submit_job", sentence, {"id": query.id}, about=(resource,), undo=undo)
-    return Plan("", (Change(resource, None, _RUNNING),), (step,), wants=Wants(looks=(resource,)))
+    return Plan("", (Change(resource, None, _RUNNING),), (step,), wants=SnapshotRequest(resources=(resource,)))
 
 
 def stop_plans(cluster: Cluster, queries: Iterable[QueryDefinition], deadline: Deadline) -> list[Plan]:
@@ -140,7 +140,9 @@ def stop_plans(cluster: Cluster, queries: Iterable[QueryDefinition], deadline: D
     for query_id in running:
         resource = Resource(FLINK_JOB, query_id)
         step = Step(*_stop_job(of_flink[query_id]), about=(resource,))
-        plans.append(Plan("", (Change(resource, _RUNNING, None),), (step,), wants=Wants(looks=(resource,))))
+        plans.append(
+            Plan("", (Change(resource, _RUNNING, None),), (step,), wants=SnapshotRequest(resources=(resource,)))
+        )
     return plans
 
 

@@ -8,7 +8,7 @@ from typing import Final
 from urllib.parse import urlsplit
 
 from logctl.admin.contexts.java_properties import java_properties
-from logctl.admin.contexts.target import Approach, ClusterTarget
+from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
 from logctl.client.chunk_reader import ChunkReader
 from logctl.client.consumer import ConsumeOptions, Consumer
 from logctl.client.deadline import Deadline
@@ -29,9 +29,9 @@ _LEAST_PER_PARTITION: Final = 10
 
 def flink_connection(cluster: Cluster, gateway_url: str) -> FlinkConnection:
     """The session's addresses, TLS and login. Raises UsageError."""
-    target, approach = cluster.opened_with or (ClusterTarget(), Approach(cluster.client.bootstrap))
-    security = java_properties(target, approach, cluster.ask_operator)
-    connection = FlinkConnection(",".join(map(str, approach.addresses)), security)
+    target, connection_settings = cluster.opened_with or (ClusterTarget(), ConnectionSettings(cluster.client.bootstrap))
+    security = java_properties(target, connection_settings, cluster.ask_operator)
+    connection = FlinkConnection(",".join(map(str, connection_settings.addresses)), security)
     parts = urlsplit(gateway_url)
     if connection.has_secrets and parts.scheme != "https" and not is_loopback(parts.hostname or ""):
         raise UsageError(

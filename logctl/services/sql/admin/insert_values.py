@@ -15,7 +15,7 @@ import duckdb
 
 from logctl.admin.changes.executor import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Step
-from logctl.admin.changes.snapshot import BY_STEP, Wants
+from logctl.admin.changes.snapshot import BY_STEP, SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.cells import counted
 from logctl.client.deadline import Deadline, now_ms
@@ -65,7 +65,7 @@ class InsertRows(NamedTuple):
                     "INSERT INTO ... VALUES writes to the table, and may overwrite them"
                     for query in computed
                 ),
-                wants=Wants(looks=(resource,)),
+                wants=SnapshotRequest(resources=(resource,)),
             )
         )
 
@@ -91,8 +91,8 @@ def _insert(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, 
     if dry:
         return {}
     assert cluster.opened_with is not None
-    target, approach = cluster.opened_with
-    session = Session(cluster, deadline, deadline.timeout_s, target=target, approach=approach)
+    target, connection_settings = cluster.opened_with
+    session = Session(cluster, deadline, deadline.timeout_s, target=target, connection_settings=connection_settings)
     count = len(existing_topic(session, relation.topic).partitions)
     with _evaluated(statement, relation) as database:
         records = RowEncoder(relation, registry_schemas(session)).encode(database, _TABLE)

@@ -32,7 +32,7 @@ _HEADER_BYTES: Final = 5
 
 def masking_rules(session: Session, options: SqlOptions) -> tuple[str, ...]:
     """The rules of the context and of the options. Raises UsageError."""
-    return tuple(dict.fromkeys((*record_settings(session.target, session.approach).masks, *options.masks)))
+    return tuple(dict.fromkeys((*record_settings(session.target, session.connection_settings).masks, *options.masks)))
 
 
 def chunk_masker(session: Session, options: SqlOptions, schemas: Callable[[], SqlSchemas]) -> ChunkMasker | None:
@@ -42,7 +42,7 @@ def chunk_masker(session: Session, options: SqlOptions, schemas: Callable[[], Sq
         return None
     from logctl.admin.records.record_view import record_view
 
-    schema_file = record_settings(session.target, session.approach).schema_file
+    schema_file = record_settings(session.target, session.connection_settings).schema_file
     return ChunkMasker(rules, record_view(rules, schema_file).connect(session), schemas)
 
 

@@ -167,7 +167,7 @@ def described_queries(session: Session, queries: Sequence[QueryDefinition]) -> l
         raise
     except LogctlError as error:
         session.front_end.warn(f"the lag of the continuous SQL queries is unknown: {error.message}")
-    is_masked = bool(record_settings(session.target, session.approach).masks)
+    is_masked = bool(record_settings(session.target, session.connection_settings).masks)
     return [_item(query, conditions[query.id], positions.get(query.id), is_masked) for query in queries]
 
 

@@ -28,7 +28,7 @@ from logctl.admin.access.sql_service import (
 from logctl.admin.access.users import list_users
 from logctl.admin.changes.executor import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Undo
-from logctl.admin.changes.snapshot import Resource, Wants
+from logctl.admin.changes.snapshot import Resource, SnapshotRequest
 from logctl.admin.wording import listed
 from logctl.client.deadline import Deadline
 from logctl.client.names import legal
@@ -193,7 +193,7 @@ def granting(rules: Sequence[Rule], access: ClusterAccess, warnings: Sequence[st
         warnings = [*warnings, f"{listed(writers)} may write definitions, and so can use the SQL service's new rights"]
     warnings = [*warnings, *open_definitions_warnings([*access.rules, *rules], access.settings.allow_without_acl)]
     changes = tuple(Change(resource, None, {"permission": "allow"}) for resource in step.about)
-    return Plan("", changes, (step,), warnings=tuple(warnings), wants=Wants(looks=step.about))
+    return Plan("", changes, (step,), warnings=tuple(warnings), wants=SnapshotRequest(resources=step.about))
 
 
 def _managed_access(cluster: Cluster, deadline: Deadline) -> ClusterAccess | None:

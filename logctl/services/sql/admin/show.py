@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Final
 
-from logctl.admin.changes.snapshot import Wants, observe
+from logctl.admin.changes.snapshot import SnapshotRequest, observe
 from logctl.client.names import legal
 from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.services.sql.admin.answer import SqlAnswer, SqlOptions, SqlRow
@@ -80,7 +80,7 @@ def _relation_row(relation: SqlRelation) -> SqlRow:
 
 def _show_topics(session: Session, statement: ShowStatement) -> SqlAnswer:
     """Names that begin with an underscore are, by custom, those of services' topics."""
-    topics = observe(session.cluster, Wants(None), session.deadline).topics
+    topics = observe(session.cluster, SnapshotRequest(None), session.deadline).topics
     rows: list[SqlRow] = [
         (name, len(topic.partitions), topic.replication_factor)
         for name, topic in sorted(topics.items())
