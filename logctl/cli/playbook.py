@@ -217,8 +217,8 @@ def rollback(call: CommonOptions, run_id: RunId = None, secrets: Secrets = None,
       logctl playbook rollback last
     """
     from logctl.admin.playbooks.reader import read_playbook
+    from logctl.admin.playbooks.rollback import plan_way_back
     from logctl.admin.playbooks.run import PlaybookRun
-    from logctl.admin.playbooks.way_back import plan_way_back
     from logctl.cli.shell.confirm import confirm_plan
     from logctl.cli.shell.playbook_run import PlaybookAccount, show_plan
     from logctl.cli.shell.session import connected

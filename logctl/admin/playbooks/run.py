@@ -52,6 +52,7 @@ from logctl.admin.playbooks.model import (
 from logctl.admin.playbooks.remote_nodes import NodeAccess, work_of
 from logctl.admin.playbooks.remote_step import HostsFailed, RemoteStepRun
 from logctl.admin.playbooks.retries import can_retry
+from logctl.admin.playbooks.rollback import NO_WAY_BACK, PlansToTakeBack, StepToTakeBack, steps_to_take_back
 from logctl.admin.playbooks.runs import (
     BEGUN,
     FAILED,
@@ -66,7 +67,6 @@ from logctl.admin.playbooks.runs import (
     taken_up,
 )
 from logctl.admin.playbooks.variables import PlaybookVariables, item_name
-from logctl.admin.playbooks.way_back import NO_WAY_BACK, PlansToTakeBack, StepToTakeBack, steps_to_take_back
 from logctl.admin.remote.events import RemoteOutput
 from logctl.admin.runner import Answer, ChangeRun, Origin, plan_change
 from logctl.admin.wording import counted

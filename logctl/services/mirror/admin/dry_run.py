@@ -20,12 +20,12 @@ from logctl.services.mirror.admin.schemas import SchemaCopier
 from logctl.services.mirror.model.acls import plan_acls
 from logctl.services.mirror.model.control import MirrorControl, read_control
 from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.failback import first_positions, records_left_out
 from logctl.services.mirror.model.group_offsets import explain_denials, fetch_offsets, group_states, has_members
 from logctl.services.mirror.model.group_rules import is_followed
 from logctl.services.mirror.model.positions import read_positions
 from logctl.services.mirror.model.progress import CopyPosition
 from logctl.services.mirror.model.topic_plan import PlannedTopic, TopicsPlan, plan_topics
-from logctl.services.mirror.model.way_back import first_positions, records_left_out
 from logctl.wire.access_control import AccessControlEntry
 
 _SHOWN: Final = 20

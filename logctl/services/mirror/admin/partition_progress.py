@@ -14,11 +14,11 @@ from logctl.common.errors import LogctlError, OperationFailed
 from logctl.services.mirror.admin.finding import FoundMirror
 from logctl.services.mirror.model.control import MirrorControl, read_control
 from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.failback import first_positions, is_reversal, opposite_mirrors
 from logctl.services.mirror.model.instance_status import InstanceStatus
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause
 from logctl.services.mirror.model.selection import is_selected
 from logctl.services.mirror.model.topic_records import stored_topics
-from logctl.services.mirror.model.way_back import first_positions, is_reversal, opposite_mirrors
 
 Positions = Mapping[TopicPartition, CopyPosition]
 

@@ -12,9 +12,9 @@ from logctl.client.routing import Cluster
 from logctl.services.mirror.admin.verify_comparison import MappedSpan
 from logctl.services.mirror.model.control import read_control
 from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.failback import is_reversal
 from logctl.services.mirror.model.offset_map import OffsetTranslator
 from logctl.services.mirror.model.progress import CopyPosition, OffsetRun
-from logctl.services.mirror.model.way_back import is_reversal
 
 
 class MappedCopy(NamedTuple):

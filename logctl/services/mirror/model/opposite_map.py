@@ -16,10 +16,10 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied
 from logctl.services.mirror.model.control import ControlReader, MirrorControl, read_control
 from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.failback import is_reversal
 from logctl.services.mirror.model.group_records import GroupPartition, GroupRecord, group_records
 from logctl.services.mirror.model.names import mirror_names
 from logctl.services.mirror.model.offset_map import Accuracy, OffsetTranslator, Translation
-from logctl.services.mirror.model.way_back import is_reversal
 
 
 class _ChainedMap(NamedTuple):

@@ -21,6 +21,7 @@ from logctl.common.errors import AccessDenied, LogctlError
 from logctl.services.mirror.model import topic_stops
 from logctl.services.mirror.model.control import MirrorControl, read_control
 from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.failback import OppositeMirror, first_positions, opposite_mirrors
 from logctl.services.mirror.model.positions import read_positions
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause
 from logctl.services.mirror.model.selection import is_never_copied, is_requested, is_selected, skip_reason
@@ -39,7 +40,6 @@ from logctl.services.mirror.model.topic_settings import (
     harm_to_copies,
     plan_settings,
 )
-from logctl.services.mirror.model.way_back import OppositeMirror, first_positions, opposite_mirrors
 from logctl.wire import errors
 from logctl.wire.primitives import ZERO_UUID
 

@@ -12,9 +12,9 @@ from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 from logctl.services.mirror.model.definition import MirroredTopic
+from logctl.services.mirror.model.failback import first_positions
 from logctl.services.mirror.model.names import transactional_id
 from logctl.services.mirror.model.progress import CopyPosition
-from logctl.services.mirror.model.way_back import first_positions
 from logctl.services.mirror.server.copier import Copier
 from logctl.services.mirror.server.copier_types import CopierLimits, CopierLost, CopierProgress
 from logctl.services.mirror.server.membership import SlotAssignment, is_current

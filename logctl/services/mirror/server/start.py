@@ -12,9 +12,9 @@ from logctl.services.mirror.model import names
 from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.control_json import UnreadableControl
 from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.failback import find_reversed
 from logctl.services.mirror.model.state_reader import UnreadableMirrorState
 from logctl.services.mirror.model.state_topics import check_state_topics
-from logctl.services.mirror.model.way_back import find_reversed
 from logctl.wire import errors
 
 _REFUSALS: Final = (AccessDenied, Declined, UsageError, NotOffered, UnreadableControl, UnreadableMirrorState)

@@ -15,8 +15,8 @@ from logctl.client.deadline import Deadline
 from logctl.client.partition_offsets import OffsetsByPartition, edges
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster
+from logctl.services.mirror.model.failback import records_left_out
 from logctl.services.mirror.model.progress import PartitionStop, StopCause
-from logctl.services.mirror.model.way_back import records_left_out
 from logctl.services.mirror.server import target_stops
 from logctl.services.mirror.server.copier_partition import CopiedPartition
 from logctl.services.mirror.server.target_scan import ScanRange, ScanResult, ScanVerdict, scan_ranges
