@@ -22,6 +22,7 @@ from typing import Final, TypeVar
 import pytest
 from hypothesis import HealthCheck, given, settings, strategies
 
+pytest.register_assert_rewrite("support.fixtures", "support.shared")
 settings.register_profile("repeatable", derandomize=True, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("repeatable")
 

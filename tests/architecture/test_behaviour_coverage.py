@@ -1,4 +1,4 @@
-"""Every command that talks to a cluster is used by a story of tests/peers/behaviour, or is excused with its reason."""
+"""Every command that talks to a cluster is used by a test of tests/interop/behaviour, or is excused with its reason."""
 
 from __future__ import annotations
 
@@ -7,43 +7,49 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from support.cli_page import commands
+from support.generators.cli_page import commands
 
-BEHAVIOUR_TESTS = Path(__file__).parents[1] / "peers" / "behaviour"
+BEHAVIOUR_TESTS = Path(__file__).parents[1] / "interop" / "behaviour"
 OF_THIS_MACHINE = "it is about nodes and files of this machine: "
 EXCUSED = {
-    "up": OF_THIS_MACHINE + "tests/cli/test_up.py, test_up_apache.py",
-    "down": OF_THIS_MACHINE + "tests/cli/test_up.py",
-    "node start": OF_THIS_MACHINE + "tests/cli/test_node.py",
-    "node restart": OF_THIS_MACHINE + "tests/playbooks/test_three_nodes.py",
-    "node switch-engine": OF_THIS_MACHINE + "tests/cluster/test_engine_switch.py",
-    **dict.fromkeys(("node upgrade", "node diff", "node renew-certificates"), "it is about machines: tests/remote"),
-    "node secure": OF_THIS_MACHINE + "tests/playbooks/test_securing.py",
-    "node stop": OF_THIS_MACHINE + "tests/cli/test_up_apache.py, test_up_several.py",
-    "node join": OF_THIS_MACHINE + "tests/cli/test_node_joining.py",
-    "node format": OF_THIS_MACHINE + "tests/cli/test_node.py",
-    "node status": OF_THIS_MACHINE + "tests/cli/test_node.py",
-    **dict.fromkeys(("node ssh-check", "node exec", "node logs", "node install"), "it is about machines: tests/remote"),
-    **dict.fromkeys(("service list", "service logs", "service stop"), OF_THIS_MACHINE + "tests/services"),
+    "up": OF_THIS_MACHINE + "tests/integration/cli/test_up.py, test_up_apache.py",
+    "down": OF_THIS_MACHINE + "tests/integration/cli/test_up.py",
+    "node start": OF_THIS_MACHINE + "tests/integration/cli/test_node.py",
+    "node restart": OF_THIS_MACHINE + "tests/integration/admin/playbooks/test_three_nodes.py",
+    "node switch-engine": OF_THIS_MACHINE + "tests/interop/engine/cluster/test_engine_switch.py",
+    **dict.fromkeys(
+        ("node upgrade", "node diff", "node renew-certificates"), "it is about machines: tests/integration/admin/remote"
+    ),
+    "node secure": OF_THIS_MACHINE + "tests/integration/admin/playbooks/test_securing.py",
+    "node stop": OF_THIS_MACHINE + "tests/interop/cli/test_up_apache.py, test_up_several.py",
+    "node join": OF_THIS_MACHINE + "tests/integration/cli/test_node_joining.py",
+    "node format": OF_THIS_MACHINE + "tests/integration/cli/test_node.py",
+    "node status": OF_THIS_MACHINE + "tests/integration/cli/test_node.py",
+    **dict.fromkeys(
+        ("node ssh-check", "node exec", "node logs", "node install"),
+        "it is about machines: tests/integration/admin/remote",
+    ),
+    **dict.fromkeys(("service list", "service logs", "service stop"), OF_THIS_MACHINE + "tests/integration/services"),
     **dict.fromkeys(
         ("connect run", "connect plugin install", "connect plugin list", "connect plugin remove"),
-        OF_THIS_MACHINE + "tests/services",
+        OF_THIS_MACHINE + "tests/integration/services",
     ),
-    **dict.fromkeys(("sql run", "flink run"), OF_THIS_MACHINE + "tests/sql"),
-    "metrics setup": OF_THIS_MACHINE + "tests/monitoring",
-    "metrics run": OF_THIS_MACHINE + "tests/services/test_exporter.py",
-    "registry run": OF_THIS_MACHINE + "tests/registry",
-    "engine install": OF_THIS_MACHINE + "tests/cli/test_engine.py",
-    "engine list": OF_THIS_MACHINE + "tests/cli/test_engine.py",
+    **dict.fromkeys(("sql run", "flink run"), OF_THIS_MACHINE + "tests/integration/services/sql"),
+    "metrics setup": OF_THIS_MACHINE + "tests/interop/admin/monitoring",
+    "metrics run": OF_THIS_MACHINE + "tests/integration/services/exporter/test_exporter.py",
+    "registry run": OF_THIS_MACHINE + "tests/integration/services/registry",
+    "engine install": OF_THIS_MACHINE + "tests/integration/cli/test_engine.py",
+    "engine list": OF_THIS_MACHINE + "tests/integration/cli/test_engine.py",
     **dict.fromkeys(
         [
             f"playbook {verb}"
             for verb in ("list", "show", "lint", "plan", "run", "resume", "rollback", "rehearse", "history")
         ],
-        "its steps are the changes that the behaviour tests cover: tests/playbooks",
+        "its steps are the changes that the behaviour tests cover: tests/integration/admin/playbooks",
     ),
     **dict.fromkeys(
-        ("token create", "token renew", "token expire", "token list"), "it needs a login: tests/logins/test_tokens.py"
+        ("token create", "token renew", "token expire", "token list"),
+        "it needs a login: tests/interop/logins/test_tokens.py",
     ),
     **dict.fromkeys(
         (
@@ -54,24 +60,25 @@ EXCUSED = {
             *(f"reassign throttle {verb}" for verb in ("show", "set", "clear")),
             *("partition transfer-leader", "node undrain"),
         ),
-        "it needs clusters of its own: tests/cluster/test_moving_data.py",
+        "it needs clusters of its own: tests/interop/engine/cluster/test_moving_data.py",
     ),
     **dict.fromkeys(
         [one.path.removeprefix("logctl ") for one in commands() if one.path.startswith("logctl schema ")],
-        "it talks to a schema registry: tests/subjects",
+        "it talks to a schema registry: tests/unit/services/registry/admin",
     ),
     **dict.fromkeys(
         [one.path.removeprefix("logctl ") for one in commands() if one.path.startswith("logctl connector ")],
-        "it talks to a Connect worker: tests/connectors",
+        "it talks to a Connect worker: tests/interop/services/connect",
     ),
-    "logdir move": "it needs a node with two directories: tests/clients/test_log_dirs.py",
-    "tls init": OF_THIS_MACHINE + "tests/cli/test_tls.py",
-    "tls list": OF_THIS_MACHINE + "tests/cli/test_tls.py",
-    "apache link": OF_THIS_MACHINE + "tests/cli/test_apache_scripts.py",
-    "dash": "it needs a terminal: tests/tui",
-    "observe": "it writes a file: tests/cli/test_observe.py",
+    "logdir move": "it needs a node with two directories: tests/interop/clients/test_log_dirs.py",
+    "tls init": OF_THIS_MACHINE + "tests/unit/cli/test_tls.py",
+    "tls list": OF_THIS_MACHINE + "tests/unit/cli/test_tls.py",
+    "apache link": OF_THIS_MACHINE + "tests/integration/cli/test_apache_scripts.py",
+    "dash": "it needs a terminal: tests/integration/tui",
+    "observe": "it writes a file: tests/integration/cli/test_observe.py",
     **dict.fromkeys(
-        ("context list", "context show", "context use", "context remove"), OF_THIS_MACHINE + "tests/cli/test_context.py"
+        ("context list", "context show", "context use", "context remove"),
+        OF_THIS_MACHINE + "tests/unit/cli/test_context.py",
     ),
 }
 TALKING = [path for one in commands() if (path := one.path.removeprefix("logctl ")) not in EXCUSED]

@@ -18,8 +18,8 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 import pytest
-from support.cli_page import whole_app
-from support.scripted import ScriptedCluster
+from support.fakes.scripted import ScriptedCluster
+from support.generators.cli_page import whole_app
 
 from logctl.cli.main import main
 from logctl.cli.shell.exits import Exit

@@ -6,12 +6,12 @@ import shlex
 from functools import cache
 
 import jsonschema
-from support.cli_page import INDEX, PAGES, SCHEMAS, Command, commands, index, pages, schemas
+from support.generators.cli_page import INDEX, PAGES, SCHEMAS, Command, commands, index, pages, schemas
 
 from logctl.cli.completion import tree
 from logctl.cli.completion.complete import TREE, locate
 
-GENERATE = "generate it again: PYTHONPATH=tests python tests/support/cli_page.py"
+GENERATE = "generate it again: PYTHONPATH=tests python tests/support/generators/cli_page.py"
 COMMANDS = commands()
 command_tree = cache(tree.command_tree)
 """Made once: it takes half a second."""

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 import typer
-from support.apache_options import EVERYWHERE, OPTIONS, SCRIPTS
+from support.generators.apache_options import EVERYWHERE, OPTIONS, SCRIPTS
 
 from logctl.cli.main import whole
 

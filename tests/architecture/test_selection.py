@@ -20,8 +20,8 @@ def test_process(): os.system("true")
 def test_unmarked(): os.system("true")
 """,
     "log/test_marked.py": "pytestmark = pytest.mark.java\ndef test_java(): pass",
-    "cluster/test_nodes.py": "def test_cluster(): pass\n@pytest.mark.smoke\ndef test_smoke(): os.system('true')",
-    "remote/test_site_under_traffic.py": "def test_longest(): pass",
+    "integration/test_nodes.py": "def test_cluster(): pass\n@pytest.mark.smoke\ndef test_smoke(): os.system('true')",
+    "interop/admin/remote/test_site_under_traffic.py": "def test_longest(): pass",
 }
 QUICK = {"unit": "PASSED", "smoke": "PASSED", "unmarked": "FAILED"}
 REST = dict.fromkeys(("slow", "process", "java", "cluster", "longest"), "PASSED")

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from support.settings_page import PAGE, page
+from support.generators.settings_page import PAGE, page
 
 
 def test_the_settings_page_is_current() -> None:
     assert PAGE.read_text(encoding="utf-8") == page(), (
-        "write it again with: PYTHONPATH=tests python tests/support/settings_page.py"
+        "write it again with: PYTHONPATH=tests python tests/support/generators/settings_page.py"
     )

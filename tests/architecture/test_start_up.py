@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 import pytest
-from support.scripted import ScriptedCluster
+from support.fakes.scripted import ScriptedCluster
 
 pytestmark = pytest.mark.integration
 

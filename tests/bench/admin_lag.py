@@ -28,7 +28,7 @@ HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parents[1]), str(HERE.parent)]
 
 from bench.table import verdict  # noqa: E402
-from support.scripted import ScriptedBroker, ScriptedCluster, topic_id  # noqa: E402
+from support.fakes.scripted import ScriptedBroker, ScriptedCluster, topic_id  # noqa: E402
 from tabulate import tabulate  # noqa: E402
 
 from logctl.wire.api import API  # noqa: E402

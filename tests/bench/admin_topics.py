@@ -24,7 +24,7 @@ HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parents[1]), str(HERE.parent)]
 
 from bench.admin_lag import BROKERS, Prepared, print_goals  # noqa: E402
-from support.scripted import ScriptedCluster, topic_id  # noqa: E402
+from support.fakes.scripted import ScriptedCluster, topic_id  # noqa: E402
 from tabulate import tabulate  # noqa: E402
 
 from logctl.wire.messages.describe_configs import (  # noqa: E402

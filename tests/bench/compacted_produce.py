@@ -23,8 +23,8 @@ sys.path.insert(0, str(Path(__file__).parent.parent))
 from bench.brokers import BROKERS, Broker, broker
 from bench.process import cpu_s
 from bench.table import verdict
-from support.live_server import Client
-from support.logs import unstamped
+from support.fakes.live_server import Client
+from support.generators.logs import unstamped
 from support.waiting import wait_until
 
 from logctl.wire.messages.create_topics import CreatableTopic, CreatableTopicConfig, CreateTopicsRequest

@@ -42,7 +42,7 @@ from bench.load import quantile  # noqa: E402
 from bench.many_partitions import ManyPartitions  # noqa: E402
 from bench.slow_line import SlowLine  # noqa: E402
 from bench.table import verdict  # noqa: E402
-from support.node import running_node  # noqa: E402
+from support.clusters.node import running_node  # noqa: E402
 from tabulate import tabulate  # noqa: E402
 
 from logctl.admin.contexts.session import open_session  # noqa: E402

@@ -10,8 +10,8 @@ from tempfile import TemporaryDirectory
 sys.path.insert(0, str(Path(__file__).parent.parent))
 
 from bench.table import verdict
-from support.node import running_node
-from tui.test_messages import open_large_records
+from integration.tui.test_messages import open_large_records
+from support.clusters.node import running_node
 
 GOAL_MS = 200
 

@@ -25,7 +25,7 @@ HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parents[1]), str(HERE.parent)]
 
 from confluent_kafka import Consumer, TopicPartition  # noqa: E402
-from support.apache import new_apache_node  # noqa: E402
+from support.clusters.apache import new_apache_node  # noqa: E402
 
 from logctl.embedded import MODES, Node  # noqa: E402
 from logctl.local import apache  # noqa: E402

@@ -25,8 +25,8 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
 from confluent_kafka import Producer
-from support.committed import Committed
-from support.node import running_node
+from support.clients.committed import Committed
+from support.clusters.node import running_node
 from support.ports import free_port
 
 GOAL_PERCENT = 1.0

@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from typing import Any, Final
 
-from support.scripted import ScriptedCluster, topic_id
+from support.fakes.scripted import ScriptedCluster, topic_id
 
 from logctl.wire.messages.metadata import (
     MetadataResponse,

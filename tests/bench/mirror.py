@@ -35,8 +35,8 @@ sys.path[:0] = [str(HERE.parents[1]), str(HERE.parent)]
 
 from brokers import BROKERS, broker  # noqa: E402
 from process import cpu_s, peak_rss_mib  # noqa: E402
-from support.mirror_maker import SCRIPT_FLAGS, running_mirror_maker  # noqa: E402
-from support.mirrors import MirrorSide  # noqa: E402
+from support.clusters.mirror_maker import SCRIPT_FLAGS, running_mirror_maker  # noqa: E402
+from support.clusters.mirrors import MirrorSide  # noqa: E402
 from table import spread, verdict  # noqa: E402
 
 from logctl.client.deadline import Deadline, now_ms  # noqa: E402

@@ -33,7 +33,7 @@ from bench import process  # noqa: E402
 from bench.dash import Terminal  # noqa: E402
 from bench.table import spread, verdict  # noqa: E402
 from bench.wire import Conversation  # noqa: E402
-from support.node import Node  # noqa: E402
+from support.clusters.node import Node  # noqa: E402
 from support.ports import free_port  # noqa: E402
 
 from logctl.engine.log.disk import RealDisk  # noqa: E402

@@ -15,14 +15,14 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).parent.parent))
 
 import pytest
-from support.planted import Plant
-from support.planted_in_clusters import HARD, QUORUM
-from support.planted_in_replicas import HARD as HARD_REPLICATION
-from support.planted_in_replicas import REPLICATION
-from support.planted_in_storage import HARD as HARD_STORAGE
-from support.planted_in_storage import REPLICATED, STORAGE
-from support.planted_in_tiering import TIERING
-from support.planted_in_transactions import TRANSACTIONS
+from support.fakes.planted import Plant
+from support.fakes.planted_in_clusters import HARD, QUORUM
+from support.fakes.planted_in_replicas import HARD as HARD_REPLICATION
+from support.fakes.planted_in_replicas import REPLICATION
+from support.fakes.planted_in_storage import HARD as HARD_STORAGE
+from support.fakes.planted_in_storage import REPLICATED, STORAGE
+from support.fakes.planted_in_tiering import TIERING
+from support.fakes.planted_in_transactions import TRANSACTIONS
 
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.simulation.cluster import SimulatedCluster

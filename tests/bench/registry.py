@@ -24,9 +24,9 @@ HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parents[1]), str(HERE.parent)]
 
 from process import cpu_s, rss_mib  # noqa: E402
+from support.clusters.registry import avro_record  # noqa: E402
+from support.clusters.registry_process import RegistryProcess  # noqa: E402
 from support.ports import free_port  # noqa: E402
-from support.registry import avro_record  # noqa: E402
-from support.registry_process import RegistryProcess  # noqa: E402
 from table import spread, verdict  # noqa: E402
 
 from logctl.client.connections import Client, parse_addresses  # noqa: E402

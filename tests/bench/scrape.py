@@ -23,9 +23,9 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parents[1]), str(HERE.parent)]
 
-from support.broker_room import batch  # noqa: E402
-from support.live_server import Client  # noqa: E402
-from support.node import Node, running_node  # noqa: E402
+from support.clusters.node import Node, running_node  # noqa: E402
+from support.fakes.in_memory_broker import batch  # noqa: E402
+from support.fakes.live_server import Client  # noqa: E402
 from support.ports import free_port  # noqa: E402
 from support.waiting import wait_until  # noqa: E402
 

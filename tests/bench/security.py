@@ -33,8 +33,8 @@ from bench.brokers import BROKERS, broker  # noqa: E402
 from bench.cleaner import closing_topic, recorder  # noqa: E402
 from bench.compare import load  # noqa: E402
 from bench.table import Goal, render  # noqa: E402
-from support.certificates import Authority  # noqa: E402
 from support.command_runner import run_command  # noqa: E402
+from support.generators.certificates import Authority  # noqa: E402
 from support.ports import free_port  # noqa: E402
 
 from logctl.engine.broker.quotas.client_quotas import QuotaTable  # noqa: E402

@@ -42,10 +42,10 @@ from bench.brokers import broker  # noqa: E402
 from bench.table import Goal, render  # noqa: E402
 from bench.wire import Conversation  # noqa: E402
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition  # noqa: E402
-from support.flink import running_flink  # noqa: E402
-from support.registry import running_registry  # noqa: E402
-from support.sql_service import SqlServiceProcess  # noqa: E402
-from support.transaction_requests import produce_error  # noqa: E402
+from support.clients.transaction_requests import produce_error  # noqa: E402
+from support.clusters.flink import running_flink  # noqa: E402
+from support.clusters.registry import running_registry  # noqa: E402
+from support.clusters.sql_service import SqlServiceProcess  # noqa: E402
 
 from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData  # noqa: E402
 from logctl.wire.records import NewRecord, build_batch  # noqa: E402

@@ -13,8 +13,8 @@ import tempfile
 import time
 from pathlib import Path
 
-from support.sql_oracle import CASES, START_MS, OracleEvent
-from support.sql_steps import SteppedQuery, plan_of_text
+from support.fakes.sql_steps import SteppedQuery, plan_of_text
+from support.generators.sql_oracle import CASES, START_MS, OracleEvent
 
 GOAL_RATIO = 1.5
 STEPS = 15

@@ -100,7 +100,7 @@ def tiered_broker(name: str, directory: Path) -> TieredBroker:
     if name == "logctl":
         url = {"remote.log.storage.url": store.as_uri()}
         return TieredBroker(OurNode(directory / "node", free_port(), settings | url), store)
-    from support.aiven import aiven_node
+    from support.clusters.aiven import aiven_node
 
     node = aiven_node(directory / "node", store, settings | PLUGIN_CACHE, quick=False)
     node.jvm_flags = JVM

@@ -28,10 +28,10 @@ from bench.brokers import BROKERS, broker  # noqa: E402
 from bench.table import Goal, render  # noqa: E402
 from bench.wire import Conversation  # noqa: E402
 from confluent_kafka import Producer  # noqa: E402
-from support.apache import classpath  # noqa: E402
 from support.clients.librdkafka import SILENCE  # noqa: E402
+from support.clients.transaction_requests import RawProducer, produce_error  # noqa: E402
+from support.clusters.apache import classpath  # noqa: E402
 from support.java import compile_java  # noqa: E402
-from support.transaction_requests import RawProducer, produce_error  # noqa: E402
 from support.waiting import wait_until  # noqa: E402
 
 from logctl.local import apache  # noqa: E402

@@ -4,8 +4,8 @@ import stat
 
 import pytest
 from released.archives import released_program
-from support.data_folder import data_folder
-from support.steady_load import steady_load
+from support.clients.steady_load import steady_load
+from support.clusters.data_folder import data_folder
 
 from logctl.engine.config.authorizer_settings import STANDARD
 

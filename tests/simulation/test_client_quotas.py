@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from support.broker_room import batch
+from support.fakes.in_memory_broker import batch
 
 from logctl.engine.simulation.session import SimulatedSession
 from logctl.engine.simulation.world import SimulatedNodeWorld

@@ -15,11 +15,11 @@ import subprocess
 import sys
 
 import pytest
+from support.fakes.planted import Plant
+from support.fakes.planted_in_clusters import FOUND_SOON, QUORUM
+from support.fakes.planted_in_replicas import FOUND_SOON as REPLICATION_FOUND_SOON
+from support.fakes.planted_in_replicas import REPLICATION
 from support.history import check
-from support.planted import Plant
-from support.planted_in_clusters import FOUND_SOON, QUORUM
-from support.planted_in_replicas import FOUND_SOON as REPLICATION_FOUND_SOON
-from support.planted_in_replicas import REPLICATION
 from support.simulation_history import history
 
 from logctl.engine.broker.metadata import metadata_log

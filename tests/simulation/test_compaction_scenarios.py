@@ -5,13 +5,13 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from support.compaction import committed, markers, table
-from support.logs import marker
-from support.planted_in_storage import (
+from support.fakes.compaction import committed, markers, table
+from support.fakes.planted_in_storage import (
     continues_a_first_copy_from_another_leader,
     expires_tombstones_that_a_replica_lacks,
 )
-from support.scripted_cluster import TOPIC, Script, ScriptedCluster, start_with_topic
+from support.fakes.scripted_cluster import TOPIC, Script, ScriptedCluster, start_with_topic
+from support.generators.logs import marker
 
 from logctl.wire.records import NewRecord, build_batch
 

@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from random import Random
 
 import pytest
-from support.logs import NOW, batch, compact, marker, numbered, open_log, stored
+from support.generators.logs import NOW, batch, compact, marker, numbered, open_log, stored
 
 from logctl.engine.log.checkpoints import COMPACTED
 from logctl.engine.log.disk import DiskFault

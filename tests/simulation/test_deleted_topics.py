@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from support.held import entries
-from support.scripted_cluster import NodeNetwork, Script, ScriptedCluster
+from support.fakes.scripted_cluster import NodeNetwork, Script, ScriptedCluster
+from support.retained_objects import entries
 
 from logctl.engine.simulation.session import SimulatedSession
 from logctl.wire import errors

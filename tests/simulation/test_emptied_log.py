@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from random import Random
 
-from support.logs import append, batch, open_log
+from support.generators.logs import append, batch, open_log
 
 from logctl.engine.simulation.disk import SimulatedDisk
 

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from typing import Any
 
 import pytest
-from support.scripted_cluster import TOPIC, Script, ScriptedCluster, find_first_coordinator, start_with_topic
+from support.fakes.scripted_cluster import TOPIC, Script, ScriptedCluster, find_first_coordinator, start_with_topic
 
 from logctl.engine.broker.broker import Broker
 from logctl.engine.broker.replication.fetcher import FetchLimits

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from support.scripted_cluster import COORDINATOR_OF_A_GROUP, Script, ScriptedCluster, find_first_coordinator
+from support.fakes.scripted_cluster import COORDINATOR_OF_A_GROUP, Script, ScriptedCluster, find_first_coordinator
 
 from logctl.wire import errors
 

@@ -12,8 +12,8 @@ import subprocess
 import sys
 
 import pytest
+from support.fakes.planted import BUGS, Plant, answers_before_the_flush
 from support.history import check
-from support.planted import BUGS, Plant, answers_before_the_flush
 from support.simulation_history import history
 
 from logctl.engine.log.disk import DiskFault

@@ -7,7 +7,7 @@ from itertools import count
 from typing import Any
 
 import pytest
-from support.scripted_cluster import Script, ScriptedCluster, start_with_topic
+from support.fakes.scripted_cluster import Script, ScriptedCluster, start_with_topic
 
 CUT_S = 10.0
 GOES_ON_WITHIN_S = 5.0

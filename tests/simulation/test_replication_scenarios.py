@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Callable
 
 import pytest
-from support import planted_in_replicas as planted
-from support.planted import Plant
-from support.scripted_cluster import Script, ScriptedCluster, start_with_topic
+from support.fakes import planted_in_replicas as planted
+from support.fakes.planted import Plant
+from support.fakes.scripted_cluster import Script, ScriptedCluster, start_with_topic
 
 from logctl.engine.simulation.client_ledger import InvariantViolation
 from logctl.wire import errors

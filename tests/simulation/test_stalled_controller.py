@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from support.scripted_cluster import Script, ScriptedCluster, start_with_topic
+from support.fakes.scripted_cluster import Script, ScriptedCluster, start_with_topic
 
 from logctl.engine.broker.metadata.broker_lifecycle import BUSY_NOTICE_EPOCH, Stage
 from logctl.engine.simulation.machine import Machine

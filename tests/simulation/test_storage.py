@@ -4,8 +4,8 @@ failures. `tests/bench/soak.py --storage` runs many seeds."""
 from __future__ import annotations
 
 import pytest
-from support.planted import Plant
-from support.planted_in_storage import STORAGE
+from support.fakes.planted import Plant
+from support.fakes.planted_in_storage import STORAGE
 
 from logctl.engine.simulation.client_ledger import InvariantViolation
 from logctl.engine.simulation.storage import StorageSimulation

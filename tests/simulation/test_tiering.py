@@ -4,8 +4,8 @@
 from __future__ import annotations
 
 import pytest
-from support.planted import Plant
-from support.planted_in_tiering import TIERING
+from support.fakes.planted import Plant
+from support.fakes.planted_in_tiering import TIERING
 
 from logctl.engine.simulation.client_ledger import InvariantViolation
 from logctl.engine.simulation.tiering import TieringSimulation

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from support.scripted_cluster import TOPIC, Script, ScriptedCluster, find_first_coordinator, start_with_topic
-from support.transaction_requests import Identity, RawProducer, produce_error
+from support.clients.transaction_requests import Identity, RawProducer, produce_error
+from support.fakes.scripted_cluster import TOPIC, Script, ScriptedCluster, find_first_coordinator, start_with_topic
 
 from logctl.wire.messages.add_offsets_to_txn import AddOffsetsToTxnRequest
 from logctl.wire.messages.delete_records import DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic

@@ -6,8 +6,8 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from support.planted import Plant
-from support.planted_in_transactions import TRANSACTIONS
+from support.fakes.planted import Plant
+from support.fakes.planted_in_transactions import TRANSACTIONS
 
 from logctl.engine.broker.transactions import shard
 from logctl.engine.broker.transactions.transaction import MAX_EPOCH, Transaction

@@ -1,6 +1,6 @@
 """Small Java programs of our own, compiled against Apache's jars and run beside the tests.
 
-    classes = compile_java([Path("tests/clients/java/Clients.java")])
+    classes = compile_java([Path("tests/interop/clients/java/Clients.java")])
     with JavaProgram("Clients", classes) as program:
         program.ask({"do": "end", ...})       # one JSON object a line in, one out
 
@@ -23,7 +23,7 @@ from types import TracebackType
 from typing import Any
 
 import pytest
-from support.apache import QUICK_FLAGS, classpath, quick_jvm
+from support.clusters.apache import QUICK_FLAGS, classpath, quick_jvm
 
 from logctl.local import apache
 

@@ -19,9 +19,9 @@ from typing import Any, Final
 
 import pytest
 
-INTEGRATION_FOLDERS: Final = tuple(f"tests/{name}/" for name in ("clients", "cluster", "logins", "peers", "remote"))
+INTEGRATION_FOLDERS: Final = ("tests/integration/", "tests/interop/")
 """Every test in these folders counts as marked `integration`."""
-LONGEST_FILES: Final = ("tests/remote/test_site_under_traffic.py",)
+LONGEST_FILES: Final = ("tests/interop/admin/remote/test_site_under_traffic.py",)
 """These take minutes in one worker. They start first, so that the other workers do not wait for them at the end."""
 MAX_WORKERS: Final = 12
 

@@ -1,4 +1,4 @@
-"""The Java producer and consumer of Apache Kafka, driven through tests/clients/java/Clients.java."""
+"""The Java producer and consumer of Apache Kafka, driven through tests/interop/clients/java/Clients.java."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from support.clients import PATIENCE_S, Done, Message, Read, Sending, Start, Str
 from support.history import Outcome, Send
 from support.java import JavaProgram, compile_java
 
-_FOLDER = Path(__file__).parents[2] / "clients" / "java"
+_FOLDER = Path(__file__).parents[2] / "interop" / "clients" / "java"
 SOURCES = [_FOLDER / "Clients.java", _FOLDER / "GroupMember.java"]
 _IMPATIENT = {"reconnect.backoff.ms": 20, "reconnect.backoff.max.ms": 200, "retry.backoff.ms": 20}
 

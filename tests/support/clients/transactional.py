@@ -21,8 +21,8 @@ import confluent_kafka
 import kafka
 from support.clients import PATIENCE_S
 from support.clients.aiokafka_client import Aiokafka
+from support.clients.sarama import sarama_program
 from support.java import JavaProgram, compile_java
-from support.sarama import sarama_program
 
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
@@ -88,7 +88,7 @@ class _ProgramProducer:
 
 class Java(_Program):
     def __init__(self) -> None:
-        source = Path(__file__).parents[2] / "clients" / "java" / "Transactions.java"
+        source = Path(__file__).parents[2] / "interop" / "clients" / "java" / "Transactions.java"
         program = JavaProgram("Transactions", compile_java([source]))
         self.ask, self.close = program.ask, program.close
 

@@ -1,0 +1,135 @@
+"""The playbooks that come with logctl: read, described, and run on a cluster."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+import jsonschema
+import pytest
+import yaml
+from confluent_kafka import Producer
+from support.clusters.node import running_node
+from support.fixtures.playbooks import PlaybookShell
+
+from logctl.admin.playbooks.catalogue import every_playbook, open_playbook
+from logctl.admin.playbooks.facts import FACTS, ORDERS, fields_of
+from logctl.admin.playbooks.parameters import TYPES
+from logctl.admin.playbooks.places import ready_made_folder
+from logctl.admin.playbooks.reader import COMMON_FIELDS, STEP_KINDS, read_file
+from logctl.admin.playbooks.schema import playbook_schema
+
+pytestmark = pytest.mark.integration
+
+FILES = sorted(ready_made_folder().glob("*.yaml"))
+
+
+@pytest.fixture(scope="module")
+def schema_validator():
+    schema = playbook_schema()
+    validator = jsonschema.validators.validator_for(schema)
+    validator.check_schema(schema)
+    return validator(schema)
+
+
+@pytest.mark.parametrize("path", FILES, ids=lambda path: path.stem)
+def test_it_has_no_fault_and_is_as_the_schema_says(path, schema_validator) -> None:
+    playbook = read_file(path)
+    assert playbook.name == path.stem
+    assert len(playbook.summary) < 120
+    schema_validator.validate(yaml.safe_load(playbook.text))
+
+
+def test_the_list_agrees_with_the_validated_playbooks() -> None:
+    listed, failures = every_playbook()
+    assert ([row["name"] for row in listed], failures) == (sorted(path.stem for path in FILES), {})
+    for row in listed:
+        playbook = open_playbook(row["name"])
+        assert row["description"] == playbook.summary
+        assert row["needs"] == [parameter.name for parameter in playbook.parameters if parameter.required]
+        assert row["takes"] == [parameter.name for parameter in playbook.parameters if not parameter.required]
+
+
+def test_the_health_report_tells_brokers_and_findings(shell: PlaybookShell) -> None:
+    told = shell("playbook", "run", "weekly-health-report").out.splitlines()
+    assert ": 1 brokers, " in told[0]
+    assert any(line.startswith("Broker 1: leads ") for line in told)
+
+
+def test_the_health_report_names_the_check_of_each_finding(shell: PlaybookShell, tmp_path: Path) -> None:
+    with running_node(tmp_path / "node") as node:
+        shell("config", "set", "--broker", "1", "leader.replication.throttled.rate=10000000", "-y", "-b", node.address)
+        report = shell("playbook", "run", "weekly-health-report", "-b", node.address).out
+    assert "(health check forgotten-throttles)\n" in report
+
+
+def test_a_group_goes_to_another_topic(shell: PlaybookShell, name: str) -> None:
+    shell("topic", "create", name, "--partitions", "2")
+    shell("group", "reset", "billing", "--topic", name, "--to-latest", "-y")
+    given = ("-p", "group=billing", "-p", f"old={name}", "-p", f"new={name}-v2")
+    shell("playbook", "run", "move-group-to-topic", *given, "--approve", "-y")
+    [group] = shell.json("group", "lag", "billing")["groups"]
+    assert {one["topic"] for one in group["partitions"]} == {f"{name}-v2"}
+
+
+def test_topics_are_compacted(shell: PlaybookShell, name: str) -> None:
+    shell("topic", "create", name, "--config", "cleanup.policy=compact")
+    told = shell("playbook", "run", "compact-now", "-p", f"compacted={name}", "-y").out
+    assert told.startswith(f"{name} has ")
+    refused = shell("playbook", "plan", "compact-now", "-p", "compacted=none-of-these", code=1)
+    assert "none-of-these" in refused.out
+
+
+def test_a_group_begins_in_another_cluster_at_its_oldest_unread_record(shell: PlaybookShell, name: str) -> None:
+    shell("topic", "create", name)
+    producer = Producer({"bootstrap.servers": shell.address})
+    for day in (1, 2, 3):
+        producer.produce(name, b"x", timestamp=int(datetime(2020, 1, day, tzinfo=UTC).timestamp() * 1000))
+    assert producer.flush(30) == 0
+    given = ("-p", "group=invoices", "-p", f"read={name}", "-p", "since=2020-01-01T12:00:00")
+    shell("playbook", "run", "move-group-to-cluster", *given, "--approve", "-y")
+    [group] = shell.json("group", "lag", "invoices")["groups"]
+    assert [(one["topic"], one["committed"]) for one in group["partitions"]] == [(name, 1)]
+
+
+def test_a_full_disk_loses_the_old_records_of_one_topic(shell: PlaybookShell) -> None:
+    settings = {"log.retention.check.interval.ms": "100"}
+    with TemporaryDirectory(dir="/dev/shm") as folder, running_node(Path(folder), settings) as node:
+        small = PlaybookShell(shell.commands, node.address, shell.home)
+        configs = ("segment.bytes=1048576", "file.delete.delay.ms=0", "retention.ms=-1")
+        small("topic", "create", "orders", *(word for one in configs for word in ("--config", one)))
+        empty = disk_used(small)
+        producer = Producer({"bootstrap.servers": node.address})
+        for _ in range(40):
+            producer.produce("orders", bytes(500_000), timestamp=1_577_836_800_000)
+        assert producer.flush(30) == 0
+        given = ("-p", "topic=orders", "-p", f"full={(empty + disk_used(small)) / 2:.17f}")
+        assert "the disk of broker 1 is " in small("playbook", "run", "disk-nearly-full", *given, "-y").out
+        planned = small.json("playbook", "plan", "disk-nearly-full", *given)
+        assert [one["state"] for one in planned["steps"]] == ["nothing to do", "skipped", "nothing to do", "check"]
+
+
+def disk_used(shell: PlaybookShell) -> float:
+    told = shell("playbook", "run", shell.write("  - tell: ${brokers[0].disk_used}\n")).out
+    return float(told)
+
+
+@pytest.mark.smoke
+def test_the_example_of_the_manual_runs(shell: PlaybookShell, name: str) -> None:
+    manual = (Path(__file__).parents[4] / "docs" / "playbooks.md").read_text(encoding="utf-8")
+    example = shell.home / "new-topic.yaml"
+    example.write_text(manual.partition("```yaml\n")[2].partition("```")[0])
+    shell("playbook", "run", str(example), "-p", f"topic={name}", "-y")
+    assert shell.topic(name)["partitions"] == 6
+
+
+def test_the_manual_names_every_fact_and_kind_of_step() -> None:
+    manual = (Path(__file__).parents[4] / "docs" / "playbooks.md").read_text(encoding="utf-8")
+    for fact in FACTS:
+        assert all(f"`{field}`" in manual for field in (fact, *fields_of(fact)))
+    for kind, fields in STEP_KINDS.items():
+        assert f"`{kind}: " in manual
+        assert all(f"`{field}`" in manual for field in fields.fields)
+    assert all(f"`{order}`" in manual for orders in ORDERS.values() for order in orders)
+    assert all(f"`{one}`" in manual for one in (*TYPES, *COMMON_FIELDS))

@@ -1,0 +1,116 @@
+"""Users, ACLs and quotas by their effect on a node: who logs in, and for whom an ACL or a quota is stored."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from support.clusters.scram_node import ScramNode, scram_node
+
+pytestmark = pytest.mark.integration
+
+BOTH = "SCRAM-SHA-256", "SCRAM-SHA-512"
+PASSWORD = "--password", "env:P", "-y"
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ScramNode]:
+    with scram_node(tmp_path_factory.mktemp("node"), {"super.users": "User:ANONYMOUS;User:root"}) as running:
+        yield running
+
+
+def test_a_replaced_password_logs_in_with_no_mechanism(node: ScramNode) -> None:
+    node.logctl("user", "create", "ann", *PASSWORD, P="old")
+    assert [node.admits("ann", "old", mechanism) for mechanism in BOTH] == [True, True]
+    node.logctl("user", "alter", "ann", *PASSWORD, P="new")
+    assert [node.admits("ann", "old", mechanism) for mechanism in BOTH] == [False, False]
+    assert [node.admits("ann", "new", mechanism) for mechanism in BOTH] == [True, True]
+
+
+def test_replacing_the_password_of_one_mechanism_warns_of_the_other(node: ScramNode) -> None:
+    node.logctl("user", "create", "bob", *PASSWORD, P="old")
+    done = node.logctl("user", "alter", "bob", "--mechanism", BOTH[0], *PASSWORD, P="new")
+    assert "the old password for SCRAM-SHA-512 stays valid" in done.out + done.err
+    assert [node.admits("bob", "old", mechanism) for mechanism in BOTH] == [False, True]
+
+
+def test_a_new_user_gets_the_mechanism_that_the_cluster_has_enabled(tmp_path: Path) -> None:
+    state = tmp_path / "state.yaml"
+    state.write_text("{owner: ops, users: [{name: bob, password: 'env:P'}]}")
+    with scram_node(tmp_path, {"sasl.enabled.mechanisms": BOTH[1]}) as node:
+        node.logctl("user", "create", "ann", *PASSWORD, P="plum")
+        node.logctl("state", "apply", str(state), "-y", P="plum")
+        assert [node.admits(user, "plum", BOTH[1]) for user in ("ann", "bob")] == [True, True]
+        done = node.logctl("user", "create", "eve", "--mechanism", BOTH[0], *PASSWORD, P="plum")
+        assert "SCRAM-SHA-256 is not in sasl.enabled.mechanisms" in done.out + done.err
+
+
+@pytest.mark.parametrize("credentials", ["", "sasl.username=job\nsasl.password=${file:FOLDER/mounted:password}"])
+def test_a_script_logs_in_with_a_jaas_file_or_a_provider(node: ScramNode, tmp_path: Path, credentials: str) -> None:
+    node.logctl("user", "create", "job", *PASSWORD, P="a};b")
+    files = {
+        "mounted": "password=a};b",
+        "client": f"security.protocol=SASL_PLAINTEXT\nsasl.mechanism={BOTH[1]}\n{credentials}",
+        "jaas": """/* broker */ KafkaServer { a.ScramLoginModule required username="node" password="x"; };
+            KafkaClient{a.ScramLoginModule required // the job's login
+                username=job password="a};b";}; /* end */""",
+    }
+    for name, text in files.items():
+        (tmp_path / name).write_text(text.replace("FOLDER", str(tmp_path)))
+        (tmp_path / name).chmod(0o644)
+    words = "--list", "--bootstrap-server", node.login_address, "--command-config", str(tmp_path / "client")
+    options = f"-Xmx1g -Djava.security.auth.login.config={tmp_path}/jaas"
+    done = node.logctl("apache", "kafka-topics", *words, KAFKA_OPTS=options)
+    assert done.code == 0, done.err
+
+
+def test_creating_a_super_user_warns(node: ScramNode) -> None:
+    done = node.logctl("user", "create", "root", *PASSWORD, P="plum")
+    assert "User:root is in super.users" in done.out + done.err
+
+
+def test_names_and_addresses_of_an_acl_are_stored_as_brokers_compare_them(node: ScramNode) -> None:
+    denial = "--deny-principal", "User:eve ", "--deny-host", "::1", "--topic", " pay", "--operation", "write"
+    node.logctl("acl", "grant", *denial, "-y")
+    listed = node.logctl("acl", "list", "--host", "::1", "-o", "name").out
+    assert listed == "deny User:eve write on topic pay from 0:0:0:0:0:0:0:1\n"
+
+
+@pytest.mark.parametrize("host", ["localhost", "10.0.0.0/33", "10.0.0.0/255.0.0.0"])
+def test_a_host_that_no_client_can_match_is_refused(node: ScramNode, host: str) -> None:
+    done = node.logctl("acl", "grant", "--deny-host", host, "--topic", "pay", "--operation", "all", "-y")
+    assert (done.code, "not an IP address or CIDR range" in done.err) == (2, True)
+
+
+def test_an_imported_acl_for_a_host_name_causes_a_warning(node: ScramNode, tmp_path: Path) -> None:
+    file = tmp_path / "acls.yaml"
+    file.write_text("acls: [{principal: 'User:a', host: db1, resource_type: cluster, operation: all}]")
+    done = node.logctl("acl", "import", str(file), "--dry-run")
+    assert "ACLs never match host names" in done.out + done.err
+
+
+def test_an_address_has_one_quota_in_any_spelling(node: ScramNode) -> None:
+    node.logctl("quota", "set", "--ip", "fd00:0:0:0:0:0:0:7", "connection_creation_rate=50", "-y")
+    node.logctl("quota", "set", "--ip", "fd00::7", "connection_creation_rate=60", "-y")
+    assert node.logctl("quota", "list", "--ip", "FD00::7", "-o", "name").out == "ip=fd00:0:0:0:0:0:0:7\n"
+    assert "60 connections/s" in node.logctl("quota", "explain", "--ip", "fd00::07").out
+
+
+def test_a_principal_in_place_of_a_quotas_user_causes_a_warning(node: ScramNode) -> None:
+    for verb in (("set", "producer_byte_rate=10MiB", "-y"), ("explain",)):
+        done = node.logctl("quota", *verb, "--user", "User:ann")
+        assert "does not limit the user ann" in done.out + done.err
+
+
+def test_a_client_named_like_the_default_is_exported_as_itself(node: ScramNode, tmp_path: Path) -> None:
+    node.logctl("quota", "set", "--client", "<default>", "producer_byte_rate=10MiB", "-y")
+    file = tmp_path / "quotas.yaml"
+    file.write_text(node.logctl("quota", "export").out)
+    assert node.logctl("quota", "import", str(file), "-y").code == 0
+    assert node.logctl("quota", "export").out == file.read_text()
+
+
+def test_an_empty_value_is_not_taken_for_a_missing_option(node: ScramNode) -> None:
+    done = node.logctl("acl", "revoke", "--topic", "s", "--permission", "", "-y")
+    assert (done.code, "`permission`" in done.err) == (2, True)

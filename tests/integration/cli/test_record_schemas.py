@@ -1,0 +1,231 @@
+"""logctl record produce and consume with a schema registry, against confluent-kafka's serializers."""
+
+from __future__ import annotations
+
+import json
+from base64 import b64decode, b64encode
+from datetime import UTC, datetime
+from decimal import Decimal
+from functools import partial
+
+import pytest
+from confluent_kafka.schema_registry import Schema, SchemaReference, SchemaRegistryClient
+from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
+from confluent_kafka.schema_registry.json_schema import JSONDeserializer, JSONSerializer
+from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
+from confluent_kafka.serialization import SerializationContext
+from google.protobuf import descriptor_pb2, descriptor_pool, message_factory
+from support.clusters.registry import running_registry
+from support.fakes.scripted_http import scripted_http
+from support.fixtures.cli import make_topic
+from support.ports import free_port
+
+pytestmark = pytest.mark.integration
+
+NUMBER = {"type": "record", "name": "R", "fields": [{"name": "n", "type": "int"}]}
+
+
+@pytest.fixture(scope="module")
+def registry():
+    with running_registry("NONE") as running:
+        yield running
+
+
+@pytest.fixture
+def client(registry):
+    with SchemaRegistryClient({"url": registry.url}) as opened:
+        yield opened
+
+
+@pytest.fixture
+def record(logctl, registry):
+    return partial(logctl, "record", env={"LOGCTL_REGISTRY_URL": registry.url})
+
+
+def write_bytes(record, topic, *pairs):
+    def fields(part, data):
+        return {part: None} if data is None else {part: b64encode(data).decode(), f"{part}_encoding": "base64"}
+
+    lines = "".join(json.dumps(fields("key", key) | fields("value", value)) + "\n" for key, value in pairs)
+    assert record("produce", topic, "--json", stdin=lines).code == 0
+
+
+def read_bytes(record, topic):
+    done = record("consume", topic, "-o", "json", "--key-format", "base64", "--value-format", "base64")
+    items = map(json.loads, done.out.splitlines())
+    return [tuple(item[part] and b64decode(item[part]) for part in ("key", "value")) for item in items]
+
+
+def avro_case(client, registry, topic):
+    registry.register(f"{topic}-customer", {"type": "enum", "name": "shop.Tier", "symbols": ["GOLD"]})
+    types = {
+        "id": "long",
+        "tier": "shop.Tier",
+        "sum": {"type": "bytes", "logicalType": "decimal", "precision": 20, "scale": 2},
+        "at": {"type": "long", "logicalType": "timestamp-millis"},
+        "blob": ["null", "bytes"],
+    }
+    text = json.dumps({"type": "record", "name": "Order", "fields": [{"name": n, "type": t} for n, t in types.items()]})
+    schema = Schema(text, "AVRO", [SchemaReference("shop.Tier", f"{topic}-customer", 1)])
+    at = datetime(2026, 1, 31, tzinfo=UTC)
+    value = {"id": 2**63 - 1, "tier": "GOLD", "sum": Decimal("-0.10"), "at": at, "blob": b"\xff"}
+    printed = '{"id":9223372036854775807,"tier":"GOLD","sum":"-0.10","at":"2026-01-31T00:00:00+00:00","blob":"/w=="}'
+    return AvroSerializer(client, schema), AvroDeserializer(client), value, printed, ()
+
+
+def json_case(client, registry, topic):
+    registry.register(f"{topic}-id", {"type": "integer"}, "JSON")
+    text = json.dumps({"title": "Order", "type": "object", "properties": {"id": {"$ref": "id.json"}}})
+    schema = Schema(text, "JSON", [SchemaReference("id.json", f"{topic}-id", 1)])
+    deserializer = JSONDeserializer(schema, schema_registry_client=client)
+    return JSONSerializer(schema, client), deserializer, {"id": 2**70, "é": None}, f'{{"id":{2**70},"é":null}}', ()
+
+
+def protobuf_case(client, registry, topic):
+    imported = descriptor_pb2.FileDescriptorProto(name=f"{topic}/money.proto", package="shop", syntax="proto3")
+    imported.message_type.add(name="Money").field.add(name="cents", number=1, type=3, label=1)
+    file = descriptor_pb2.FileDescriptorProto(name="o.proto", package="shop", syntax="proto3")
+    file.dependency.append(imported.name)
+    file.message_type.add(name="Other")
+    line = file.message_type.add(name="Order").nested_type.add(name="Line")
+    line.field.add(name="net_sum", number=1, type=11, label=1, type_name=".shop.Money")
+    pool = descriptor_pool.DescriptorPool()
+    pool.Add(imported)
+    pool.Add(file)
+    message = message_factory.GetMessageClass(pool.FindMessageTypeByName("shop.Order.Line"))
+    value, printed = message(net_sum={"cents": 2**53 + 1}), '{"net_sum":{"cents":"9007199254740993"}}'
+    return ProtobufSerializer(message, client), ProtobufDeserializer(message), value, printed, ("--message", "Line")
+
+
+@pytest.mark.parametrize("case", [avro_case, json_case, protobuf_case])
+def test_confluent_s_serializers_and_logctl_read_each_other(logctl, record, client, registry, topic, case):
+    serialize, deserialize, value, printed, flags = case(client, registry, topic)
+    of_key, of_value = SerializationContext(topic, "key"), SerializationContext(topic, "value")
+    key = AvroSerializer(client, '"string"')("k", of_key)
+    write_bytes(record, topic, (key, serialize(value, of_value)), (key, None))
+    both = "--decode", "--decode-key"
+    lines = record("consume", topic, *both, "--format", "%k\\t%s\\n", "-Z", "NULL")
+    assert lines == (0, f'"k"\t{printed}\n"k"\tNULL\n', "")
+
+    items = record("consume", topic, *both, "-o", "json").out
+    flags += "--encode", "--encode-key", "-K", "\\t", "-Z", "NULL"
+    by_subject = record("produce", topic, *flags, stdin=lines.out)
+    by_id = record("produce", topic, "--json", stdin=items)
+    assert (by_subject.code, by_id.code) == (0, 0), by_subject.err + by_id.err
+    found = [(stored, deserialize(data, of_value)) for stored, data in read_bytes(record, topic)]
+    assert found == [(key, value), (key, None)] * 3
+
+
+def test_an_encoded_null_is_no_tombstone_and_bytes_have_no_length(record, client, registry, topic):
+    null = b"\0" + registry.register(f"{topic}-value", '["null","int"]').to_bytes(4) + b"\0"
+    key = AvroSerializer(client, '"bytes"')(b"\xff", SerializationContext(topic, "key"))
+    write_bytes(record, topic, (key, null), (None, None))
+    items = record("consume", topic, "--decode", "--decode-key", "-o", "json").out
+    assert json.loads(items.splitlines()[0])["key"] == "/w=="
+    assert record("produce", topic, "--json", stdin=items).code == 0
+    assert read_bytes(record, topic) == [(key, null), (None, None)] * 2
+
+
+def test_a_version_or_an_id_selects_the_schema(record, registry, topic):
+    first = registry.register(f"{topic}-value", NUMBER)
+    latest = registry.register(f"{topic}-value", '"string"')
+    for flags, line in ((("--schema-version", "1"), '{"n":1}'), (("--schema-id", str(first)), '{"n":1}')):
+        assert record("produce", topic, *flags, stdin=line).code == 0
+    assert record("produce", topic, "--raw", "--subject", f"{topic}-value", stdin='\n"x"\n').code == 0
+    assert [int.from_bytes(value[:5]) for _, value in read_bytes(record, topic)] == [first, first, latest]
+
+
+def test_a_line_that_does_not_fit_ends_the_input(logctl, record, registry, topic):
+    schema_id = registry.register(f"{topic}-value", NUMBER)
+    first = record("produce", topic, "--encode", stdin='{"n":"x"}\n{"n":1}\n')
+    assert (first.code, first.err.splitlines()) == (
+        2,
+        [
+            f"0 records acknowledged in topic {topic}",
+            f"error: line 1: the value does not fit the schema with the id {schema_id}: "
+            'field $.n: expected an integer, found "x"',
+        ],
+    )
+    later = record("produce", topic, "--encode", stdin='{"n":1}\n{"n":2,"m":3}\n{"n":3}\n')
+    assert later.code == 4
+    assert later.err.startswith(f"1 record acknowledged in topic {topic} (partition 0: offsets 0 to 0)\n")
+    assert "line 2: the value does not fit" in later.err
+    assert record("consume", topic, "--decode").out == '{"n":1}\n'
+
+
+@pytest.mark.parametrize(
+    ("flags", "line", "code", "message"),
+    [
+        (("--encode",), "\n", 2, "line 1: the value is empty"),
+        (("--encode",), "n=1", 2, "the text is not JSON"),
+        (("--subject", "absent"), "{}", 1, "the schema registry has no subject absent"),
+        (("--schema-id", "1", "--subject", "s"), "{}", 2, "--schema-id cannot be combined with --subject"),
+        (("--message", "M"), "{}", 2, "a message name applies only to Protobuf"),
+        (("--encode-key",), "{}", 2, "a schema for keys was requested, but the input records have no keys"),
+        (("--json",), '{"value": 1, "value_schema_id": 99999}', 2, "line 1: the schema registry has no schema"),
+        (("--json", "--encode"), '{"value": "00", "value_encoding": "hex"}', 2, "cannot be combined with a schema"),
+    ],
+)
+def test_refusals_write_nothing(record, registry, topic, flags, line, code, message):
+    registry.register(f"{topic}-value", NUMBER)
+    done = record("produce", topic, *flags, stdin=line)
+    assert (done.code, message in done.err) == (code, True), done.err
+    assert read_bytes(record, topic) == []
+
+
+def test_a_schema_with_data_rules_is_not_used_to_encode(record, topic):
+    schema = {"schema": '"string"', "ruleSet": {"domainRules": [{"type": "ENCRYPT"}]}}
+    with scripted_http(lambda _: (200, schema)) as other:
+        done = record("produce", topic, "--schema-id", "1", "--registry", other.url, stdin='"secret"')
+    assert (done.code, "has data rules" in done.err) == (1, True)
+
+
+def test_an_undecodable_record_is_named_and_keeps_its_bytes(logctl, record, registry, topic):
+    header = b"\0" + registry.register(f"{topic}-value", NUMBER).to_bytes(4)
+    stored = [(None, value) for value in (header + b"\2", b"text", header + b"\x80", b"\0\0\1\0\0x", header + b"\4")]
+    write_bytes(record, topic, *stored)
+    done = record("consume", topic, "--decode", "-o", "json")
+    assert done.code == 4
+    assert done.err.splitlines()[:4] == [
+        f"warning: topic {topic}, partition 0, offset {offset}: the value was not decoded: {reason}"
+        for offset, reason in (
+            (1, "the record key or value does not begin with a schema id"),
+            (2, "the record data does not match its Avro schema: field $.n: the record data ends too early"),
+            (3, "the schema registry has no schema with the id 65536"),
+        )
+    ] + ["error: 3 records could not be decoded"]
+    copy = make_topic(logctl, f"{topic}-copy")
+    assert record("produce", copy, "--json", stdin=done.out).code == 0
+    assert read_bytes(record, copy) == stored
+    assert record("consume", topic, "--decode", "--grep", '"n":2') == (4, '{"n":2}\n', done.err)
+    assert record("consume", topic, "--decode", "-n", "1") == (0, '{"n":1}\n', "")
+
+
+def test_a_registry_that_is_down_ends_the_command(record, registry, topic):
+    line = json.dumps({"value": {"n": 1}, "value_schema_id": registry.register(f"{topic}-value", NUMBER)})
+    assert record("produce", topic, "--json", stdin=line).code == 0
+    down = "--registry", f"http://127.0.0.1:{free_port()}"
+    assert record("consume", topic, "--decode", *down)[:2] == (7, "")
+    assert record("consume", topic, *down).code == 0
+    done = record("produce", topic, "--json", *down, stdin=f'{{"value": "plain"}}\n{line}\n')
+    assert (done.code, done.err.startswith("1 record acknowledged")) == (7, True)
+    not_produced = "line 2 of stdin was not produced, because encoding it with a schema failed"
+    assert f"{not_produced}: the schema registry cannot be reached" in done.err
+
+
+@pytest.mark.parametrize("rule", ["$.pay.n", "$.pay.Card.n"])
+def test_masks_reach_into_the_named_branch_of_a_union(record, registry, topic, rule):
+    branches = [NUMBER, NUMBER | {"name": "Card"}]
+    registry.register(f"{topic}-value", {"type": "record", "name": "T", "fields": [{"name": "pay", "type": branches}]})
+    assert record("produce", topic, "--encode", stdin='{"pay":{"Card":{"n":4111}}}').code == 0
+    assert record("consume", topic, "--decode", "-X", f"logctl.mask={rule}") == (0, '{"pay":{"n":"***"}}\n', "")
+
+
+@pytest.mark.parametrize("rule", ["$.pay_by.card_no", "$.payBy.pan", "$.pay_by.pan", "$..pan", "$.payBy.*"])
+def test_masks_match_a_protobuf_field_by_either_name(record, registry, topic, rule):
+    text = 'syntax = "proto3"; message T { message C { string card_no = 1 [json_name = "pan"]; } C pay_by = 1; }'
+    registry.call("POST", f"/subjects/{topic}-value/versions", {"schemaType": "PROTOBUF", "schema": text})
+    assert record("produce", topic, "--encode", stdin='{"payBy":{"pan":"4111"}}').code == 0
+    for flags in (["--decode"], []):
+        masked = record("consume", topic, *flags, "-X", f"logctl.mask={rule}")
+        assert masked == (0, '{"pay_by":{"card_no":"***"}}\n', "")

@@ -1,0 +1,3 @@
+from support.fixtures.cluster import room, same_nodes
+
+__all__ = ["room", "same_nodes"]

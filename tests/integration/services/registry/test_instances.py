@@ -1,0 +1,275 @@
+"""Registry processes on a cluster, with faults."""
+
+from __future__ import annotations
+
+import itertools
+import json
+import threading
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager, suppress
+from http.client import HTTPException
+from pathlib import Path
+
+import pytest
+from support.clusters.engines import Node
+from support.clusters.node import running_node
+from support.clusters.registry import avro_record
+from support.clusters.registry_process import NODE_SETTINGS, RegistryProcess
+from support.command_runner import run_command
+from support.eventually import settles
+from support.waiting import wait_until
+
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.coordinators import Coordinators
+from logctl.client.deadline import Deadline
+from logctl.client.group_member import ClassicMembership, GroupMember
+from logctl.client.routing import Cluster
+from logctl.client.topic_table import TableOutdated, TableReader, TableWriter
+from logctl.common.errors import LogctlError
+
+pytestmark = pytest.mark.integration
+
+A, AB = avro_record("a"), avro_record("a", "b")
+
+
+@contextmanager
+def connected(node: Node) -> Iterator[Cluster]:
+    with Client(parse_addresses(node.address)) as client:
+        yield Cluster(client)
+
+
+def create_topic(node: Node, topic: str, *configs: str, partitions: int = 1) -> None:
+    options = [word for config in configs for word in ("--config", config)]
+    done = run_command("topic", "create", topic, "--partitions", str(partitions), *options, "-b", node.address, "--yes")
+    assert done.code == 0, done
+
+
+def change_topic(node: Node, *words: str) -> None:
+    internal = ("--internal", "--confirm", words[1]) if words[0] == "delete" else ()
+    done = run_command("topic", *words, *internal, "-b", node.address, "--yes")
+    assert done.code == 0, done
+
+
+def assert_refuses_writes(node: Node, registry: RegistryProcess, cause: str, hint: str) -> None:
+    """In the log, in the response and in `cluster health`."""
+    registry.wait_for_log("The schema registry refuses writes")
+    wait_until(lambda: cause in registry.client.get("/v1/logctl/status").get("cause", ""), f"the status has {cause!r}")
+    refusal = registry.client.send("PUT", "/config", {"compatibility": "FULL"})
+    health = run_command("cluster", "health", "registry", "-b", node.address, "--registry", registry.url, "-o", "json")
+    assert (refusal.code, health.code, "The schema registry refuses writes" in health.out) == (50001, 1, True), health
+    for text in (registry.log, refusal.body["message"], health.out):
+        assert (cause in text, hint in text) == (True, True), text
+
+
+def stored(node: Node, topic: str) -> list[tuple[bytes | None, bytes | None]]:
+    with connected(node) as cluster:
+        return [(record.key, record.value) for record in TableReader(topic, Deadline(60)).load(cluster)]
+
+
+class Registrations:
+    """Threads that register new schemas at all instances, and keep each answer."""
+
+    def __init__(self, instances: list[RegistryProcess]) -> None:
+        self.answered: dict[str, int] = {}
+        self._numbers = itertools.count()
+        self._stopping = threading.Event()
+        self._pool = ThreadPoolExecutor(2 * len(instances))
+        self._work = [self._pool.submit(self._register, instance) for instance in 2 * instances]
+
+    def _register(self, instance: RegistryProcess) -> None:
+        while not self._stopping.wait(0.01):
+            number = next(self._numbers)
+            schema = avro_record(f"f{number}")
+            with suppress(OSError, HTTPException):
+                reply = instance.client.send("POST", f"/subjects/s{number % 5}/versions", {"schema": schema})
+                assert reply.status in (200, 500), reply
+                if reply.status == 200:
+                    self.answered[schema] = reply.body["id"]
+
+    def await_more(self) -> None:
+        count = len(self.answered) + 20
+        wait_until(lambda: len(self.answered) >= count or any(work.done() for work in self._work), "registrations")
+
+    def __enter__(self) -> Registrations:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._stopping.set()
+        self._pool.shutdown()
+        for work in self._work:
+            work.result()
+
+
+def test_kills_and_pauses_lose_no_answered_schema_and_give_no_id_twice(node: Node, topic: str, tmp_path: Path) -> None:
+    options = ("--topic", topic, "--session-timeout", "2s")
+    with (
+        RegistryProcess(tmp_path, node.address, *options) as first,
+        RegistryProcess(tmp_path, node.address, *options) as second,
+    ):
+        with Registrations([first, second]) as registrations:
+            for fault, repair in (("pause", "resume"), ("kill", "start"), ("pause", "resume")):
+                registrations.await_more()
+                writer, other = (first, second) if first.is_writer else (second, first)
+                getattr(writer, fault)()
+                try:
+                    wait_until(lambda other=other: other.is_writer, "the other instance is the writer")
+                    registrations.await_more()
+                finally:
+                    getattr(writer, repair)()
+                wait_until(lambda: first.is_writer != second.is_writer, "one instance is the writer")
+            registrations.await_more()
+        answered = registrations.answered
+        assert len(set(answered.values())) == len(answered) >= 140
+        for instance in (first, second):
+            listed = lambda instance=instance: {(s["schema"], s["id"]) for s in instance.client.get("/schemas")}  # noqa: E731
+            settles(lambda listed=listed: answered.items() - listed(), set())
+            instance.stop()
+    versions = [json.loads(value) for key, value in stored(node, topic) if b"SCHEMA" in key]
+    assert len({v["id"] for v in versions}) == len({(v["subject"], v["version"]) for v in versions}) == len(versions)
+
+
+def test_a_new_writer_fences_the_old_one_without_any_timeout(node: Node, topic: str) -> None:
+    create_topic(node, topic, "cleanup.policy=compact")
+    with connected(node) as cluster:
+        old = TableWriter(cluster, topic, topic, Deadline(60))
+        old.write([(b"a", b"1")])
+        new = TableWriter(cluster, topic, topic, Deadline(60))
+        with pytest.raises(LogctlError, match="fenced"):
+            old.write([(b"b", b"old")])
+        new.write([(b"b", b"new")])
+    settles(lambda: stored(node, topic), [(b"a", b"1"), (b"b", b"new")])
+
+
+def test_an_id_is_not_given_again_after_deletion_compaction_and_restart(node: Node, topic: str, tmp_path: Path) -> None:
+    create_topic(node, topic, "cleanup.policy=compact", "segment.ms=50", "min.cleanable.dirty.ratio=0")
+    with RegistryProcess(tmp_path, node.address, "--topic", topic, "--session-timeout", "60s") as registry:
+        client = registry.client
+        assert [client.register("kept", A), client.register("gone", AB)] == [1, 2]
+        client.call("DELETE", "/subjects/gone")
+        client.call("DELETE", "/subjects/gone?permanent=true")
+
+        def is_compacted() -> bool:
+            client.call("PUT", "/config", {"compatibility": "FULL"})  # a write rolls the segment
+            return not any(b"gone" in (value or b"") for _, value in stored(node, topic))
+
+        wait_until(is_compacted, "compaction removes the deleted schema", timeout_s=120)
+        registry.kill()
+        registry.start()
+        assert client.register("new", avro_record("c")) == 3
+        registry.stop()
+    assert stored(node, topic)[-1] == (b'{"keytype":"NOOP","subject":null,"magic":0}', None)
+
+
+def test_damaged_records_do_not_stop_the_start(node: Node, topic: str, tmp_path: Path) -> None:
+    create_topic(node, topic, "cleanup.policy=compact")
+    key = b'{"subject": "s", "version": 1, "magic": 1, "keytype": "SCHEMA"}'
+    value = json.dumps({"subject": "s", "version": 1, "id": 7, "schema": json.dumps(json.loads(A))}).encode()
+    with connected(node) as cluster:
+        TableWriter(cluster, topic, topic, Deadline(60)).write([(b"\xff", b"{"), (key, value), (b"{}", b'{"id":9}')])
+    wait_until(lambda: stored(node, topic), "the records can be read")
+    with RegistryProcess(tmp_path, node.address, "--topic", topic) as registry:
+        assert f"Loaded topic {topic} (schemas: 1, subjects: 1, skipped records: 2)" in registry.log
+        assert [registry.client.register("s", A), registry.client.register("s", AB)] == [7, 10]
+
+
+@pytest.mark.parametrize(
+    ("partitions", "policy", "message"),
+    [(2, "compact", "has 2 partitions"), (1, "compact,delete", "retention would delete its records")],
+)
+def test_an_unsuitable_topic_is_refused(
+    node: Node, topic: str, tmp_path: Path, partitions: int, policy: str, message: str
+) -> None:
+    create_topic(node, topic, f"cleanup.policy={policy}", partitions=partitions)
+    registry = RegistryProcess(tmp_path, node.address, "--topic", topic)
+    with pytest.raises(AssertionError, match=message):
+        registry.start()
+    assert " is ready" not in registry.log
+
+
+def test_reads_go_on_while_the_cluster_is_away_and_a_write_waits_for_it(tmp_path: Path) -> None:
+    with running_node(tmp_path, NODE_SETTINGS) as node, RegistryProcess(tmp_path, node.address) as registry:
+        client = registry.client
+        client.register("s", A)
+        node.kill()
+        assert (client.get("/subjects"), client.get("/schemas/ids/1")["schema"]) == (["s"], A)
+        assert client.register("s", f" {A}") == 1
+        assert client.send("GET", "/schemas/ids/2").code == 50001
+        with ThreadPoolExecutor(1) as pool:
+            waiting = pool.submit(client.register, "s", AB)
+            node.start()
+            assert waiting.result() == 2
+        change_topic(node, "delete", "_schemas")
+        assert_refuses_writes(node, registry, "topic _schemas was deleted", "logctl schema export")
+        create_topic(node, "_schemas", "cleanup.policy=compact")
+        assert_refuses_writes(node, registry, "was deleted and created again", "logctl schema export")
+        assert client.get("/subjects/s/versions") == [1, 2]
+        registry.stop()
+        assert stored(node, "_schemas") == []
+        registry.start()
+        assert "Schema ids start at 1 again" in registry.log
+
+
+def test_a_changed_or_trimmed_topic_refuses_writes_and_the_next_start(node: Node, topic: str, tmp_path: Path) -> None:
+    with RegistryProcess(tmp_path, node.address, "--topic", topic) as registry:
+        registry.client.register("s", A)
+        change_topic(node, "alter", topic, "--config", "cleanup.policy=delete")
+        assert_refuses_writes(node, registry, "has cleanup.policy=delete", "cleanup.policy=compact")
+        change_topic(node, "trim", topic, "--to-latest")
+        change_topic(node, "alter", topic, "--config", "cleanup.policy=compact")
+        assert_refuses_writes(node, registry, "was trimmed", "logctl schema export")
+        assert registry.client.get("/subjects") == ["s"]
+        registry.stop()
+        with pytest.raises(AssertionError, match="would reuse these ids for different schemas"):
+            registry.start()
+
+
+def test_a_topic_with_only_foreign_records_is_not_written(node: Node, topic: str, tmp_path: Path) -> None:
+    create_topic(node, topic, "cleanup.policy=compact")
+    with connected(node) as cluster:
+        TableWriter(cluster, topic, topic, Deadline(60)).write([(b"k", b"v")])
+    wait_until(lambda: stored(node, topic), "the record can be read")
+    with pytest.raises(AssertionError, match="but none of them is a schema registry record"):
+        RegistryProcess(tmp_path, node.address, "--topic", topic).__enter__().kill()
+    assert stored(node, topic) == [(b"k", b"v")]
+
+
+def test_instances_apply_the_writers_level_and_share_its_status(node: Node, topic: str, tmp_path: Path) -> None:
+    options = ("--topic", topic, "--session-timeout", "60s")
+    with (
+        RegistryProcess(tmp_path, node.address, *options) as writer,
+        RegistryProcess(tmp_path, node.address, *options, "--compatibility", "NONE") as other,
+    ):
+        assert other.client.get("/config") == {"compatibilityLevel": "BACKWARD"}
+        assert "--compatibility BACKWARD, which applies instead of this instance's NONE" in other.log
+        settles(lambda: other.client.get("/v1/logctl/status"), {"writable": True})
+        writer.kill()
+        assert f"{writer.url} did not report its status" in other.client.get("/v1/logctl/status")["cause"]
+        change_topic(node, "alter", topic, "--partitions", "2")
+        assert_refuses_writes(node, other, "has 2 partitions", "logctl schema export")
+
+
+def test_nothing_is_written_while_another_kind_of_registry_has_the_group(
+    node: Node, topic: str, tmp_path: Path
+) -> None:
+    with connected(node) as cluster:
+        other = GroupMember(Coordinators(cluster), topic, ClassicMembership("sr", "v0", "sr-1", 300_000))
+        wait_until(lambda: other.join(Deadline(60)) and other.metadata.member_id, "the other registry has joined")
+        with RegistryProcess(tmp_path, node.address, "--topic", topic, "--group", topic) as registry:
+            refusal = registry.client.send("POST", "/subjects/s/versions", {"schema": A})
+            assert (refusal.code, "not a logctl registry" in refusal.body["message"]) == (50004, True)
+            assert (registry.client.get("/subjects"), stored(node, topic)) == ([], [])
+            other.leave(Deadline(60))
+            registry.wait_for_log("This instance is elected to handle the registry's writes")
+            assert registry.client.register("s", A) == 1
+
+
+def test_a_reader_that_may_have_missed_tombstones_must_load_again(node: Node, topic: str) -> None:
+    create_topic(node, topic, "cleanup.policy=compact", "delete.retention.ms=3600000")
+    now_s = [0.0]
+    reader = TableReader(topic, Deadline(60), clock=lambda: now_s[0])
+    with connected(node) as cluster:
+        assert list(reader.load(cluster)) == []
+        now_s[0] = 3601.0
+        with pytest.raises(TableOutdated, match=r"delete\.retention\.ms"):
+            reader.follow(cluster, lambda records, position: pytest.fail("the reader went on"))

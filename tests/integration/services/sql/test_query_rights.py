@@ -1,0 +1,150 @@
+"""The rights of a query's author, and the ACLs that plans give to the SQL service."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+
+import pytest
+from support.clients.sql_statements import LARGE, ORDERS, TOTALS, SqlOperator
+
+from logctl.admin.access.access_settings import AuthorizerSettings
+from logctl.admin.access.acl_rules import Rule
+from logctl.admin.access.sql_service import SERVICE_PRINCIPAL, reach_warnings
+from logctl.embedded import Node
+from logctl.services.sql.admin.query_rights import ClusterAccess, missing_rules, service_rule, service_rules
+from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC
+
+pytestmark = pytest.mark.integration
+
+AUTHOR = "User:ANONYMOUS"
+SETTINGS = {
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "allow.everyone.if.no.acl.found": True,
+}
+
+
+@pytest.fixture(scope="module")
+def node() -> Iterator[Node]:
+    with Node(settings=SETTINGS) as running:
+        yield running
+
+
+@pytest.fixture
+def operator(node, tmp_path) -> Iterator[SqlOperator]:
+    """The cluster knows the service's principal. A resource without an ACL is open to everyone."""
+    node.reset()
+    node.create_topic("orders")
+    operator = SqlOperator(node.bootstrap_servers, tmp_path)
+    grant(operator, SERVICE_PRINCIPAL, "read", "--group", "logctl-sql-any")
+    operator.apply(ORDERS)
+    yield operator
+    operator.run("acl", "revoke", "--principal", AUTHOR, "--principal", SERVICE_PRINCIPAL, "-y")
+
+
+def grant(operator: SqlOperator, principal: str, operations: str, *resource: str) -> str:
+    flags = (f"--operation={operation}" for operation in operations.split())
+    return operator.run("acl", "grant", "--principal", principal, *flags, *resource, "-y").err
+
+
+def close_topics(operator: SqlOperator) -> None:
+    grant(operator, AUTHOR, "all", "--topic", "*")
+
+
+def rights(operator: SqlOperator) -> set[str]:
+    acls = operator.run("acl", "list", "--principal", SERVICE_PRINCIPAL, "-o", "json").json["acls"]
+    return {f"{acl['operation']} {acl['resource_name']}" for acl in acls if acl["resource_type"] == "topic"}
+
+
+@pytest.mark.parametrize(("topic", "lacking"), [("orders", "Read"), ("LARGE", "Write")])
+def test_an_author_without_a_right_of_the_query_is_refused_before_any_change(operator, topic, lacking) -> None:
+    plan = operator.run("query", "apply", LARGE, "--dry-run", "-o", "json").out
+    grant(operator, AUTHOR, "describe describe-configs create", "--topic", topic)
+    assert f"{lacking} on topic {topic}" in operator.sql(LARGE, code=8).err
+    assert operator.topics() == {"orders"}
+    refused = operator.run("query", "apply", "--plan", "-", stdin=plan, code=4)
+    assert f"{lacking} on topic {topic}" in refused.err
+    assert not operator.definitions().queries
+
+
+def test_the_service_has_a_right_for_as_long_as_a_query_needs_it(operator) -> None:
+    close_topics(operator)
+    assert "Read on topic orders, Write on topic LARGE" in operator.run("query", "apply", LARGE, "--dry-run").out
+    assert rights(operator) == set()
+    first = operator.run("query", "apply", LARGE, "-o", "json").json["id"]
+    operator.apply(TOTALS)
+    assert rights(operator) == {"read orders", "write LARGE", "write TOTALS"}
+    assert operator.query("TOTALS").id in operator.run("audit", "undo", first, "-y").err
+    assert rights(operator) == {"read orders", "write TOTALS"}
+
+    operator.run("acl", "revoke", "--principal", SERVICE_PRINCIPAL, "--topic", "orders", "-y")
+    operator.apply(TOTALS)
+    assert rights(operator) == {"read orders", "write TOTALS"}
+    operator.run("acl", "revoke", "--principal", SERVICE_PRINCIPAL, "--topic", "orders", "-y")
+    operator.run("query", "restart", "TOTALS", "--from", "earliest", "-y")
+    operator.apply(LARGE)
+    operator.sql("DROP STREAM large DELETE TOPIC", "-y")
+    assert rights(operator) == {"read orders", "write TOTALS"}
+    operator.run("query", "terminate", "TOTALS", "--confirm", operator.query("TOTALS").id)
+    assert rights(operator) == set()
+
+
+def test_an_open_topic_gets_no_first_acl_and_a_closed_topic_keeps_its_last(operator) -> None:
+    grant(operator, AUTHOR, "all", "--topic", "orders")
+    operator.apply(LARGE)
+    assert rights(operator) == {"read orders"}
+    operator.run("acl", "revoke", "--principal", AUTHOR, "--topic", "orders", "-y")
+    assert "allow.everyone.if.no.acl.found" in operator.run("query", "terminate", "LARGE", "-y").err
+    assert rights(operator) == {"read orders"}
+
+
+@pytest.mark.parametrize(("allow_without_acl", "is_granted", "warns"), [(False, True, False), (None, False, True)])
+def test_a_first_acl_needs_a_known_default(allow_without_acl, is_granted, warns) -> None:
+    access = ClusterAccess([], AuthorizerSettings(None, allow_without_acl))
+    missing, warnings = missing_rules([service_rule("read", "topic", "orders")], access)
+    assert (bool(missing), bool(warnings)) == (is_granted, warns)
+
+
+def test_a_definition_that_was_written_directly_gets_no_wildcard_and_no_internal_topic(operator) -> None:
+    operator.apply(LARGE)
+    query = operator.query("LARGE")
+    inputs, sink = (query.inputs[0]._replace(topic="*"),), query.sink._replace(topic=DEFINITIONS_TOPIC)
+    assert service_rules([query._replace(inputs=inputs, sink=sink)]) == []
+
+
+@pytest.mark.parametrize(
+    ("rule", "warns"),
+    [
+        (f"{DEFINITIONS_TOPIC} literal write allow", True),
+        ("_logctl prefixed all allow", True),
+        ("* literal write allow", True),
+        (f"{DEFINITIONS_TOPIC} literal read allow", False),
+        ("* literal write deny", False),
+        ("_other prefixed write allow", False),
+    ],
+)
+def test_write_on_the_definitions_is_granted_with_a_warning(rule, warns) -> None:
+    granted = Rule("User:ann", "*", "topic", *rule.split())
+    assert bool(reach_warnings([granted], [])) == warns
+
+
+def test_the_warning_names_the_topics_that_the_service_reaches(operator) -> None:
+    grant(operator, SERVICE_PRINCIPAL, "read", "--topic", "payroll")
+    assert "read topic payroll" in grant(operator, AUTHOR, "all", "--topic", "_logctl_", "--pattern", "prefixed")
+
+
+def test_the_preview_has_the_commands_that_close_open_definitions_and_results(operator) -> None:
+    def commands() -> list[list[str]]:
+        preview = operator.run("query", "apply", LARGE, "--dry-run").err
+        return [command.split() for command in re.findall(r"`logctl (acl grant [^`]+)`", preview)]
+
+    assert commands() == []
+    grant(operator, AUTHOR, "all", "--topic", "orders")
+    closing = commands()
+    grants = [(command[command.index("--operation") + 1], command[-1]) for command in closing]
+    assert grants == [("read", DEFINITIONS_TOPIC), ("write", "LARGE"), ("read", "LARGE")]
+    assert DEFINITIONS_TOPIC in grant(operator, SERVICE_PRINCIPAL, "read", "--topic", "payroll")
+    for command in closing:
+        operator.run(*command, "-y")
+        grant(operator, AUTHOR, "all", "--topic", command[-1])
+    assert commands() == []

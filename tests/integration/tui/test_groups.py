@@ -1,0 +1,91 @@
+"""Groups, their partitions and members in the dashboard."""
+
+from __future__ import annotations
+
+import pytest
+from support.clients.committed import Committed
+from support.clusters.node import running_node
+from support.command_runner import run_command
+from support.dashboard import dashboard
+from support.fakes.scripted import ScriptedCluster
+
+from logctl.admin.contexts.session import Session
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.tui.screens.groups import GROUPS
+from logctl.wire import errors
+from logctl.wire.messages.list_groups import ListedGroup, ListGroupsResponse
+
+pytestmark = pytest.mark.integration
+
+RECORDS = 50
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    settings = {"group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "2"}
+    with running_node(tmp_path_factory.mktemp("node"), settings) as running:
+        assert run_command("topic", "create", "orders", "-y", "-b", running.address).code == 0
+        lines = b"".join(b"%d\n" % number for number in range(RECORDS))
+        assert run_command("record", "produce", "orders", "-b", running.address, stdin=lines).code == 0
+        yield running
+
+
+def test_the_group_that_is_behind_is_first_and_is_reset(node):
+    Committed(node.address, "reports").put("orders", {0: RECORDS})
+    Committed(node.address, "shipping").put("orders", {0: 8})
+    with dashboard(node.address, "groups") as dash:
+        screen = dash.wait_for("stopped")
+        assert screen.index("shipping") < screen.index("reports")
+        dash.press("R")
+        dash.wait_for("group reset shipping --all-topics")
+        dash.press("right")
+        dash.wait_for("--to-latest")
+        dash.press("enter")
+        preview = dash.wait_for("go ahead")
+        assert "+42" in preview
+        dash.press("y")
+        dash.wait_for("group reset: done")
+        dash.press("enter")
+        dash.wait_until_gone("stopped")
+    assert Committed(node.address, "shipping").look() == {0: RECORDS}
+
+
+def test_partitions_and_members_of_a_group_are_opened(node):
+    Committed(node.address, "returns").put("orders", {0: 10})
+    with dashboard(node.address, "groups", size=(80, 24)) as dash:
+        dash.wait_for("returns")
+        dash.press("/")
+        dash.type("returns")
+        dash.press("enter", "enter")
+        dash.wait_for("Lag of returns")
+        dash.wait_for("no member")
+        dash.press("M")
+        dash.wait_for("the group has no members")
+        dash.press("escape", "escape")
+        dash.wait_for("Groups")
+
+
+def test_a_view_about_a_group_needs_its_name(node):
+    with dashboard(node.address, "groups") as dash:
+        dash.press(":")
+        dash.type("lag")
+        dash.press("enter")
+        dash.wait_for("no group was named for the lag view; type :lag GROUP")
+
+
+def test_a_group_whose_coordinator_refuses_keeps_its_row():
+    answers = [
+        ListGroupsResponse(groups=[ListedGroup("billing", "consumer", "Stable", "classic")]),
+        ListGroupsResponse(error_code=errors.COORDINATOR_NOT_AVAILABLE),
+        ListGroupsResponse(),
+    ]
+    with ScriptedCluster(1) as scripted, Client(parse_addresses(scripted.bootstrap)) as client:
+        scripted.answer("ListGroups", lambda request, version: answers.pop(0))
+        session = Session(Cluster(client), Deadline(20.0), 20.0)
+        assert [item["trouble"] for item in GROUPS.read(session, ()).items] == [""]
+        [kept] = GROUPS.read(session, ()).items
+        assert kept["name"] == "billing"
+        assert "COORDINATOR_NOT_AVAILABLE" in kept["trouble"]
+        assert not GROUPS.read(session, ()).items

@@ -1,0 +1,166 @@
+"""Brokers and reassignments in the dashboard, on a real cluster of three nodes."""
+
+from __future__ import annotations
+
+import pytest
+from support.clusters.real_cluster import running_nodes
+from support.command_runner import run_command
+from support.dashboard import dashboard
+from support.waiting import wait_until
+
+from logctl.admin.changes.registry import find
+from logctl.tui.data.collect import Reading, ReadItems
+from logctl.tui.data.store import ReadingStore
+from logctl.tui.screens.brokers import BROKERS, LOAD, Brokers
+from logctl.tui.widgets.columns import ALERT
+
+pytestmark = pytest.mark.integration
+
+
+@pytest.fixture(scope="module")
+def nodes(tmp_path_factory):
+    with running_nodes(tmp_path_factory.mktemp("nodes"), 3) as running:
+        run(running, "topic", "create", "orders", "--replica-assignment", "1:2")
+        run(running, "record", "perf", "produce", "--topic", "orders", "-n", "3000", "--size", "1000", "-y")
+        yield running
+
+
+def run(nodes, *words):
+    done = run_command(*words, "-b", nodes[1].address)
+    assert done.code == 0, done.err
+
+
+def test_a_move_is_begun_watched_and_cancelled(nodes):
+    with dashboard(nodes[1].address, "partitions") as dash:
+        dash.wait_for("orders:0")
+        dash.press("R")
+        dash.wait_for("--to 1,2")
+        dash.type("1,3")
+        dash.press("tab")
+        dash.type("100KiB")
+        dash.wait_for("logctl partition move orders:0 --to 1,3 --throttle 100KiB")
+        assert "0 → 1" in dash.wait_for("moves 1 partition, copies 2.9 MiB")
+        dash.press("enter")
+        dash.wait_for("y go ahead")
+        dash.press("y")
+        dash.wait_for("esc leave this job running")
+        dash.press("escape")
+        dash.wait_for("+3 -2")
+        dash.wait_for("broker 3 being added")
+        dash.burst(":", *"topics", "enter")
+        dash.wait_for("replication 2, moving")
+        dash.press("enter")
+        dash.wait_for("RF 2, moving")
+        dash.press("colon", "r", "a", "enter")
+        dash.wait_for("0 of 1 partition, about")
+        dash.wait_for("throttled to 100.0 KiB/s per broker")
+        dash.press("ctrl+d")
+        dash.wait_for("logctl reassign cancel orders:0")
+        dash.press("enter")
+        dash.wait_for("y go ahead")
+        dash.press("y")
+        dash.wait_for("reassign cancel: done")
+        dash.press("enter")
+        # The move that was cancelled removes its throttle.
+        dash.wait_for("no partition is being moved")
+        dash.wait_until_gone("a throttle is still set")
+
+
+def test_a_goal_is_previewed_and_runs_with_the_time_left(nodes):
+    with dashboard(nodes[1].address, "reassignments") as dash:
+        dash.wait_for("no partition is being moved")
+        dash.press("b")
+        dash.wait_for("logctl reassign execute")
+        dash.press("d", "tab")
+        dash.wait_for("□ 3")
+        dash.press("2", "tab")
+        dash.type("100KiB")
+        dash.press("ctrl+o")
+        dash.wait_for("Reassign execute")
+        dash.press(*["up"] * 5)  # past the given fields and the buttons, to the last field
+        dash.type("disk")
+        dash.wait_for("--drain 2 --throttle 100KiB --allow disk")
+        dash.press("enter")
+        dash.wait_for("no equally balanced plan copies less")
+        dash.press("y")
+        dash.wait_for(" left (")
+        run(nodes, "reassign", "cancel", "-y")
+        dash.wait_for("was cancelled")
+        wait_until(lambda: dash.app.jobs[0].state.over, "the job to remove its throttle")
+        dash.wait_for("reassign execute: cancelled")
+
+
+def test_a_stopped_move_goes_on_and_can_be_resumed_and_cancelled(nodes):
+    run(nodes, "topic", "create", "lone", "--replica-assignment", "1,1", "--config", "min.insync.replicas=2")
+    big = b"".join(b"%d\n" % 10**999 for _ in range(3000))
+    assert run_command("record", "produce", "lone", "-p", "1", "-b", nodes[1].address, stdin=big).code == 0
+    arguments = {"partitions": ["lone"], "to": "3", "throttle": "20KiB"}
+    with dashboard(nodes[1].address, "jobs", size=(80, 24)) as dash:
+        dash.app.call_later(dash.app.review, find("partition", "move"), arguments)
+        dash.wait_for("2 partitions will refuse writes with acks=all")
+        dash.wait_for("y go ahead")
+        dash.press("y")
+        dash.wait_for("1 of 2 partitions")
+        dash.press("x")
+        screen = dash.wait_for("stopped tracking the reassignment; 1 partition still moves, throttled")
+        assert "cancelled" not in screen
+        assert "warning" not in screen
+        dash.wait_for("Cancel the moves   Resume   Undo")
+        dash.press("r")
+        assert "moves 1 partition, copies 2.9 MiB; 1 of 2 partitions moved earlier" in dash.wait_for("y go ahead")
+        dash.press("y")
+        dash.wait_for("1 of 2 partitions")
+        dash.press("x")
+        dash.wait_for("ctrl+d cancel the moves")
+        dash.press("ctrl+d")
+        assert "reassign cancel lone:1" in dash.wait_for("y go ahead")
+        dash.press("y")
+        assert "throttles of the reassignment are removed" in dash.wait_for("reassign cancel: done")
+        moved = dash.app.jobs[0].plan_id
+    undo = run_command("audit", "undo", moved, "--dry-run", "-b", nodes[1].address)
+    assert "1 partition will refuse writes" in undo.err
+    run(nodes, "topic", "delete", "lone", "-y")
+
+
+def test_a_throttle_that_is_left_is_removed(nodes):
+    run(nodes, "config", "set", "--broker", "2", "follower.replication.throttled.rate=1048576", "-y")
+    with dashboard(nodes[1].address, "reassignments", size=(80, 24)) as dash:
+        dash.wait_for("a throttle is still set: press T to remove it")
+        dash.press("T")
+        dash.wait_for("logctl reassign throttle clear --all")
+        dash.press("enter")
+        dash.wait_for("y go ahead")
+        dash.press("y")
+        dash.wait_for("reassign throttle clear: done")
+        dash.press("enter")
+        dash.wait_until_gone("a throttle is still set")
+
+
+def test_a_broker_that_has_gone_is_shown_and_its_partitions_are_faulty(nodes):
+    with dashboard(nodes[1].address, "brokers", size=(80, 24)) as dash:
+        dash.wait_for("2.9 MiB")
+        dash.press("D")
+        dash.wait_for("logctl node drain 1")
+        dash.press("escape")
+        run(nodes, "topic", "create", "single", "--replica-assignment", "1,2")
+        run_command("record", "produce", "single", "-p", "0", "-b", nodes[1].address, stdin=b"still readable")
+        nodes[2].kill()
+        dash.wait_for("fenced")
+        dash.press("j", "enter")
+        dash.wait_for("Partitions broker=2")
+        dash.wait_for("at-min-isr")
+    with dashboard(nodes[1].address, "messages", "single", size=(80, 24)) as dash:
+        assert "still readable" in dash.wait_for("1 offline partition not read; all readable records")
+
+
+def test_a_broker_that_has_replicas_and_is_not_listed_is_missing():
+    store = ReadingStore()
+    even = {"leaders": 1, "replicas": 1, "leaders_too_many": 0, "leader_skew": 0.0}
+    load = [{"name": f"node-{broker}", "id": broker, **even} for broker in (1, 2)]
+    store.put(Reading(BROKERS.name, ReadItems([{"name": "node-1", "id": 1}])))
+    store.put(Reading(LOAD.name, ReadItems(load)))
+    view = Brokers(store)
+    [_, missing] = view.items()
+    cells = {column.title: (column.text(missing), column.style(missing)) for column in view.columns()}
+    assert (cells["NODE"][0], cells["STATE"], cells["REPLICAS"][0]) == ("2", ("missing", ALERT), "1")
+    assert view.faulty(missing)

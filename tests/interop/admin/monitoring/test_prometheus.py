@@ -1,0 +1,162 @@
+"""The walk-through of docs/monitoring.md with a real Prometheus, and every shipped query on real series."""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+from pathlib import Path
+
+import pytest
+from integration.services.mirror.test_page import run_block
+from integration.tier.test_page import unprinted
+from support.clients.scrape import scrape
+from support.clusters.prometheus import needs_prometheus, promtool, running_prometheus
+from support.command_runner import run_command
+from support.eventually import settles
+from support.ports import free_port, free_ports_in_a_row
+from support.waiting import wait_until
+
+from logctl.services.exporter.admin.alerts import ALERTS, expanded
+
+PAGE = (Path(__file__).parents[4] / "docs" / "monitoring.md").read_text(encoding="utf-8")
+INTERVAL_S = 2
+PATIENCE_S = 120
+EMPTY_WHILE_HEALTHY = {"Firing alerts", "Health findings"}
+GAUGES_WITH_RESERVED_SUFFIX = {  # Strimzi's and kafka_exporter's names, to which promtool objects
+    "node": ["kafka_server_socket_server_metrics_connection_count"],
+    "exporter": ["kafka_consumergroup_current_offset_sum", "kafka_consumergroup_lag_sum"],
+    "service": [],
+}
+MIRROR_AND_QUERY = """
+logctl sql run -C three --detach --metrics-port 0
+logctl up --data source --port {port} --detach
+logctl topic create events -b 127.0.0.1:{port}
+logctl mirror run --from 127.0.0.1:{port} --to three --detach --metrics-port 0
+logctl topic create clicks -C three
+logctl sql -C three "CREATE STREAM a (n INT) WITH (KAFKA_TOPIC = 'clicks', VALUE_FORMAT = 'JSON');
+                     CREATE STREAM b AS SELECT n FROM a;"
+"""
+
+
+def logctl(line):
+    done = run_command(*shlex.split(line))
+    assert done.code == 0, done.err
+    return done
+
+
+def blocks_on_free_ports():
+    """The page's scripts with their outputs. The nodes also get a store, so that the tier has series."""
+    ports = {port: free_ports_in_a_row(3) for port in ("19092", "19404", "19308", "19090")}
+    page = re.sub("|".join(ports), lambda port: str(ports[port[0]]), PAGE)
+    page = page.replace("--nodes 3", "--nodes 3 --tier archive")
+    return re.findall(r"(?ms)^```sh\n(.*?)^```\n(?:\n```text\n(.*?)^```)?", page)
+
+
+def panels_without_data(prometheus):
+    panels = json.loads(Path("monitoring/grafana-dashboard.json").read_text())["panels"]
+    return {
+        panel["title"]
+        for panel in panels
+        for target in panel.get("targets", ())
+        if not prometheus.query(target["expr"].replace("$cluster", "three").replace("$__rate_interval", "1m"))
+    }
+
+
+def alerts_without_data(prometheus):
+    return [alert.name for alert in ALERTS if not prometheus.query(expanded(alert.measure, INTERVAL_S))]
+
+
+def active_alerts(prometheus):
+    """Also pending ones."""
+    return {alert["labels"]["alertname"] for alert in prometheus.alerts()}
+
+
+def check_format(prometheus):
+    targets = prometheus.api("targets")["activeTargets"]
+    roles = sorted(target["labels"]["logctl_role"] for target in targets)
+    assert roles == ["exporter", *["node"] * 3, *["service"] * 2]
+    for target in targets:
+        code, output = promtool("check", "metrics", stdin=scrape(target["scrapeUrl"]).text)
+        known = GAUGES_WITH_RESERVED_SUFFIX[target["labels"]["logctl_role"]]
+        assert (code, [line.split()[0] for line in output.splitlines()]) == (3 if known else 0, known), output
+
+
+def check_values(prometheus):
+    (group,) = logctl("group lag billing -C three -o json").json["groups"]
+    lags = {(str(row["partition"]),): row["lag"] for row in group["partitions"] if row["lag"] is not None}
+    assert sum(lags.values()) == 30
+    settles(lambda: prometheus.query('kafka_consumergroup_lag{consumergroup="billing"}', "partition"), lags, PATIENCE_S)
+    (topic,) = logctl("topic size orders -C three -o json").json["topics"]
+    assert topic["size_bytes"] > 0
+    as_strimzi_selects = 'namespace="logctl", strimzi_io_cluster="three", kubernetes_pod_name=~"three-.*"'
+    for query, size_bytes in {
+        'logctl_topic_size_bytes{topic="orders"}': topic["leader_size_bytes"],
+        'logctl_topic_all_replicas_size_bytes{topic="orders"}': topic["size_bytes"],
+        f'sum(kafka_log_log_size{{topic="orders", {as_strimzi_selects}}})': topic["size_bytes"],
+    }.items():
+        settles(lambda query=query: prometheus.query(query), {(): size_bytes}, PATIENCE_S)
+
+
+def check_commands(prometheus):
+    names = {"topic": "orders", "consumergroup": "billing"}
+    for label, metric in (("mirror", "logctl_mirror_leader"), ("query", "logctl_sql_query_state")):
+        ((names[label],),) = prometheus.query(metric, label)
+    for command in {alert.command.removeprefix("logctl ").removesuffix(" > /dev/null") for alert in ALERTS}:
+        line = re.sub(r"<(\w+)>", lambda label: shlex.quote(names[label[1]]), command.replace("CLUSTER", "-C three"))
+        done = run_command(*shlex.split(line))
+        assert done.code in ((0, 1) if command.startswith("cluster health") else (0,)), (line, done.err)
+
+
+def check_other_local_setups():
+    logctl("metrics setup without-context --data three")
+    (bootstrap,) = set(re.findall("bootstrap: (.*)", Path("without-context/targets/three.yml").read_text()))
+    assert len(bootstrap.split(",")) == 3
+    assert "orders" in logctl(f"topic list -b {bootstrap}").out
+    refused = run_command("metrics", "setup", "without-endpoints", "--data", "source")
+    assert (refused.code, "serves metrics" in refused.err) == (2, True)
+
+
+@pytest.fixture
+def folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    yield tmp_path
+    run_command("service", "stop", "--all", "--force")
+    for data in ("source", "three"):
+        run_command("down", "--data", data)
+
+
+@needs_prometheus
+@pytest.mark.integration
+@pytest.mark.timeout(900)
+def test_from_nothing_to_a_firing_alert(folder):
+    start, setup, (server, _), lag, stop_node, alert, clean_up = blocks_on_free_ports()
+    assert unprinted(*start, folder) == unprinted(*setup, folder) == []
+    printed = logctl(setup[0].removeprefix("logctl ")).out
+    assert printed.rpartition(":")[0] == server.rpartition(":")[0]
+
+    with running_prometheus(server, folder) as prometheus:
+        run_block(MIRROR_AND_QUERY.format(port=free_port()), folder)
+        logctl(f"{setup[0].removeprefix('logctl ')} --strimzi-labels")
+        settles(lambda: alerts_without_data(prometheus), [], PATIENCE_S)
+        settles(lambda: panels_without_data(prometheus) - EMPTY_WHILE_HEALTHY, set(), PATIENCE_S)
+        wait_until(lambda: not unprinted(*lag, folder), "the lag", PATIENCE_S)
+        check_format(prometheus)
+        check_values(prometheus)
+        check_commands(prometheus)
+        check_other_local_setups()
+        settles(lambda: active_alerts(prometheus), set(), PATIENCE_S)
+        assert {rule["health"] for rule in prometheus.api("rules")["groups"][0]["rules"]} == {"ok"}
+
+        assert unprinted(*stop_node, folder) == []
+        wait_until(lambda: not unprinted(*alert, folder), "the alert", PATIENCE_S)
+        settles(lambda: panels_without_data(prometheus) & EMPTY_WHILE_HEALTHY, set(), PATIENCE_S)
+        assert {
+            "summary": "Node 3 does not answer scrapes (cluster three)",
+            "command": "logctl cluster health -C 'three'",
+        } in [one["annotations"] for one in prometheus.alerts() if one["state"] == "firing"]
+
+    with_stopped_node = logctl(f"{setup[0].removeprefix('logctl ')} --strimzi-labels")
+    assert "unchanged monitoring/targets/three.yml" in with_stopped_node.err
+    logctl("service stop sql mirror --force")
+    assert unprinted(*clean_up, folder) == []

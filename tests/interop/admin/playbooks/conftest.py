@@ -1,0 +1,3 @@
+from support.fixtures.playbooks import ground, name, shell
+
+__all__ = ["ground", "name", "shell"]

@@ -1,0 +1,66 @@
+"""Both engines decide alike about hosts and about rights on the cluster, and `acl explain` says what they do."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+
+import pytest
+from support.clusters.engine_matrix import OUR_SETTINGS
+from support.clusters.engines import started
+from support.command_runner import CommandResult, run_command
+
+Logctl = Callable[..., CommandResult]
+ME = "User:ANONYMOUS"
+pytestmark = pytest.mark.xdist_group("acl-decisions")
+
+
+@pytest.fixture(scope="module", params=["logctl", pytest.param("apache", marks=pytest.mark.java)])
+def logctl(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Logctl]:
+    """Commands of a client at 127.0.0.1 that is no super user, and has every right on the cluster."""
+    folder = tmp_path_factory.mktemp(request.param)
+    with started(request.param, folder / "data", {**OUR_SETTINGS, "super.users": "User:root"}) as node:
+
+        def run(line: str, code: int = 0, stdin: str = "") -> CommandResult:
+            done = run_command(*line.split(), "-b", node.address, stdin=stdin.encode(), env={"HOME": str(folder)})
+            assert done.code == code, done.err
+            return done
+
+        run(f"acl grant --principal {ME} --operation all --cluster")
+        yield run
+
+
+def explained(logctl: Logctl, question: str) -> dict[str, object]:
+    return logctl(f"acl explain --principal {ME} {question} -o json").json["explanations"][0]
+
+
+@pytest.mark.parametrize(
+    ("topic", "hosts", "allowed"),
+    [
+        ("denied-range", f"--deny-principal {ME} --deny-host 127.0.0.0/8", False),
+        ("denied-elsewhere", f"--deny-principal {ME} --deny-host 127.0.0.2/31", True),
+        ("allowed-range", "--host 127.9.9.9/8", True),
+        ("allowed-zeros", "--host 127.000.000.001/32", True),
+        ("allowed-ipv6", "--host ::/0", False),
+    ],
+)
+def test_a_range_holds_for_its_addresses(logctl: Logctl, topic: str, hosts: str, allowed: bool) -> None:
+    logctl(f"topic create {topic}")
+    logctl(f"acl grant --principal {ME} {hosts} --operation describe --topic {topic} -y")
+    assert (topic in logctl("topic list -o name").out.split()) is allowed
+    assert explained(logctl, f"--operation describe --topic {topic} --host 127.0.0.1")["allowed"] is allowed
+    assert "depends on the client's host" in explained(logctl, f"--operation describe --topic {topic}")["reason"]
+
+
+def test_the_cluster_refuses_a_malformed_range(logctl: Logctl) -> None:
+    document = "acls: [{principal: 'User:a', host: 10.0.0.0/99, resource_type: cluster, operation: all}]"
+    assert "INVALID_REQUEST" in logctl("acl import - -y", 1, document).err
+
+
+@pytest.mark.parametrize("operation", ["create", "delete"])
+def test_a_right_on_the_cluster_outweighs_a_denial_on_the_topic(logctl: Logctl, operation: str) -> None:
+    topic = f"to-{operation}"
+    logctl(f"acl grant --principal {ME} --operation describe --operation describe-configs --topic {topic}")
+    logctl(f"acl grant --deny-principal {ME} --operation {operation} --topic {topic} -y")
+    assert explained(logctl, f"--operation {operation} --topic {topic}")["allowed"] is True
+    logctl(f"topic create {topic}")
+    logctl(f"topic delete {topic} -y")

@@ -1,0 +1,144 @@
+"""logctl compact: triggers on every cluster; on Apache Kafka by settings that are put back."""
+
+from __future__ import annotations
+
+import re
+import signal
+import subprocess
+import sys
+from collections.abc import Callable
+
+import pytest
+from confluent_kafka import Producer
+from support.clients.librdkafka import SILENCE
+from support.clusters.engine_matrix import MatrixCluster, only
+from support.command_runner import CommandResult
+from support.waiting import wait_until
+
+Logctl = Callable[..., CommandResult]
+Fresh = Callable[[str], str]
+OWN = {"min.cleanable.dirty.ratio": "1.0", "segment.bytes": "1048576", "cleanup.policy": "compact"}
+
+
+def fill(cluster: MatrixCluster, name: str, rounds: int = 8) -> None:
+    """Ten keys get new values of 50 kB again and again."""
+    producer = Producer({"bootstrap.servers": cluster.bootstrap, "batch.num.messages": 1, "logger": SILENCE})
+    for number in range(rounds):
+        for key in range(10):
+            producer.produce(name, b"%d" % number * 50_000, b"%d" % key)
+    assert not producer.flush(30)
+
+
+def table(logctl: Logctl, name: str) -> None:
+    configs = [word for key, value in OWN.items() for word in ("--config", f"{key}={value}")]
+    logctl("topic", "create", name, "--partitions", "1", *configs)
+
+
+def own_settings(logctl: Logctl, name: str) -> dict[str, str]:
+    found = logctl("topic", "describe", name, "-o", "json").json["topics"][0]["configs"]
+    return {key: value for key, value in found.items() if key in (*OWN, "segment.ms")}
+
+
+@pytest.mark.smoke
+def test_a_topic_is_compacted_on_demand(logctl: Logctl, fresh: Fresh, cluster: MatrixCluster) -> None:
+    name = fresh("table")
+    table(logctl, name)
+    fill(cluster, name)
+    before = logctl("compact", "status", name, "-o", "json").json["partitions"][0]
+    done = logctl("compact", "trigger", name, "--wait", "-y")
+    assert f"triggered the compaction of topic {name}" in done.err
+    assert "MiB before, " in done.err
+    after = logctl("compact", "status", name, "-o", "json").json["partitions"][0]
+    assert after["size_bytes"] < before["size_bytes"]
+    # At most the segment being written, and one value of each of the ten keys.
+    assert after["size_bytes"] <= int(OWN["segment.bytes"]) + 10 * 51_000
+    assert own_settings(logctl, name) == OWN
+
+
+def test_other_topics_are_refused(logctl: Logctl, fresh: Fresh) -> None:
+    name = fresh("orders")
+    logctl("topic", "create", name)
+    for verb in ("trigger", "status"):
+        refused = logctl("compact", verb, name, code=1)
+        assert f"topic {name} is not compacted" in refused.err
+        assert "cleanup.policy=compact" in refused.err
+    assert "nothing-there" in logctl("compact", "trigger", "nothing-there", code=1).err
+
+
+@only("apache")
+def test_settings_are_put_back_after_a_trigger_was_killed(logctl: Logctl, fresh: Fresh, cluster: MatrixCluster) -> None:
+    name = fresh("table")
+    table(logctl, name)
+    fill(cluster, name, 2)
+    command = [sys.executable, "-m", "logctl", "compact", "trigger", name, "-y", "-b", cluster.bootstrap]
+    process = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    wait_until(lambda: own_settings(logctl, name) != OWN, "other settings")
+    process.send_signal(signal.SIGKILL)
+    process.wait()
+    assert own_settings(logctl, name) == {**OWN, "min.cleanable.dirty.ratio": "0.0", "segment.ms": "10000"}
+    logctl("config", "set", "--topic", name, "segment.ms=20000")
+    restored = logctl("compact", "restore", name, "-y")
+    kept = f"segment.ms of topic {name} changed after `logctl compact trigger` ran; the new value is kept"
+    assert kept in restored.err
+    assert own_settings(logctl, name) == {**OWN, "segment.ms": "20000"}
+    again = logctl("compact", "restore", name, "-y")
+    assert "no topic settings changed by `logctl compact trigger` need to be restored" in again.err
+
+
+@only("ours")
+def test_a_compaction_is_watched_to_its_end(logctl: Logctl, fresh: Fresh, cluster: MatrixCluster) -> None:
+    name = fresh("table")
+    table(logctl, name)
+    fill(cluster, name, 3)
+    logctl("compact", "trigger", name, "-y")
+    watch = ("compact", "watch", name, "--watch", "50ms", "-o", "csv", "--columns", "STATE", "--no-headers")
+    states = logctl(*watch).out.splitlines()
+    assert states[-1] == "clean"
+    assert set(states[:-1]) <= {"triggered", "cleaning"}
+
+
+@only("ours")
+def test_the_last_records_are_counted_across_the_gaps_of_compaction(logctl: Logctl, fresh: Fresh) -> None:
+    name = fresh("table")
+    table(logctl, name)
+    keys = [*range(20), *["often"] * 100, "twice", "twice"]
+    logctl("record", "produce", name, "-K", ":", stdin="".join(f"{key}:{offset}\n" for offset, key in enumerate(keys)))
+    logctl("compact", "trigger", name, "--wait", "-y")
+    left = [str(offset) for offset in (*range(20), 119, 121)]
+    for count in (1, 2, 5, 22, 23, 500):
+        assert logctl("record", "consume", name, "--from", f"-{count}").out.split() == left[-count:]
+        assert logctl("record", "consume", name, "--to", f"-{count}").out.split() == left[:-count]
+
+
+def updates(logctl: Logctl, name: str, count: int, *configs: str) -> None:
+    """A compacted topic whose records, of 100 keys, are all in the active segment."""
+    settings = [word for config in ("cleanup.policy=compact", *configs) for word in ("--config", config)]
+    logctl("topic", "create", name, "--partitions", "1", *settings)
+    logctl("record", "produce", name, "-K", ":", stdin="".join(f"{n % 100}:{n}\n" for n in range(count)))
+
+
+@only("apache")
+def test_a_trigger_fails_when_superseded_records_stay_in_the_active_segment(logctl: Logctl, fresh: Fresh) -> None:
+    name = fresh("table")
+    updates(logctl, name, 20_000)
+    failed = logctl("compact", "trigger", name, "-y", code=1).err
+    assert "900 of the topic's last 1,000 records are superseded" in failed
+    assert "active segment" in failed
+    assert own_settings(logctl, name) == {"cleanup.policy": "compact"}
+
+
+@only("ours")
+def test_a_log_in_the_active_segment_is_held_and_a_trigger_gives_its_sizes(logctl: Logctl, fresh: Fresh) -> None:
+    name = fresh("table")
+    updates(logctl, name, 20_000)
+    assert logctl("compact", "status", name, "--columns", "STATE,DIRTY", "--no-headers").out.split() == ["held", "-"]
+    assert re.search(r"; \d{3}\.\d KiB before, \d\.\d KiB now", logctl("compact", "trigger", name, "--wait", "-y").err)
+    assert "each record is already the newest of its key" in logctl("compact", "trigger", name, "--wait", "-y").err
+    assert "KiB; compaction is not done yet" in logctl("compact", "trigger", name, "-y").err
+
+
+@only("ours")
+def test_a_trigger_fails_when_all_records_are_too_young(logctl: Logctl, fresh: Fresh) -> None:
+    name = fresh("table")
+    updates(logctl, name, 200, "min.compaction.lag.ms=3600000")
+    assert "yet because of min.compaction.lag.ms" in logctl("compact", "trigger", name, "--wait", "-y", code=1).err

@@ -1,0 +1,57 @@
+"""How many replicas a topic has, and what is left of a reassignment that was throttled."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from pathlib import Path
+
+from support.clusters.engine_matrix import BESIDE_OTHER_TESTS, ReferenceClients, only
+from support.command_runner import CommandResult
+from support.waiting import wait_until
+
+Logctl = Callable[..., CommandResult]
+Fresh = Callable[[str], str]
+pytestmark = only("ours3", "apache3")
+
+
+def brokers(reference: ReferenceClients, topic: str) -> list[list[int]]:
+    """Those that hold each partition."""
+    [seen] = reference.admin.describe_topics([topic])
+    return [one["replica_nodes"] for one in sorted(seen["partitions"], key=lambda one: one["partition_index"])]
+
+
+def replicas(reference: ReferenceClients, topic: str) -> list[int]:
+    return [len(one) for one in brokers(reference, topic)]
+
+
+def test_a_topic_gets_more_replicas_and_fewer(logctl: Logctl, fresh: Fresh, reference: ReferenceClients) -> None:
+    name = fresh("copies")
+    logctl("topic", "create", name, "--partitions", "2", "--replication-factor", "1")
+    logctl("topic", "alter", name, "--replication-factor", "3", *BESIDE_OTHER_TESTS, "-y")
+    assert replicas(reference, name) == [3, 3]
+    assert "no replica has to move" in logctl("topic", "alter", name, "--replication-factor", "3", "-y").err
+    logctl("topic", "alter", name, "--replication-factor", "2", *BESIDE_OTHER_TESTS, "-y")
+    assert replicas(reference, name) == [2, 2]
+    refused = logctl("topic", "alter", name, "--replication-factor", "4", "-y", code=5)
+    assert "4 replicas per partition: the number of running brokers is 3" in refused.err
+
+
+def test_a_throttle_that_nobody_removed_is_found_and_the_commands_remove_it(
+    logctl: Logctl, fresh: Fresh, reference: ReferenceClients, tmp_path: Path
+) -> None:
+    name = fresh("slow")
+    logctl("topic", "create", name, "--replica-assignment", "1:2")
+    plan = tmp_path / "plan.json"
+    plan.write_text(json.dumps({"version": 1, "partitions": [{"topic": name, "partition": 0, "replicas": [2, 3]}]}))
+    reassign = "--reassignment-json-file", str(plan), "--execute", "--throttle", "50000000"
+    reference.script("kafka-reassign-partitions", *reassign)
+
+    wait_until(lambda: brokers(reference, name) == [[2, 3]], "the move to end")
+    [reported] = logctl("cluster", "health", "forgotten-throttles", "-o", "json", code=1).json["clusters"]
+    assert [one["severity"] for one in reported["findings"]] == ["warning", "warning"]
+    assert name in reported["findings"][0]["sentence"]
+    for found in reported["findings"]:
+        _, command, _ = found["hint"].split("`")
+        logctl(*command.split()[1:], "-y")
+    logctl("cluster", "health", "forgotten-throttles")

@@ -1,0 +1,251 @@
+"""Writes what is generated from the commands: docs/cli.md, a page for each noun in docs/cli/, docs/schemas/ and the
+tree that completion reads. Run as a program it writes docs/settings.md too.
+
+    PYTHONPATH=tests python tests/support/generators/cli_page.py
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator, Mapping
+from functools import cache
+from itertools import groupby
+from pathlib import Path
+from statistics import mode
+from typing import Any, NamedTuple
+
+import typer
+from support.generators import permissions_table, settings_page
+
+from logctl.admin.listings.schema import schema_of
+from logctl.cli.completion import tree
+from logctl.cli.completion.complete import TREE
+from logctl.cli.main import whole
+from logctl.cli.shell.command import FLAG_NAMES
+
+DOCS = Path(__file__).parents[3] / "docs"
+INDEX = DOCS / "cli.md"
+PAGES = DOCS / "cli"
+SCHEMAS = DOCS / "schemas"
+
+_HEAD = """\
+# Commands
+
+Generated from the help of the commands by `tests/support/generators/cli_page.py`; a test checks that it is current.
+`logctl NOUN VERB --help` prints the same.
+[from-apache.md](from-apache.md) lists the command for each script of Apache Kafka.
+
+Data goes to stdout, messages go to stderr.
+
+| Exit code | Meaning |
+| --- | --- |
+| 0 | done, or nothing to do |
+| 1 | the cluster refused, the result was not confirmed, or stdout could not be written |
+| 2 | wrong options, context or file |
+| 3 | the plan has changes (with `--exit-code`) |
+| 4 | partly done; each failed item is listed |
+| 5 | not confirmed, or refused by a guard |
+| 6 | still in progress, or the outcome is unknown |
+| 7 | no broker could be reached |
+| 8 | not authenticated or not authorised |
+| 9 | the cluster changed since the preview |
+| 130 | interrupted |
+
+Listings have six formats (`-o`):
+
+| Format | Content |
+| --- | --- |
+| `table` | for people: `1.5 KiB`, `27 min 13 s`, `-` for unknown values. In a narrow terminal sentences wrap, names \
+are shortened in the middle, and less important columns are left out and named on stderr; `--columns` selects columns |
+| `wide` | the same with every column |
+| `json`, `yaml` | documents with a published [schema](schemas/). JSON is UTF-8 whatever the locale |
+| `csv` | every column of every item, in UTF-8: bytes, milliseconds and plain numbers, nothing for unknown values. \
+A text that a spreadsheet would take for a formula (it begins with `=`, `+`, `-` or `@`) has an apostrophe in front |
+| `name` | names only, one a line |
+
+Times are ISO 8601 in UTC. `--watch`, where a command has this option, repeats the listing in the same format; JSON then
+has one line a round.
+
+"""
+
+_COMMON_OPTIONS = """\
+## Common options
+
+Every command that connects to a cluster has the first five, every listing those about output, and every change those
+about confirmation and plans. Exceptions are described with the command.
+
+"""
+
+
+class Command(NamedTuple):
+    path: str
+    click: Any
+
+    @property
+    def listing(self) -> Any:
+        return getattr(self.click.callback, "listing", None)
+
+    @property
+    def changes(self) -> bool:
+        return hasattr(self.click.callback, "changes")
+
+    @property
+    def anchor(self) -> str:
+        return self.path.replace(" ", "-")
+
+    @property
+    def noun(self) -> str:
+        """The first word after `logctl`."""
+        return self.path.split()[1]
+
+
+@cache
+def whole_app() -> Any:
+    return typer.main.get_command(whole())
+
+
+def commands() -> list[Command]:
+    """Every command that is not hidden, in the order of the help."""
+    return list(_below(whole_app(), "logctl"))
+
+
+def replaced_commands() -> list[Command]:
+    """The hidden commands that are kept for existing scripts, with options and output of their own."""
+    return [
+        Command(f"logctl {noun} {verb}", command)
+        for noun, group in whole_app().commands.items()
+        for verb, command in getattr(group, "commands", {}).items()
+        if "kept for existing scripts" in (command.help or "")
+    ]
+
+
+def _below(group: Any, path: str) -> Iterator[Command]:
+    for name, one in group.commands.items():
+        if one.hidden:
+            continue
+        if getattr(one, "invoke_without_command", True):
+            yield Command(f"{path} {name}", one)
+        if hasattr(one, "commands"):
+            yield from _below(one, f"{path} {name}")
+
+
+def schemas() -> dict[str, str]:
+    """File name -> the JSON schema of what that command prints with -o json, and that of a playbook's file."""
+    from logctl.admin.playbooks.schema import playbook_schema
+
+    return {"playbook.json": json.dumps(playbook_schema(), indent=2) + "\n"} | {
+        f"{one.anchor.removeprefix('logctl-')}.json": json.dumps(schema_of(one.listing), indent=2) + "\n"
+        for one in [*commands(), *replaced_commands()]
+        if one.listing is not None
+    }
+
+
+def index() -> str:
+    """The whole of docs/cli.md."""
+    rows = "".join(
+        f"| [{name}](cli/{name}.md) | {tree.first_sentence(group.help or '')} |\n"
+        for name, group in whole_app().commands.items()
+        if not group.hidden
+    )
+    common = _COMMON_OPTIONS + "".join(_common_options())
+    return f"{_HEAD}## Nouns\n\n| Command | Content |\n| --- | --- |\n{rows}\n{common}"
+
+
+def pages() -> dict[str, str]:
+    """File name in docs/cli/ -> the page of a noun."""
+    return {f"{noun}.md": _page(noun, list(found)) for noun, found in groupby(commands(), lambda one: one.noun)}
+
+
+def _page(noun: str, found: list[Command]) -> str:
+    common = "Options that many commands share, exit codes and output formats: [Commands](../cli.md).\n"
+    if found[0].path == f"logctl {noun}":
+        return _section(found[0], "#") + f"\n{common}" + "".join(f"\n{_section(one, '##')}" for one in found[1:])
+    group = whole_app().commands[noun]
+    contents = "".join(f"- [{one.path}](#{one.anchor}): {tree.first_sentence(one.click.help or '')}\n" for one in found)
+    sections = "\n".join(_section(one, "##") for one in found)
+    return f"# logctl {noun}\n\n{_prose(group.help or '')}\n{common}\n{contents}\n{sections}"
+
+
+@cache
+def _common_options() -> list[str]:
+    """The lines of the options that many commands share, each with its most frequent help text."""
+    options = [parameter for command in commands() for parameter in command.click.params]
+    return [mode(_option(option) for option in options if option.name == name) for name in FLAG_NAMES]
+
+
+def _section(one: Command, level: str) -> str:
+    own = [parameter for parameter in one.click.params if not getattr(parameter, "hidden", False)]
+    arguments = [parameter for parameter in own if parameter.param_type_name == "argument"]
+    options = [p for p in own if p.param_type_name == "option" and _option(p) not in _common_options()]
+    usage = " ".join([one.path, "[OPTIONS]", *(_metavar(parameter) for parameter in arguments)])
+    parts = [f"{level} {one.path}\n\n", _prose(one.click.help or ""), f"\nUsage: `{usage}`\n"]
+    parameters = [_argument(parameter) for parameter in arguments] + [_option(parameter) for parameter in options]
+    if parameters:
+        parts.append("\n" + "".join(parameters))
+    if one.listing is not None:
+        name = f"{one.anchor.removeprefix('logctl-')}.json"
+        titles = ", ".join(column.title.lower() for column in one.listing.columns)
+        parts.append(f"\nColumns: {titles}. JSON: [schemas/{name}](../schemas/{name}).\n")
+    return "".join(parts)
+
+
+def _prose(help_text: str) -> str:
+    """The command's own help; what stands behind \\b is an example and stays as it is."""
+    blocks = help_text.replace("\f", "").split("\b")
+    text = blocks[0].strip() + "\n"
+    for block in blocks[1:]:
+        head, _, rest = block.strip("\n").partition("\n")
+        example, _, after = rest.partition("\n\n")
+        text += f"\n{head.strip()}\n\n" + "".join(f"    {line.strip()}\n" for line in example.splitlines())
+        text += f"\n{after.strip()}\n" if after.strip() else ""
+    return text
+
+
+def _argument(parameter: Any) -> str:
+    return f"- `{_metavar(parameter)}`: {_help(parameter)}\n"
+
+
+def _metavar(parameter: Any) -> str:
+    return parameter.metavar or parameter.name.upper()
+
+
+def _option(parameter: Any) -> str:
+    names = ", ".join(f"`{name}`" for name in [*parameter.opts, *parameter.secondary_opts])
+    value = ""
+    if not parameter.is_flag:
+        choices = getattr(parameter.type, "choices", None)
+        shown = "|".join(getattr(one, "value", one) for one in choices) if choices else parameter.metavar
+        value = f" *{shown or parameter.type.name}*"
+    return f"- {names}{value}: {_help(parameter)}\n"
+
+
+def _help(parameter: Any) -> str:
+    text = re.sub(r"\s+", " ", parameter.help or "").strip()
+    envvar = getattr(parameter, "envvar", None)
+    default = parameter.default
+    if isinstance(default, str) and default and not getattr(parameter, "is_flag", False):
+        text += f" Default: {getattr(default, 'value', default)}."
+    return text + (f" Environment: `{envvar}`." if envvar else "")
+
+
+def write() -> None:
+    INDEX.write_text(index(), encoding="utf-8")
+    _write_folder(PAGES, pages())
+    _write_folder(SCHEMAS, schemas())
+    TREE.write_text(tree.text_of(tree.command_tree()), encoding="utf-8")
+
+
+def _write_folder(folder: Path, texts: Mapping[str, str]) -> None:
+    """Write the files, and remove every other one from the folder."""
+    folder.mkdir(exist_ok=True)
+    for stale in set(folder.iterdir()) - {folder / name for name in texts}:
+        stale.unlink()
+    for name, text in texts.items():
+        (folder / name).write_text(text, encoding="utf-8")
+
+
+if __name__ == "__main__":
+    write()
+    settings_page.write()
+    permissions_table.write()

@@ -1,0 +1,110 @@
+"""Pages of a topic: every record once, whatever lies between them."""
+
+from __future__ import annotations
+
+import pytest
+from support.fakes.scripted import ScriptedCluster
+from support.fakes.scripted_logs import ScriptedLogs
+
+from logctl.admin.records.browse import CUT_BYTES, TopicScan, at_position, follow, newer, older, read_record
+from logctl.admin.records.search import parse_search
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.positions import BEGINNING, END, parse_position
+from logctl.client.routing import Cluster
+from logctl.common.errors import Cancelled, OperationFailed
+
+COUNT = 400
+"""Records of both partitions together."""
+
+
+@pytest.fixture
+def logs():
+    """Partition 0 is compacted: of 10 offsets 5 are left. In partition 1 a marker follows each 10 records."""
+    with ScriptedCluster(1, 2, topics={"t": [1, 2]}) as cluster:
+        made = ScriptedLogs(cluster)
+        compacted, transactional = made.partitions
+        for first in range(0, 200, 5):
+            compacted.add(*(b"a%d" % number for number in range(first, first + 5)), timestamp=2 * first)
+            compacted.end += 5
+        for first in range(0, 200, 10):
+            found = [b"b%d" % number for number in range(first, first + 10)]
+            transactional.add(*found, producer_id=1, transactional=True, timestamp=first)
+            transactional.end_transaction(1, commit=True)
+        yield made
+
+
+@pytest.fixture
+def scan(logs):
+    with Client(parse_addresses(logs.cluster.bootstrap)) as client:
+        yield TopicScan(Cluster(client), "t", Deadline(10))
+
+
+def last(pages):
+    *_, page = pages
+    return page
+
+
+def values(page):
+    return [one.record.value for one in page.records]
+
+
+def test_pages_towards_the_beginning_have_each_record_once(scan):
+    page = last(at_position(scan, END, 50))
+    found = values(page)
+    assert {b"a199", b"b199"} <= set(found)
+    while not page.is_first:
+        page = last(older(scan, page, 50))
+        found += values(page)
+    assert len(found) == len(set(found)) == COUNT
+
+
+def test_pages_towards_the_end_have_each_record_once(scan):
+    page = last(at_position(scan, BEGINNING, 50))
+    found = values(page)
+    while not page.is_last:
+        page = last(newer(scan, page, 50))
+        found += values(page)
+    assert len(found) == len(set(found)) == COUNT
+
+
+def test_gaps_and_markers_do_not_change_the_total_of_a_search(scan):
+    page = last(at_position(scan._replace(keep=parse_search("value=b1*")), END))
+    assert len(page.records) == 111
+    assert page.progress[:4] == (620, 620, COUNT, 111)
+
+
+def test_a_partition_keeps_its_order_among_others(scan):
+    page = last(at_position(scan, BEGINNING, COUNT))
+    for partition in (0, 1):
+        offsets = [one.record.offset for one in page.records if one.partition == partition]
+        assert offsets == sorted(offsets)
+
+
+def test_one_partition_from_an_offset(scan):
+    page = last(at_position(scan._replace(partition=1), parse_position("207")))
+    assert values(page) == [b"b189", *(b"b%d" % number for number in range(190, 200))]
+
+
+def test_a_record_that_is_cut_is_read_again(scan, logs):
+    logs.partitions[0].add(b"x" * (2 << 20))
+    page = last(at_position(scan._replace(partition=0), END, 1))
+    [*_, large] = page.records
+    assert large.is_cut
+    assert (len(large.record.value), large.size_bytes) == (CUT_BYTES, 2 << 20)
+    assert len(read_record(scan, 0, large.record.offset).record.value) == 2 << 20
+
+
+def test_a_record_that_is_gone_is_named(scan):
+    with pytest.raises(OperationFailed, match="partition 0 of topic t no longer has the record at offset 7"):
+        read_record(scan, 0, 7)
+
+
+def test_following_adds_new_records_and_ends_when_it_is_cancelled(scan, logs):
+    pages = follow(scan, last(at_position(scan, END, 10)))
+    next(pages)
+    logs.partitions[0].add(b"new")
+    assert values(next(pages))[-1] == b"new"
+    scan.deadline.cancel()
+    with pytest.raises(Cancelled):
+        list(pages)

@@ -1,0 +1,209 @@
+"""Every listing in every format: made-up items, one value for each field, so that what a format leaves out is found."""
+
+from __future__ import annotations
+
+import csv
+import io
+import itertools
+import json
+import sys
+import types
+from collections.abc import Iterator
+from typing import Annotated, Any, Literal, Union, get_args, get_origin, get_type_hints, is_typeddict
+
+import jsonschema
+import pytest
+import yaml
+from support.generators.cli_page import whole_app
+
+from logctl.admin.listings.listing import Listing
+from logctl.admin.listings.schema import schema_of
+from logctl.admin.listings.units import time_text
+from logctl.cli.shell import output, streams
+from logctl.cli.shell.output import Format, Layout, laid_out, lay_out
+from logctl.cli.shell.streams import OutputLost
+
+DERIVED = {
+    ".name": "put together from other fields, or the name that CSV begins with",
+    ".id": "of a node, which has it in its name",
+    ".topic": "part of the partition's name",
+    ".partition": "part of the partition's name",
+    ".moves.topic": "part of the partition's name",
+    ".moves.partition": "part of the partition's name",
+    ".controller": "a row of the node shows it",
+    ".metadata_version": "the level of that feature",
+    ".value": "made-up settings are secret",
+    ".left.value": "made-up settings are secret",
+    ".right.value": "made-up settings are secret",
+    ".pid": "of a process that has ended",
+    ".acls.name": "the other fields of the ACL in words",
+    ".entity": "the parts of the quota's name",
+    ".limits": "of no known kind, as made up",
+    ".brokers": "for topic size --by-broker",
+    ".causes": "documents of their own; the rows are the findings",
+    ".partitions.lag_rate": "WRITES less READS",
+    ".instances": "of stream describe, whose rows are the topics",
+    ".first_difference": "of mirror verify, whose PROBLEM describes it",
+    ".changes": "before and after are documents of their own",
+}
+"""Fields that CSV does not repeat, and why."""
+OF_PARTITIONS = {
+    ".time_lag_ms", ".commit_rate", ".produce_rate", ".catch_up_ms", ".reason", ".partition_count", ".unknown_count",
+    ".total_uncommitted_lag", ".lag_rate",
+}  # fmt: skip
+"""Of a group with listed partitions: each row has its own, and --summary shows the group's."""
+OF_TIERED_PARTITIONS = {
+    ".leader", ".start_offset", ".local_start_offset", ".tiered_end_offset", ".end_offset", ".errors.partition",
+    ".errors.since_ms",
+}  # fmt: skip
+"""Of a tiered topic: --partitions has rows with these, and the warning of an error has its time."""
+OF_TIERED_TOPICS = {".remote_bytes", ".remote_only_records", ".total_bytes"}
+"""Their columns are added where a listed topic is tiered."""
+ELSEWHERE = {"group lag": OF_PARTITIONS, "tier status": OF_TIERED_PARTITIONS, "topic size": OF_TIERED_TOPICS}
+
+
+def listings() -> Iterator[tuple[str, Listing]]:
+    def walk(command: Any, path: tuple[str, ...]) -> Iterator[tuple[str, Listing]]:
+        if (listing := getattr(command.callback, "listing", None)) is not None:
+            yield " ".join(path), listing
+        for name, one in getattr(command, "commands", {}).items():
+            yield from walk(one, (*path, name))
+
+    return walk(whole_app(), ())
+
+
+LISTINGS = dict(listings())
+every_listing = pytest.mark.parametrize("words", LISTINGS)
+
+
+class Maker:
+    """Makes items from their types; `leaves` is what was put where."""
+
+    def __init__(self, text: str = "text") -> None:
+        self.leaves: dict[str, Any] = {}
+        self._numbers = itertools.count(1)
+        self._text = text
+
+    def make(self, hint: Any, path: str = "") -> Any:
+        origin, arguments = get_origin(hint), get_args(hint)
+        if origin is Annotated:
+            return self.make(arguments[0], path)
+        if is_typeddict(hint):
+            hints = get_type_hints(hint, include_extras=True)
+            return {name: self.make(of, f"{path}.{name}") for name, of in hints.items()}
+        if origin is list:
+            return [self.make(arguments[0], path)]
+        if origin is dict:
+            return {self.make(str, path): self.make(arguments[1], path)}
+        if origin in (Union, types.UnionType):
+            return self.make(next(one for one in arguments if one is not type(None)), path)
+        return self.leaves.setdefault(path, self._leaf(hint)) if hint is not bool else True
+
+    def _leaf(self, hint: Any) -> Any:
+        number = next(self._numbers)
+        if get_origin(hint) is Literal:
+            return get_args(hint)[0]
+        return {int: 1_700_000_000_000 + number, float: 1_700_000 + number + 0.5}.get(hint, f"{self._text}{number}z")
+
+
+@every_listing
+def test_no_field_is_missing_in_csv(words: str) -> None:
+    listing, maker = LISTINGS[words], Maker()
+    text = laid_out(listing.view([maker.make(listing.item)]), Layout(Format.CSV))
+    titles, *rows = csv.reader(io.StringIO(text))
+    assert len(set(titles)) == len(titles)
+    assert rows
+    assert {len(row) for row in rows} == {len(titles)}
+    missing = {
+        path
+        for path, value in maker.leaves.items()
+        if str(value) not in text and not (isinstance(value, int) and str(time_text(value)) in text)
+    }
+    known = DERIVED.keys() | ELSEWHERE.get(words, set())
+    assert not {path for path in missing if path not in known and f".{path.split('.')[1]}" not in known}
+
+
+@every_listing
+def test_every_format_shows_every_item(words: str) -> None:
+    """Those without rows too: an empty group, a healthy cluster."""
+    listing = LISTINGS[words]
+    items = [Maker("one").make(listing.item), Maker("two").make(listing.item)]
+    if listing.nested is not None:
+        items[1][listing.nested.field] = []
+    names = [item["name"] for item in items]
+    for form in Format:
+        shown = laid_out(listing.view(items), Layout(form))
+        known = [str(value) for value in (names if form is Format.NAME else _texts(items[1]))]
+        assert any(value in shown for value in known), form
+    document = json.loads(laid_out(listing.view(items), Layout(Format.JSON)))
+    assert document[listing.noun] == items
+    assert yaml.safe_load(laid_out(listing.view(items), Layout(Format.YAML))) == document
+    if listing.also is None:
+        jsonschema.Draft202012Validator(schema_of(listing)).validate(document)
+
+
+def _texts(item: Any) -> Iterator[str]:
+    if isinstance(item, dict):
+        for value in item.values():
+            yield from _texts(value)
+    elif isinstance(item, str):
+        yield item
+
+
+@every_listing
+def test_a_terminal_of_80_columns_is_enough(words: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    listing = LISTINGS[words]
+    monkeypatch.setattr(output, "terminal_width", lambda: 80)
+    made = Maker("a-name-of-usual-length-").make(listing.item)
+    if listing.nested is not None:
+        listing = listing._replace(noun="rows", nested=None)
+        made = made[LISTINGS[words].nested.field][0]  # type: ignore[union-attr]  # it was nested
+    lines = laid_out(listing.view([_small(made)]), Layout(), {}).splitlines()
+    assert max(map(len, lines)) <= 80
+
+
+def _small(item: Any) -> Any:
+    """Numbers as they usually are."""
+    if isinstance(item, dict):
+        return {name: _small(value) for name, value in item.items()}
+    if isinstance(item, list):
+        return [_small(value) for value in item]
+    return item % 100_000 if isinstance(item, int | float) and not isinstance(item, bool) else item
+
+
+@pytest.mark.slow
+@every_listing
+@pytest.mark.parametrize("form", Format)
+def test_a_full_disk_is_reported(words: str, form: Format, monkeypatch: pytest.MonkeyPatch) -> None:
+    listing = LISTINGS[words]
+
+    def print_all() -> None:
+        lay_out(listing.view([Maker().make(listing.item)]), Layout(form))
+        output.flush()
+
+    with open("/dev/full", "wb", buffering=0) as full, monkeypatch.context() as patched:
+        patched.setattr(sys, "stdout", streams._writer(full.fileno(), sys.__stdout__, raises=True))
+        with pytest.raises(OutputLost, match="No space left on device"):
+            print_all()
+        output.flush()  # as the interpreter does at its end, when nothing may complain any more
+
+
+@pytest.mark.slow
+@every_listing
+@pytest.mark.parametrize("form", Format)
+def test_names_in_any_letters_pass_a_locale_without_them(
+    words: str, form: Format, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    listing = LISTINGS[words]
+    item = Maker("jörg-日本-").make(listing.item)
+    written = io.BytesIO()
+    with monkeypatch.context() as patched:
+        patched.setattr(sys, "stdout", io.TextIOWrapper(written, "ascii", "backslashreplace", write_through=True))
+        lay_out(listing.view([item]), Layout(form))
+        output.flush()
+        data = written.getvalue()
+    text = data.decode("utf-8" if form in (Format.JSON, Format.CSV) else "ascii")
+    if form is Format.JSON:
+        assert json.loads(text)[listing.noun] == [item]
+    else:
+        assert "日本" in text or "\\u65e5\\u672c" in text.lower()

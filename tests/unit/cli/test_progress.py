@@ -1,0 +1,113 @@
+"""Progress while a plan is carried out, and the report when some of it failed."""
+
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Iterator
+
+import pytest
+from support.fakes import fake_resources
+from support.fakes.scripted import ScriptedCluster
+
+from logctl.admin.changes.executor import GateClosed, ItemDone, PlanBegun, Progressed, StepStarted, Waiting
+from logctl.admin.contexts.session import Session
+from logctl.admin.runner import ChangeRun
+from logctl.cli.shell import progress as account
+from logctl.cli.shell.change import carry_out
+from logctl.cli.shell.change_flags import ChangeFlags
+from logctl.cli.shell.output import Format
+from logctl.cli.shell.progress import Account
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.common.errors import OperationFailed, PartialFailure
+
+
+@pytest.fixture
+def session(monkeypatch: pytest.MonkeyPatch) -> Iterator[Session]:
+    fake_resources.wall(monkeypatch, "a", "b")
+    with ScriptedCluster(1) as scripted, Client(parse_addresses(scripted.bootstrap)) as client:
+        yield Session(Cluster(client), Deadline(20), 20)
+
+
+def test_long_steps_report_their_progress(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
+    monkeypatch.setattr(account, "_EVERY_S", 0.001)
+    monkeypatch.setattr(account, "_LINES_EVERY", 1)
+    plan = fake_resources.painting("a", "b")
+    said = ""
+
+    def until(words: str) -> None:
+        nonlocal said
+        deadline = time.monotonic() + 20
+        while words not in said:
+            assert time.monotonic() < deadline, said
+            said += capsys.readouterr().err
+
+    with Account(plan) as events:
+        events.add(StepStarted(plan.steps[0], 1, 2))
+        until("step 1 of 2: paint a red (0 s)\n")
+        events.add(GateClosed(plan.steps[1], ("2 partitions are under-replicated",)))
+        until("waiting to paint b red: 2 partitions are under-replicated\n")
+        events.add(Waiting(1, 2))
+        until("waiting until the cluster shows the changes: 1 of 2 verified (0 s)\n")
+
+
+def test_a_running_reassignment_is_reported_with_its_progress_and_after_an_interrupt(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setattr(account, "_EVERY_S", 0.001)
+    monkeypatch.setattr(account, "_LINES_EVERY", 1)
+    plan = fake_resources.painting("a", "b")
+    half = Progressed("partition", 6, 12, 3 * 2**20, 8 * 2**20, 90.0)
+    events = Account(plan)
+    events.add(PlanBegun("p1", 2))
+    events.add(StepStarted(plan.steps[0], 1, 2))
+    events.add(half)
+    events.interrupted()
+    how_far = "6 of 12 partitions done, 3.0 MiB of 8.0 MiB, about 1 min 30 s left"
+    said = capsys.readouterr().err
+    assert f"step 'paint a red' keeps running in the cluster after the interruption: {how_far}\n" in said
+    assert "hint: continue the unfinished change with `logctl audit resume p1`" in said
+    with events:
+        deadline = time.monotonic() + 20
+        while f"step 1 of 2: {how_far}; paint a red (0 s)\n" not in said:
+            assert time.monotonic() < deadline, said
+            said += capsys.readouterr().err
+    events.add(ItemDone(plan.changes[0].resource))
+    events.interrupted()
+    assert "keeps running in the cluster" not in capsys.readouterr().err
+
+
+def test_a_partial_failure_is_reported_as_text_and_as_data(
+    session: Session, capsys: pytest.CaptureFixture[str]
+) -> None:
+    refused = OperationFailed("cannot paint toy b: not now", "try again")
+    refused.kafka_name = "TOO_WET"
+    fake_resources.faults["b"] = refused
+    with pytest.raises(PartialFailure) as partial:
+        carry_out(ChangeRun(session, fake_resources.painting("a", "b")), ChangeFlags(form=Format.JSON))
+    assert partial.value.failures == ["TOO_WET: cannot paint toy b: not now"]
+    said = capsys.readouterr()
+    report = json.loads(said.out)
+    assert (report["complete"], report["changed"]) == (False, True)
+    assert [change["name"] for change in report["changes"]] == ["a"]
+    assert report["errors"] == [
+        {"name": "toy b", "error": "TOO_WET", "message": "cannot paint toy b: not now", "hint": "try again"}
+    ]
+    assert partial.value.hint == (
+        f"continue the unfinished change with `logctl audit resume {report['id']}`, or undo the completed steps with "
+        f"`logctl audit undo {report['id']}`"
+    )
+
+
+def test_csv_has_a_row_for_each_change(session: Session, capsys: pytest.CaptureFixture[str]) -> None:
+    assert carry_out(ChangeRun(session, fake_resources.painting("a", "b")), ChangeFlags(form=Format.CSV)) == 0
+    titles, first, second = capsys.readouterr().out.splitlines()
+    assert titles == "kind,name,now"
+    assert (first.split(",")[:2], second.split(",")[:2]) == (["toy", "a"], ["toy", "b"])
+
+
+def test_names_are_printed_in_that_format(session: Session, capsys: pytest.CaptureFixture[str]) -> None:
+    assert carry_out(ChangeRun(session, fake_resources.painting("a", "b")), ChangeFlags(form=Format.NAME)) == 0
+    assert capsys.readouterr().out == "a\nb\n"

@@ -1,0 +1,50 @@
+"""Every reader refuses a file above its limit in a short message."""
+
+from __future__ import annotations
+
+import io
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+
+from logctl.admin.contexts.session import ClusterTarget, open_session
+from logctl.cli.record import input as record_input
+from logctl.common.errors import UsageError
+from logctl.common.files.sizes import SETTINGS_MAX_BYTES, read_file, read_stream
+
+
+def test_a_file_at_the_limit_is_read_and_an_endless_device_is_not(tmp_path: Path) -> None:
+    (tmp_path / "full").write_bytes(bytes(SETTINGS_MAX_BYTES))
+    assert len(read_file(tmp_path / "full", SETTINGS_MAX_BYTES)) == SETTINGS_MAX_BYTES
+    with pytest.raises(UsageError, match="larger than 1 MiB"):
+        read_file("/dev/zero", SETTINGS_MAX_BYTES)
+
+
+def test_a_limit_below_a_mebibyte_is_named_in_kibibytes() -> None:
+    with pytest.raises(UsageError, match="larger than 256 KiB"):
+        read_file("/dev/zero", 256 << 10)
+
+
+@pytest.mark.parametrize(("content", "number"), [(b"a\n123456789\nb\n", 2), (b"12345678\n\n123456789", 3)])
+def test_a_record_line_above_the_limit_is_named(tmp_path: Path, monkeypatch, content: bytes, number: int) -> None:
+    monkeypatch.setattr(record_input, "LINE_LIMIT_BYTES", 8)
+    monkeypatch.setattr(record_input, "_CHUNK_BYTES", 4)
+    (file := tmp_path / "records").write_bytes(content)
+    with record_input.opened(str(file)) as descriptor, pytest.raises(UsageError, match=f"line {number} of records "):
+        list(record_input.lines(descriptor, record_input.Interrupts(), name="records"))
+
+
+def test_a_slow_pipe_does_not_use_up_the_timeout(monkeypatch) -> None:
+    class SlowPipe(io.BytesIO):
+        def read(self, size):
+            clock.monotonic = lambda: 1100.0
+            return b"text"
+
+    monkeypatch.setattr("logctl.common.files.input_clock.time", clock := SimpleNamespace(monotonic=lambda: 1000.0))
+    monkeypatch.setattr("logctl.common.files.input_clock._waited_s", 0.0)
+    with open_session(ClusterTarget("127.0.0.1:1"), 30) as session:
+        deadlines = session.deadline, session.renewed().deadline
+        read_stream(SlowPipe(), "stdin", SETTINGS_MAX_BYTES)
+        clock.monotonic = lambda: 1110.0
+        assert [deadline.left_s for deadline in deadlines] == [20, 20]

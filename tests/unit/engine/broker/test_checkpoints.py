@@ -1,0 +1,83 @@
+"""A line of a checkpoint file holds for one log only, and no crash makes it apply to another log of that name."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+from support.fakes.assembled import Assembled
+from support.fakes.topics import create, delete
+from support.generators.logs import batch, numbered
+from unit.engine.broker.test_log_dirs import arrive, move, produce, replica
+
+from logctl.engine.log.checkpoints import read_offsets
+from logctl.engine.log.directory import METADATA_FILE, encode_id
+from logctl.engine.log.disk import RealDisk
+from logctl.wire.messages.delete_records import DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic
+
+
+@pytest.fixture
+def node(tmp_path: Path) -> Assembled:
+    """`orders` lies in the directory `a`, ends at offset 30, is compacted, and begins within a batch at offset 15."""
+    node = Assembled(tmp_path, {"log.dirs": f"{tmp_path}/a,{tmp_path}/b"})
+    node.pass_time(1)
+    create(node, "orders", cleanup_policy="compact,delete")
+    produce(node, numbered(7, 0, 10), batch(10, key=b"a"), batch(10, key=b"b"))
+    node.broker.cleaner.trigger(replica(node), node.now_ms)
+    node.pass_time(1)
+    node.ask(DeleteRecordsRequest([DeleteRecordsTopic("orders", [DeleteRecordsPartition(0, 15)])]), 2)
+    node.restart()
+    assert noted(tmp_path) == {"log-start": 15, "cleaner": 30, "recovery-point": 30, "replication": 30}
+    return node
+
+
+def noted(folder: Path) -> dict[str, int]:
+    """The offsets of `orders` in the checkpoint files of the directory `a`."""
+    return {
+        path.name.removesuffix("-offset-checkpoint"): offset
+        for path in folder.glob("a/*-offset-checkpoint")
+        if (offset := read_offsets(RealDisk(), str(path), []).get(("orders", 0)))
+    }
+
+
+def offsets_after_a_crash(node: Assembled) -> tuple[int, int]:
+    node.crash()
+    return replica(node).log.start_offset, replica(node).log.end_offset
+
+
+def test_a_topic_that_is_created_again_inherits_nothing(node: Assembled, tmp_path: Path) -> None:
+    delete(node, "orders")
+    assert noted(tmp_path) == {}
+    create(node, "orders")
+    produce(node, batch(5))
+    assert offsets_after_a_crash(node) == (0, 5)
+
+
+def test_a_topic_created_again_while_the_node_was_down_inherits_nothing(node: Assembled, tmp_path: Path) -> None:
+    (tmp_path / "a/orders-0" / METADATA_FILE).write_text(f"version: 0\ntopic_id: {encode_id(b'x' * 16)}\n")
+    node.restart()
+    assert noted(tmp_path) == {}
+    produce(node, batch(5))
+    assert offsets_after_a_crash(node) == (0, 5)
+
+
+@pytest.mark.parametrize("crashes_first", [False, True])
+def test_a_truncation_lowers_every_checkpoint(node: Assembled, tmp_path: Path, crashes_first: bool) -> None:
+    replica(node).cut(20)
+    node.crash() if crashes_first else node.broker.replicas.notes.save_recovery_points([replica(node)])
+    assert noted(tmp_path) == {"log-start": 15, "cleaner": 20, "recovery-point": 20, "replication": 20}
+
+
+def test_a_log_that_begins_within_a_batch_moves_with_its_producers(node: Assembled, tmp_path: Path) -> None:
+    move(node, f"{tmp_path}/b", 0)
+    arrive(node)
+    assert offsets_after_a_crash(node) == (15, 30)
+    assert replica(node).log.path == f"{tmp_path}/b/orders-0"
+    produce(node, numbered(7, 0, 10))
+    assert replica(node).log.end_offset == 30, "the batch is a duplicate"
+
+
+def test_offsets_go_on_after_retention_has_emptied_a_log_that_the_cleaner_rolled(node: Assembled) -> None:
+    replica(node).log.roll(node.now_ms)
+    replica(node).log.apply_retention(2 * node.now_ms)
+    assert offsets_after_a_crash(node) == (30, 30)

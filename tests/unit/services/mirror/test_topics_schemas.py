@@ -1,0 +1,103 @@
+"""Copying schemas between two real registries."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from contextlib import ExitStack, closing
+
+import pytest
+from support.clusters.registry import RegistryClient, avro_record, running_registry
+
+from logctl.client.connections import Client
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.common.errors import UsageError
+from logctl.security.http_json import JsonService
+from logctl.services.mirror.admin.schemas import SchemaCopier
+from logctl.services.mirror.model.definition import MirrorDefinition
+
+DEFINITION = MirrorDefinition("a", "a", "id", "a", "b", copies_schemas=True)
+REFERRER = json.dumps({"type": "record", "name": "Cart", "fields": [{"name": "order", "type": "Order"}]})
+
+
+class Registries:
+    def __init__(self, stack: ExitStack) -> None:
+        self._stack = stack
+        self.source = stack.enter_context(running_registry("NONE"))
+        self.target = stack.enter_context(running_registry())
+        self.copier = SchemaCopier(self.cluster(self.source), self.cluster(self.target))
+
+    def cluster(self, registry: RegistryClient) -> Cluster:
+        cluster = Cluster(self._stack.enter_context(Client([], "test")))
+        service = JsonService("the registry", (registry.url,), {}, None, "", "")
+        cluster.services["registry"] = self._stack.enter_context(closing(service))
+        return cluster
+
+    def copy(self, *topics: str, has_prefix: bool = False) -> list[str]:
+        problems = self.copier(DEFINITION._replace(has_prefix=has_prefix), topics, Deadline(120))
+        return [found.problem for found in problems]
+
+
+@pytest.fixture
+def both() -> Iterator[Registries]:
+    with ExitStack() as stack:
+        yield Registries(stack)
+
+
+def versions(registry: RegistryClient, query: str = "") -> list[tuple[str, int, int]]:
+    return sorted((entry["subject"], entry["version"], entry["id"]) for entry in registry.get(f"/schemas{query}"))
+
+
+def test_subjects_keep_ids_and_references_and_get_the_prefix_of_their_topic(both: Registries) -> None:
+    both.source.register("other-value", avro_record("x", name="Other"))
+    both.source.register("orders-value", avro_record("a"))
+    both.source.register("carts-value", REFERRER, references=[("Order", "orders-value", 1)])
+    both.source.register("shop.Event", avro_record("e", name="Event"))
+    assert both.copy("carts", has_prefix=True) == []
+    assert versions(both.target) == [("a.carts-value", 1, 3), ("a.orders-value", 1, 2), ("shop.Event", 1, 4)]
+    assert both.target.get("/schemas/ids/3")["references"][0]["subject"] == "a.orders-value"
+    assert both.target.get("/config/a.carts-value")["compatibilityLevel"] == "NONE"
+    assert both.target.register("a.carts-value", avro_record("n", name="New")) == 5
+
+
+def test_new_versions_and_soft_deletions_follow(both: Registries) -> None:
+    for field in "abc":
+        both.source.register("orders-value", avro_record(field))
+    both.source.call("DELETE", "/subjects/orders-value/versions/1")
+    assert both.copy("orders") == []
+    both.source.call("DELETE", "/subjects/orders-value/versions/3")
+    both.source.register("orders-value", avro_record("d"))
+    assert both.copy("orders") == []
+    assert versions(both.target) == [("orders-value", 2, 2), ("orders-value", 4, 4)]
+    assert versions(both.target, "?deleted=true") == versions(both.source, "?deleted=true")
+
+
+def test_a_taken_id_stops_its_subject_and_the_referrers_until_it_is_free(both: Registries) -> None:
+    both.target.register("own", avro_record("x", name="Own"))
+    both.source.register("orders-value", avro_record("a"))
+    both.source.register("carts-value", REFERRER, references=[("Order", "orders-value", 1)])
+    both.source.register("fine-value", avro_record("f", name="Fine"))
+    taken, referrer = both.copy("orders", "carts", "fine")
+    assert "needs schema id 1, which another schema already has on the target" in taken
+    assert referrer == (
+        "schema subject carts-value is not copied: it refers to subject orders-value, which is not copied"
+    )
+    assert versions(both.target) == [("fine-value", 1, 3), ("own", 1, 1)]
+    both.target.call("DELETE", "/subjects/own")
+    both.target.call("DELETE", "/subjects/own?permanent=true")
+    assert both.copy("orders", "carts", "fine") == []
+    assert versions(both.target) == versions(both.source)
+
+
+def test_a_subject_that_a_killed_instance_left_in_import_mode_becomes_writable(both: Registries) -> None:
+    both.source.register("orders-value", avro_record("a"))
+    both.target.register("orders-value", avro_record("a"))
+    both.target.call("PUT", "/mode/orders-value?force=true", {"mode": "IMPORT"})
+    assert both.copy("orders") == []
+    assert both.target.register("orders-value", avro_record("b")) == 2
+
+
+def test_one_registry_on_both_sides_is_refused(both: Registries) -> None:
+    with pytest.raises(UsageError, match="the same schema registry"):
+        SchemaCopier(both.cluster(both.source), both.cluster(both.source))(DEFINITION, [], Deadline(120))

@@ -1,0 +1,3 @@
+from support.fixtures.subjects import registry
+
+__all__ = ["registry"]

@@ -1,0 +1,103 @@
+"""Each kind of continuous query gives SQLite's batch result, however the records are divided into steps."""
+
+import random
+from itertools import pairwise
+
+import pytest
+from support.fakes.sql_steps import SteppedQuery, plan_of_text
+from support.generators.sql_oracle import CASES, PARTITIONS, random_events
+
+from logctl.services.sql.model.continuous import keyed_state
+
+
+def start(name, tmp_path, **options):
+    return SteppedQuery(plan_of_text(CASES[name].create("result")), tmp_path, partitions=PARTITIONS, **options)
+
+
+def events_of(name, seed, count):
+    return [event for event in random_events(seed, count) if event.topic in CASES[name].topics]
+
+
+def divide(events, steps, seed):
+    """Partitions are read at different speeds, as from a cluster, and the table is read first."""
+    rng = random.Random(seed)
+    delays = {(event.topic, event.partition): rng.randrange(len(events) // 4) for event in events}
+    numbered = sorted(enumerate(events), key=lambda item: (item[1].topic != "customers", item[0] + delays[item[1][:2]]))
+    cuts = [0, *sorted(rng.sample(range(1, len(events)), min(steps, len(events)) - 1)), len(events)]
+    return [[event for _, event in numbered[first:end]] for first, end in pairwise(cuts)]
+
+
+def run(query, steps):
+    """The output, and the number of late records. The last step has no records, and all partitions are idle."""
+    records, late = [], 0
+    for events in [*steps, []]:
+        result = query.step(events, idle=() if events else query.partitions)
+        assert (result.records_read, result.unreadable, result.failed_rows) == (len(events), 0, 0)
+        records += query.records()
+        late += result.late
+    return records, late
+
+
+@pytest.mark.parametrize("name", ["aggregate", "hopping", "left_table_join", "full_stream_join"])
+def test_result_equals_the_batch_result(name, tmp_path):
+    events = events_of(name, seed=1, count=400)
+    records, _ = run(start(name, tmp_path), divide(events, 3, seed=1))
+    assert CASES[name].result(records) == CASES[name].expected(events) != {}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", CASES)
+def test_step_size_changes_neither_result_nor_late_count(name, tmp_path):
+    events = events_of(name, seed=2, count=300)
+    late_counts = set()
+    for steps in (1, 9):
+        records, late = run(start(name, tmp_path), divide(events, steps, seed=steps))
+        assert CASES[name].result(records) == CASES[name].expected(events) != {}
+        late_counts.add(late)
+    assert len(late_counts) == 1
+
+
+STATEFUL = ["table_filter", "by_offset", "retraction", "emit_final", "table_join_window", "stream_join_window"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", STATEFUL)
+def test_state_is_found_by_index_despite_collisions_rollbacks_and_restarts(name, tmp_path, monkeypatch):
+    monkeypatch.setattr(keyed_state, "SMALL_STATE_ROWS", 0)
+    monkeypatch.setattr(keyed_state, "ROWS_PER_LOOKUP", 0.001)
+    monkeypatch.setattr(keyed_state, "key_hash", lambda columns: f"(hash({', '.join(columns)}) % 3)")
+    events = events_of(name, seed=3, count=300)
+    query = start(name, tmp_path, file=tmp_path / "state.duckdb")
+    records = []
+    for number, step in enumerate(divide(events, 4, seed=3)):
+        if number % 2:
+            offsets = query.offsets.copy()
+            query.database.begin()
+            query.pipeline.step(query.chunks(step), query.partitions, query.partitions)
+            query.database.rollback()
+            query.offsets = offsets
+        elif number:
+            query.reopen()
+        query.step(step)
+        records += query.records()
+    records += run(query, [])[0]
+    assert CASES[name].result(records) == CASES[name].expected(events)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", STATEFUL)
+def test_rebuilt_state_continues_the_result(name, tmp_path):
+    events = events_of(name, seed=4, count=300)
+    steps = divide(events, 4, seed=4)
+    lost, records = start(name, tmp_path), []
+    for step in steps[:3]:
+        watermark_ms = lost.step(step).watermark_ms
+        records += lost.records()
+
+    rebuilt = start(name, tmp_path)
+    rebuilt.step([event for step in steps[:3] for event in step], watermark_limit_ms=-1)
+    rebuilt.pipeline.restore_watermark(watermark_ms)
+
+    assert rebuilt.records() == []
+    assert rebuilt.pipeline.state_rows() == lost.pipeline.state_rows()
+    assert CASES[name].result(records + run(rebuilt, steps[3:])[0]) == CASES[name].expected(events)

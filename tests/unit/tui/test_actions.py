@@ -1,0 +1,47 @@
+"""The registry of actions: every one can be reached, is explained, and is refused where nothing may be changed."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+import pytest
+
+from logctl.admin.changes.registry import changes, find
+from logctl.tui.control.actions import registered
+from logctl.tui.control.commands import completions, parsed
+from logctl.tui.control.global_actions import ACTIONS
+from logctl.tui.view import view_class
+from logctl.tui.views import VIEWS
+
+OWN = [(name, action) for name in VIEWS for action in view_class(name).actions]
+EVERY = [("", action) for action in ACTIONS] + OWN
+WITHOUT_FORM = {("audit", "undo"), ("audit", "resume"), ("record", "produce")}
+"""Commands of the shell that change something and are no registered changes."""
+TAKEN_BY_TERMINALS = {"ctrl+a", "ctrl+b", "ctrl+h", "ctrl+i", "ctrl+m", "ctrl+s", "ctrl+z"}
+
+
+@pytest.mark.parametrize(("view", "action"), EVERY, ids=lambda one: getattr(one, "name", one) or "everywhere")
+def test_an_action_has_a_key_that_arrives_or_a_command(view, action):
+    keys = set(filter(None, action.key.split("|")))
+    assert action.title
+    assert not all(key in TAKEN_BY_TERMINALS or key.startswith("f1") for key in keys) or not keys
+    here = [*(view_class(view).actions if view else ()), *ACTIONS]
+    assert parsed(action.name, None, here) is action
+
+
+@pytest.mark.parametrize("view", VIEWS)
+def test_a_key_means_one_thing_in_a_view(view):
+    keys = Counter(key for action in view_class(view).actions for key in action.key.split("|") if key)
+    assert [key for key, count in keys.items() if count > 1] == []
+
+
+def test_every_registered_change_is_an_action_and_can_be_completed():
+    names = {change.name for change in changes() if not change.replaced_by}
+    assert {action.name for action in registered()} == names
+    for name in names:
+        assert name in [match.text for match in completions(name, ACTIONS)]
+
+
+@pytest.mark.parametrize(("view", "action"), [pair for pair in OWN if pair[1].changes], ids=lambda one: str(one)[:30])
+def test_an_action_that_changes_names_its_change(view, action):
+    assert action.changes in WITHOUT_FORM or find(*action.changes).name
