@@ -1,4 +1,4 @@
-"""The options and marks that select tests, on a small project that uses the same plugin."""
+"""The options, folders and marks that select tests, on a small project that uses the same plugin."""
 
 import os
 import re
@@ -11,24 +11,40 @@ import pytest
 pytestmark = pytest.mark.integration
 
 FILES = {
-    "log/test_mixed.py": """
+    "unit/log/test_mixed.py": """
 def test_unit(): pass
 @pytest.mark.slow
 def test_slow(): pass
-@pytest.mark.integration
-def test_process(): os.system("true")
 def test_unmarked(): os.system("true")
 """,
-    "log/test_marked.py": "pytestmark = pytest.mark.java\ndef test_java(): pass",
-    "integration/test_nodes.py": "def test_cluster(): pass\n@pytest.mark.smoke\ndef test_smoke(): os.system('true')",
-    "interop/admin/remote/test_site_under_traffic.py": "def test_longest(): pass",
+    "simulation/test_marked.py": "pytestmark = pytest.mark.integration\ndef test_process(): os.system('true')",
+    "integration/test_nodes.py": """
+def test_cluster(): os.system("true")
+@pytest.mark.smoke
+def test_smoke(): os.system("true")
+@pytest.mark.smoke
+@pytest.mark.java
+def test_java(): os.system("true")
+""",
+    "interop/behaviour/test_topic.py": "@pytest.mark.smoke\ndef test_bundled_engine(): os.system('true')",
+    "interop/admin/remote/test_site_under_traffic.py": "def test_longest(): os.system('true')",
 }
-QUICK = {"unit": "PASSED", "smoke": "PASSED", "unmarked": "FAILED"}
-REST = dict.fromkeys(("slow", "process", "java", "cluster", "longest"), "PASSED")
+QUICK = {"unit": "PASSED", "smoke": "PASSED", "bundled_engine": "PASSED", "unmarked": "FAILED"}
+INTEGRATION = dict.fromkeys(("slow", "process", "cluster"), "PASSED")
+INTEROP = dict.fromkeys(("java", "longest"), "PASSED")
 
 
 @pytest.mark.parametrize(
-    ("arguments", "outcomes"), [([], QUICK), (["--rest"], REST), (["--all"], QUICK | REST), (["tests"], QUICK | REST)]
+    ("arguments", "outcomes"),
+    [
+        ([], QUICK),
+        (["--rest"], INTEGRATION | INTEROP),
+        (["--all"], QUICK | INTEGRATION | INTEROP),
+        (["tests"], QUICK | INTEGRATION | INTEROP),
+        (["--stage", "quick"], QUICK),
+        (["--stage", "integration"], INTEGRATION),
+        (["--stage", "interop"], INTEROP),
+    ],
 )
 def test_each_test_is_in_exactly_one_set(tmp_path, arguments, outcomes):
     (tmp_path / "pytest.ini").touch()

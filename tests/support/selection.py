@@ -1,11 +1,14 @@
 """A pytest plugin that selects the tests of a run and distributes them over worker processes.
 
-    pytest           the quick set: unit tests, short simulations and the smoke tests; needs Python alone
-    pytest --all     every test
-    pytest --rest    every test that is not in the quick set
-    pytest PATH      every test of that file or folder, in one process unless -n is given
+    pytest                        the quick set: unit tests, short simulations and the smoke tests; needs Python alone
+    pytest --stage integration    the other tests that need Python and at most small programs, such as sshd or zsh
+    pytest --stage interop        the tests that need a JVM, another server, or a client in another language
+    pytest --rest                 the stages integration and interop in one run
+    pytest --all                  every test
+    pytest PATH                   every test of that file or folder, in one process unless -n is given
 
-A test that starts a process fails unless it is an integration or smoke test, which keeps the quick set quick.
+Each test is in exactly one stage. A test that starts a process fails unless its folder or a mark allows that, which
+keeps the quick set quick.
 """
 
 from __future__ import annotations
@@ -19,8 +22,9 @@ from typing import Any, Final
 
 import pytest
 
-INTEGRATION_FOLDERS: Final = ("tests/integration/", "tests/interop/")
-"""Every test in these folders counts as marked `integration`."""
+STAGES: Final = ("quick", "integration", "interop")
+PROCESS_FOLDERS: Final = ("tests/integration/", "tests/interop/")
+"""The tests in these folders may start processes."""
 LONGEST_FILES: Final = ("tests/interop/admin/remote/test_site_under_traffic.py",)
 """These take minutes in one worker. They start first, so that the other workers do not wait for them at the end."""
 MAX_WORKERS: Final = 12
@@ -31,12 +35,13 @@ _started_programs: list[str] = []
 def pytest_addoption(parser: pytest.Parser) -> None:
     group = parser.getgroup("logctl")
     group.addoption("--all", action="store_true", help="run every test, not only the quick set")
-    group.addoption("--rest", action="store_true", help="run only the tests that are not in the quick set")
+    group.addoption("--rest", action="store_true", help="run the stages integration and interop")
+    group.addoption("--stage", choices=STAGES, help="run only the tests of this stage")
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    if config.option.all and config.option.rest:
-        raise pytest.UsageError("--all and --rest exclude each other")
+    if sum(map(bool, (config.option.all, config.option.rest, config.option.stage))) > 1:
+        raise pytest.UsageError("--all, --rest and --stage exclude each other")
     if hasattr(config, "workerinput") and not _has_terminal():
         # Linux shares the CPU between sessions, and every node has its own: workers in one session would starve.
         # On a terminal the workers stay in the session that receives Ctrl-C.
@@ -56,8 +61,16 @@ def pytest_report_header(config: pytest.Config) -> list[str]:
     return ["the quick set; `pytest --all` runs every test"] if _runs_quick_set(config) else []
 
 
+def _selected_stages(config: pytest.Config) -> tuple[str, ...]:
+    if config.option.stage:
+        return (config.option.stage,)
+    if config.option.rest:
+        return ("integration", "interop")
+    return STAGES if config.option.all or config.option.file_or_dir or config.option.markexpr else ("quick",)
+
+
 def _runs_quick_set(config: pytest.Config) -> bool:
-    return not (config.option.all or config.option.rest or config.option.file_or_dir or config.option.markexpr)
+    return _selected_stages(config) == ("quick",)
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -73,7 +86,7 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
     """The quick set does not import files without a quick test: every worker would have to compile them."""
     if _runs_quick_set(config) and collection_path.match("test_*.py"):
         source = collection_path.read_text(encoding="utf-8")
-        in_folder = collection_path.relative_to(config.rootpath).as_posix().startswith(INTEGRATION_FOLDERS)
+        in_folder = collection_path.relative_to(config.rootpath).as_posix().startswith(PROCESS_FOLDERS)
         is_marked = re.search(r"^pytestmark = .*mark\.(integration|java|slow)", source, re.MULTILINE)
         if (in_folder or is_marked) and "mark.smoke" not in source:
             return True
@@ -88,32 +101,42 @@ def pytest_make_collect_report(
     the other workers read the cached result."""
     report = yield
     worker = getattr(collector.config, "workerinput", None)
-    if worker is not None and collector.path == collector.config.rootpath / "tests":
+    tests = collector.config.rootpath / "tests"
+    if worker is not None and collector.path in (tests / "unit", tests / "integration", tests / "interop"):
         start = len(report.result) * int(worker["workerid"].removeprefix("gw")) // worker["workercount"]
         report.result = report.result[start:] + report.result[:start]
     return report
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:
-    marks = _marks(item)
-    if item.nodeid.startswith(INTEGRATION_FOLDERS) or marks & {"java", "smoke"}:
-        item.add_marker("integration")
-    if "xdist_group" not in marks:  # one worker runs the whole file, so the file's fixtures start once
-        item.add_marker(pytest.mark.xdist_group(item.nodeid.partition("::")[0]))
+    if "xdist_group" not in _marks(item):  # one worker runs the whole file, so the file's fixtures start once
+        item.add_marker(pytest.mark.xdist_group(_file(item)))
 
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    wants_quick = _runs_quick_set(config)
-    if wants_quick or config.option.rest:
-        config.hook.pytest_deselected(items=[item for item in items if _is_quick(item) != wants_quick])
-        items[:] = [item for item in items if _is_quick(item) == wants_quick]
-    items.sort(key=lambda item: (not item.nodeid.startswith(LONGEST_FILES), item.nodeid.split("/")[:2]))
+    stages = _selected_stages(config)
+    config.hook.pytest_deselected(items=[item for item in items if _stage(item) not in stages])
+    items[:] = [item for item in items if _stage(item) in stages]
+    # All workers must have the same order, at whichever folder they started.
+    items.sort(key=lambda item: (_file(item) not in LONGEST_FILES, _file(item).split("/")[:3]))
 
 
-def _is_quick(item: pytest.Item) -> bool:
+def _stage(item: pytest.Item) -> str:
     marks = _marks(item)
-    return not marks & {"java", "slow"} and ("smoke" in marks or "integration" not in marks)
+    if "java" in marks or (item.nodeid.startswith("tests/interop/") and "smoke" not in marks):
+        return "interop"
+    if "slow" in marks or (_may_start_processes(item) and "smoke" not in marks):
+        return "integration"
+    return "quick"
+
+
+def _may_start_processes(item: pytest.Item) -> bool:
+    return item.nodeid.startswith(PROCESS_FOLDERS) or bool(_marks(item) & {"integration", "java", "smoke"})
+
+
+def _file(item: pytest.Item) -> str:
+    return item.nodeid.partition("::")[0]
 
 
 def _marks(item: pytest.Item) -> set[str]:
@@ -133,5 +156,5 @@ def pytest_runtest_setup() -> None:
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
     yield
-    if _started_programs and "integration" not in _marks(item):
-        pytest.fail(f"the test started {_started_programs[0]}: mark the test `integration` or `smoke`", pytrace=False)
+    if _started_programs and not _may_start_processes(item):
+        pytest.fail(f"the test started {_started_programs[0]}: move the test to tests/integration", pytrace=False)

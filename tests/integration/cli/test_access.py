@@ -8,8 +8,6 @@ from pathlib import Path
 import pytest
 from support.clusters.scram_node import ScramNode, scram_node
 
-pytestmark = pytest.mark.integration
-
 BOTH = "SCRAM-SHA-256", "SCRAM-SHA-512"
 PASSWORD = "--password", "env:P", "-y"
 

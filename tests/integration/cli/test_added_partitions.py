@@ -8,14 +8,11 @@ import sys
 from contextlib import ExitStack
 from pathlib import Path
 
-import pytest
 from support.clusters.node import running_node
 from support.command_runner import run_command
 from support.waiting import wait_until
 
 from logctl.client.partitioner import partition_for
-
-pytestmark = pytest.mark.integration
 
 READERS = {
     "plain": "record consume t* --follow --from end",

@@ -16,8 +16,6 @@ from support.clusters.node import running_node
 from support.fixtures.cli import Logctl, command, environment, run
 from support.ports import free_port
 
-pytestmark = pytest.mark.integration
-
 TOPICS = "apache", "kafka-topics.sh", "--bootstrap-server"
 
 

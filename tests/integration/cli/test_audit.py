@@ -21,8 +21,6 @@ from support.killed_commands import CommandResult, Kill, KillableCommands
 from logctl.admin.changes.executor import MODULES
 from logctl.cli.shell.plan_commands import ACTIONS
 
-pytestmark = pytest.mark.integration
-
 
 class Shell:
     """Commands against one node, with a journal and contexts of their own."""

@@ -20,7 +20,6 @@ from logctl.cli.completion import complete
 __all__ = ["cache"]
 
 
-@pytest.mark.integration
 def test_live_names_come_from_the_cluster_and_then_from_the_cache(
     bootstrap: str, cache: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -36,7 +35,6 @@ def test_live_names_come_from_the_cluster_and_then_from_the_cache(
     assert offered("topic", "describe", "tabbed") == ["tabbed-a", "tabbed-b"]
 
 
-@pytest.mark.integration
 def test_brokers_settings_and_lists_of_settings_are_offered(
     bootstrap: str, cache: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -47,7 +45,6 @@ def test_brokers_settings_and_lists_of_settings_are_offered(
     assert complete.names("GROUP", []) == complete.names("GROUP", ["-b", bootstrap])
 
 
-@pytest.mark.integration
 def test_names_are_offered_wherever_they_belong(
     bootstrap: str, cache: Path, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
@@ -65,7 +62,6 @@ def test_names_are_offered_wherever_they_belong(
     assert offered("acl", "list", "--permission", "") == ["allow", "deny"]
 
 
-@pytest.mark.integration
 def test_completion_needs_neither_typer_nor_a_network_when_names_are_young(bootstrap: str, cache: Path) -> None:
     asked = ("__complete", "topic", "describe", "-b", bootstrap, "")
     run(*asked)
@@ -114,20 +110,17 @@ def in_bash(line: str) -> str:
     )
 
 
-@pytest.mark.integration
 def test_bash(shell: Callable[[str, str], list[str]]) -> None:
     assert shell("bash", in_bash("logctl topic des")) == ["describe"]
     assert shell("bash", in_bash("logctl topic list -o ")) == ["table", "wide", "json", "yaml", "csv", "name"]
     assert shell("bash", in_bash("logctl topic list --output=j")) == ["json"], "what stands before '=' is not repeated"
 
 
-@pytest.mark.integration
 def test_fish(shell: Callable[[str, str], list[str]]) -> None:
     lines = shell("fish", "source COMPLETION; complete -C 'logctl topic des'")
     assert [line.split("\t")[0] for line in lines] == ["describe"]
 
 
-@pytest.mark.integration
 def test_zsh(shell: Callable[[str, str], list[str]]) -> None:
     """The completion system exists only while a line is edited; its two doors are stood in for."""
     script = (

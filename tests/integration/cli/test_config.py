@@ -8,8 +8,6 @@ from collections.abc import Iterator
 import pytest
 from support.fixtures.cli import Logctl, make_topic
 
-pytestmark = pytest.mark.integration
-
 
 def test_a_setting_is_set_shown_and_put_back(logctl: Logctl, topic: str) -> None:
     done = logctl("config", "set", "--topic", topic, "retention.ms=60000", "segment.ms=7000", "-y")

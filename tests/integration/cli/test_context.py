@@ -8,7 +8,6 @@ import subprocess
 import sys
 import termios
 
-import pytest
 from support.fakes.scripted import ScriptedCluster
 from support.shared.cli_context import cluster, home, keep
 
@@ -22,7 +21,6 @@ __all__ = ["cluster", "home"]
 # -- asking ------------------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.integration
 def test_a_password_is_asked_for_at_the_terminal_and_not_shown_there(cluster: ScriptedCluster) -> None:
     """Run in a process with a pseudo-terminal that the test controls; stdin is not that terminal."""
     cluster.answer("SaslHandshake", lambda request, version: SaslHandshakeResponse(mechanisms=["PLAIN"]))

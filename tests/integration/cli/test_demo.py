@@ -23,8 +23,6 @@ from logctl.cli.local.demo_features import DemoFeatures
 from logctl.common.errors import OperationFailed
 from logctl.local import local_nodes
 
-pytestmark = pytest.mark.integration
-
 PROGRAM = """
 import sys
 from logctl.cli.local.demo import demo_cluster

@@ -47,7 +47,6 @@ def listed(machine: dict[str, str]) -> list[tuple[str, str, str]]:
 BUNDLED = ("logctl", "ready", "bundled")
 
 
-@pytest.mark.integration
 def test_install_and_list(machine: dict[str, str]) -> None:
     assert listed(machine) == [BUNDLED]
     maven(machine, 'mkdir -p "$out"; echo jar > "$out/kafka.jar"')
@@ -59,7 +58,6 @@ def test_install_and_list(machine: dict[str, str]) -> None:
     assert "downloading about 120 MB with Maven" not in install(machine).err, "what is there stays"
 
 
-@pytest.mark.integration
 def test_what_is_damaged_is_listed_and_put_there_anew(machine: dict[str, str]) -> None:
     maven(machine, 'mkdir -p "$out"; echo jar > "$out/kafka.jar"')
     install(machine)
@@ -69,7 +67,6 @@ def test_what_is_damaged_is_listed_and_put_there_anew(machine: dict[str, str]) -
     assert listed(machine) == [BUNDLED, ("apache-4.4.0", "ready", "maven")]
 
 
-@pytest.mark.integration
 def test_an_unpacked_distribution_instead(machine: dict[str, str], tmp_path: Path) -> None:
     (tmp_path / "kafka" / "libs").mkdir(parents=True)
     (tmp_path / "kafka" / "libs" / "kafka-clients-4.3.1.jar").touch()
@@ -79,7 +76,6 @@ def test_an_unpacked_distribution_instead(machine: dict[str, str], tmp_path: Pat
     assert listed(machine) == [BUNDLED, ("apache-4.3.1", "ready", "distribution")]
 
 
-@pytest.mark.integration
 def test_what_is_missing_is_named(machine: dict[str, str]) -> None:
     done = install(machine)
     assert (done.code, "there is no mvn on PATH" in done.err) == (2, True)

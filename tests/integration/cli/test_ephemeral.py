@@ -17,8 +17,6 @@ from support.waiting import wait_until
 
 from logctl.local import local_nodes
 
-pytestmark = pytest.mark.integration
-
 READY = re.compile(r"127\.0\.0\.1:[1-9]\d*\n")
 
 

@@ -9,8 +9,6 @@ import pytest
 from support.command_runner import CommandResult, run_command
 from support.fixtures.cli import environment
 
-pytestmark = pytest.mark.integration
-
 
 @pytest.fixture
 def homeless(monkeypatch: pytest.MonkeyPatch) -> None:

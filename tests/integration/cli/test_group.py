@@ -17,8 +17,6 @@ from support.fixtures.cli import Logctl, make_topic, run
 from support.ports import free_port
 from support.waiting import wait_until
 
-pytestmark = pytest.mark.integration
-
 
 @contextmanager
 def member(

@@ -13,7 +13,6 @@ from support.shared.cli_hostile_names import FORMS, hostile
 __all__ = ["hostile"]
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("form", FORMS)
 def test_names_are_listed_where_the_locale_lacks_their_letters(hostile: ScriptedCluster, form: str) -> None:
     """In a process that Python does not put right by itself."""

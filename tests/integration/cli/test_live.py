@@ -22,8 +22,6 @@ from support.waiting import wait_until
 
 from logctl.cli.record.input import Interrupts, chunks
 
-pytestmark = pytest.mark.integration
-
 
 @contextmanager
 def running(bootstrap: str, *arguments: str) -> Iterator[subprocess.Popen[bytes]]:

@@ -15,7 +15,6 @@ from logctl import __version__
 from logctl.wire.messages.metadata import MetadataResponse, MetadataResponseBroker, MetadataResponseTopic
 
 
-@pytest.mark.integration
 def test_the_version_is_printed() -> None:
     assert run("--version") == (0, f"logctl {__version__}\n", "")
     assert run("--version", "topic").out == f"logctl {__version__}\n"
@@ -24,7 +23,6 @@ def test_the_version_is_printed() -> None:
 # -- readers that go away ----------------------------------------------------------------------------------------------
 
 
-@pytest.mark.integration
 def test_a_reader_that_has_enough_is_no_failure() -> None:
     with ScriptedCluster(topics={f"topic-{number:05}": [1] for number in range(20_000)}) as cluster:
         listing = subprocess.Popen(
@@ -39,7 +37,6 @@ def test_a_reader_that_has_enough_is_no_failure() -> None:
         listing.stderr.close()
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("form", ["table", "wide", "csv", "name", "json", "yaml"])
 def test_a_hostile_cluster_cannot_write_to_the_terminal(form: str) -> None:
     evil = "evil\x1b[2J\x9b\u202e"
@@ -57,7 +54,6 @@ def test_a_hostile_cluster_cannot_write_to_the_terminal(form: str) -> None:
     assert "evil" in done.out
 
 
-@pytest.mark.integration
 def test_a_module_is_loaded_for_the_command_that_was_asked_for_and_no_other() -> None:
     code = "import sys, logctl.cli.main as m; m.build(['topic', 'list']); print(*sorted(sys.modules))"
     loaded = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout.split()

@@ -16,8 +16,6 @@ from support.waiting import wait_until
 
 from logctl.local import local_nodes
 
-pytestmark = pytest.mark.integration
-
 CLUSTER = "4L6g3nShT-eMCtK--X86sw"
 
 

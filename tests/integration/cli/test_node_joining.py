@@ -15,8 +15,6 @@ from support.waiting import wait_until
 
 from logctl.local import local_cluster, local_nodes
 
-pytestmark = pytest.mark.integration
-
 
 def ended(folder: Path) -> None:
     for node in local_nodes.nodes_in(folder):

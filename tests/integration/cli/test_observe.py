@@ -17,8 +17,6 @@ from logctl.tui.recordings.player import RecordingPlayer
 from logctl.tui.recordings.recording import load
 from logctl.tui.recordings.replay import ReplayApp
 
-pytestmark = pytest.mark.integration
-
 PROGRAM = """
 import sys
 from logctl.__main__ import main

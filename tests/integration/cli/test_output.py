@@ -7,11 +7,9 @@ import pty
 import subprocess
 from typing import Any
 
-import pytest
 from support.fixtures.cli import command, environment
 
 
-@pytest.mark.integration
 def test_a_terminal_gets_lines_that_fit_and_a_pipe_gets_them_whole(bootstrap: str) -> None:
     name = "a-topic-with-a-name-so-long-that-no-narrow-terminal-can-hold-it-" + "x" * 60
     env: dict[str, Any] = environment(bootstrap)

@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 from support.waiting import wait_until
 
-pytestmark = [pytest.mark.integration, pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")]
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 
 # A signal that arrives just before the read is noted by Python, but does not interrupt the read. A signal that
 # another thread receives has the same effect, without a race.

@@ -15,9 +15,6 @@ from support.clusters.node import running_node
 from support.fixtures.cli import Logctl, command, environment, lines, make_topic, run
 from support.waiting import wait_until
 
-pytestmark = pytest.mark.integration
-
-
 # -- in and out --------------------------------------------------------------------------------------------------------
 
 

@@ -20,8 +20,6 @@ from support.fakes.scripted_http import scripted_http
 from support.fixtures.cli import make_topic
 from support.ports import free_port
 
-pytestmark = pytest.mark.integration
-
 NUMBER = {"type": "record", "name": "R", "fields": [{"name": "n", "type": "int"}]}
 
 

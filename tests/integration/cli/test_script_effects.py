@@ -12,8 +12,6 @@ from support.clusters.scram_node import ScramNode, scram_node
 from support.command_runner import CommandResult, run_command
 from support.waiting import wait_until
 
-pytestmark = pytest.mark.integration
-
 Script = Callable[..., CommandResult]
 REASSIGN = "kafka-reassign-partitions --reassignment-json-file"
 

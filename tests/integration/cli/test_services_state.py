@@ -16,8 +16,6 @@ from logctl.admin.nodes import checks
 from logctl.admin.playbooks.facts import observed
 from logctl.local.services import LocalService, claimed_name, publish_service, withdraw_service
 
-pytestmark = pytest.mark.integration
-
 TRACE = "java.lang.RuntimeException: no\n\tat a.B\nCaused by: java.sql.SQLException: login with hunter2 refused\n"
 
 

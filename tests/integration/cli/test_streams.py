@@ -7,8 +7,6 @@ import subprocess
 import pytest
 from support.fixtures.cli import Logctl, command, environment
 
-pytestmark = pytest.mark.integration
-
 NO_SPACE = "error: the output could not be written: No space left on device"
 
 

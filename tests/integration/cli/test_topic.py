@@ -10,8 +10,6 @@ import pytest
 import yaml
 from support.fixtures.cli import Logctl, make_topic
 
-pytestmark = pytest.mark.integration
-
 # -- create ------------------------------------------------------------------------------------------------------------
 
 

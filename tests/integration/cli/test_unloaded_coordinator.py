@@ -4,15 +4,12 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import pytest
 from support.clusters.node import running_node
 from support.command_runner import CommandResult, run_command
 
 from logctl.wire.checksum import crc32c
 from logctl.wire.offsets_topic import partition_for
 from logctl.wire.records import CRC_START, HEADER_BYTES, read_header
-
-pytestmark = pytest.mark.integration
 
 
 def test_health_and_group_lists_name_the_partition(tmp_path: Path) -> None:

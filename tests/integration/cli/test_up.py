@@ -22,8 +22,6 @@ from logctl.local import local_nodes
 from logctl.wire.frames import request_frame
 from logctl.wire.messages.describe_configs import DescribeConfigsRequest, DescribeConfigsResource
 
-pytestmark = pytest.mark.integration
-
 
 @pytest.fixture
 def data(tmp_path: Path) -> Iterator[Path]:

@@ -21,8 +21,6 @@ from support.ports import free_port, free_ports_in_a_row
 from logctl.local import local_nodes
 from logctl.local.start_options import FILE, StartOptions
 
-pytestmark = pytest.mark.integration
-
 
 @pytest.fixture
 def data(tmp_path: Path) -> Iterator[Path]:

@@ -10,8 +10,6 @@ from support.shared.cli_up_apache import data, up
 
 __all__ = ["data"]
 
-pytestmark = pytest.mark.integration
-
 
 # -- without a JVM -----------------------------------------------------------------------------------------------------
 

@@ -11,13 +11,10 @@ import tarfile
 import threading
 from pathlib import Path
 
-import pytest
 from confluent_kafka import Producer
 from support.fixtures.cli import CommandResult, environment, run
 
 from logctl.local import local_nodes
-
-pytestmark = pytest.mark.integration
 
 KILLED = """
 import importlib, os, sys

@@ -15,10 +15,7 @@ from logctl.local import local_nodes
 
 __all__ = ["logctl"]
 
-pytestmark = [
-    pytest.mark.integration,
-    pytest.mark.filterwarnings("ignore:subprocess .* is still running:ResourceWarning"),
-]
+pytestmark = pytest.mark.filterwarnings("ignore:subprocess .* is still running:ResourceWarning")
 """Nodes outlive the command that has started them."""
 
 

@@ -10,13 +10,10 @@ import subprocess
 from collections.abc import Callable
 from pathlib import Path
 
-import pytest
 from support.fixtures.cli import CommandResult, command, environment, run
 from support.waiting import wait_until
 
 from logctl.local import local_nodes
-
-pytestmark = pytest.mark.integration
 
 Logctl = Callable[..., CommandResult]
 

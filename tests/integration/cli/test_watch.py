@@ -28,7 +28,6 @@ def pair(logctl: Logctl, name: str) -> str:
     return make_topic(logctl, name, "--partitions", "2")
 
 
-@pytest.mark.integration
 def test_a_table_comes_with_its_time(bootstrap: str, pair: str) -> None:
     said = rounds(bootstrap, 8, pair, "--columns", "partition,leader", "--sort", "-partition")
     assert [line.split() for line in said[1:4]] == [["PARTITION", "LEADER"], [f"{pair}:1", "1"], [f"{pair}:0", "1"]]
@@ -36,13 +35,11 @@ def test_a_table_comes_with_its_time(bootstrap: str, pair: str) -> None:
     assert said[4] > said[0]
 
 
-@pytest.mark.integration
 def test_csv_has_its_titles_once(bootstrap: str, pair: str) -> None:
     said = rounds(bootstrap, 5, pair, "-o", "csv", "--columns", "partition")
     assert said == ["partition\n", f"{pair}:0\n", f"{pair}:1\n", f"{pair}:0\n", f"{pair}:1\n"]
 
 
-@pytest.mark.integration
 def test_json_is_a_line_and_yaml_a_document(bootstrap: str, pair: str) -> None:
     first, second = rounds(bootstrap, 2, pair, "-o", "json", "--sort", "-partition")
     assert json.loads(first) == json.loads(second)
@@ -52,6 +49,5 @@ def test_json_is_a_line_and_yaml_a_document(bootstrap: str, pair: str) -> None:
     assert "cluster_id" in yaml.safe_load(begun)
 
 
-@pytest.mark.integration
 def test_names_are_lines(bootstrap: str, pair: str) -> None:
     assert rounds(bootstrap, 3, pair, "-o", "name") == [f"{pair}:0\n", f"{pair}:1\n", f"{pair}:0\n"]

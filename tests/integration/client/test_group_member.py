@@ -20,8 +20,6 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import OperationFailed
 from logctl.wire.messages.consumer_group_heartbeat import ConsumerGroupHeartbeatRequest
 
-pytestmark = pytest.mark.integration
-
 TIMEOUT_S = 60
 PARTITIONS = {("orders", 0), ("orders", 1)}
 

@@ -22,8 +22,6 @@ from support.waiting import wait_until
 from logctl.common.errors import LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.embedded import MODES, Node
 
-pytestmark = pytest.mark.integration
-
 
 @pytest.fixture(autouse=True)
 def tmpdir(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:

@@ -10,8 +10,6 @@ from pathlib import Path
 
 import pytest
 
-pytestmark = pytest.mark.integration
-
 
 @pytest.fixture
 def tmpdir(tmp_path: Path) -> Path:

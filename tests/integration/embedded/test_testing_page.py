@@ -11,8 +11,6 @@ from pathlib import Path
 import pytest
 from support.clients import kafkajs
 
-pytestmark = pytest.mark.integration
-
 PAGE = Path(__file__).parents[3] / "docs" / "testing.md"
 BLOCK = re.compile(r"```(\w+)\n(?:#|//) (\S+)\n(.*?)```", re.DOTALL)
 

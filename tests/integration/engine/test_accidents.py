@@ -9,14 +9,12 @@ import subprocess
 import sys
 from contextlib import ExitStack, suppress
 
-import pytest
 from confluent_kafka import Producer
 from support.clusters.node import free_port, running_node
 from support.waiting import wait_until
 
 from logctl.engine.process.lifecycle import answers
 
-pytestmark = pytest.mark.integration
 API_VERSIONS = bytes.fromhex("0000000a00120000000000010000")
 
 

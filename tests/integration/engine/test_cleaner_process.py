@@ -18,8 +18,6 @@ from logctl.engine.log.log import Log, LogConfig
 from logctl.engine.storage import cleaner_process
 from logctl.engine.storage.cleaner_process import CleanerProcess
 
-pytestmark = pytest.mark.integration
-
 
 @pytest.fixture(scope="module")
 def process() -> Iterator[CleanerProcess]:

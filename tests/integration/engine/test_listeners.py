@@ -35,8 +35,6 @@ from logctl.wire.messages.sasl_handshake import SaslHandshakeRequest
 
 __all__ = ["listeners"]
 
-pytestmark = pytest.mark.integration
-
 
 def _login(client: Wire, password: str = PASSWORD, acting_as: str = "") -> Any:
     chosen = client.ask(SaslHandshakeRequest(mechanism="PLAIN"), 1)

@@ -33,7 +33,6 @@ def node(tmp_path: Path) -> Node:
     return node
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("record", "sentence"),
     [

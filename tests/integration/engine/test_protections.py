@@ -38,7 +38,6 @@ def ports(tmp_path_factory):
         yield ports
 
 
-@pytest.mark.integration
 def test_a_listener_has_its_own_limit_of_connections(ports):
     with ExitStack() as stack:
         *admitted, third = (stack.enter_context(closing(Client(ports["FEW"]))) for _ in range(3))
@@ -46,14 +45,12 @@ def test_a_listener_has_its_own_limit_of_connections(ports):
         assert all(client.ask(ApiVersionsRequest(), 0).api_keys for client in admitted)
 
 
-@pytest.mark.integration
 def test_a_mechanism_has_its_own_session_lifetime(ports):
     with closing(Client(ports["LOGIN"])) as client:
         client.ask(SaslHandshakeRequest(mechanism="PLAIN"), 1)
         assert client.ask(SaslAuthenticateRequest(auth_bytes=b"\0ann\0canary"), 2).session_lifetime_ms == 3000
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("offer", "connects"),
     [
@@ -70,7 +67,6 @@ def test_only_the_listed_cipher_suites_connect(ports, offer, connects):
     assert (done.returncode == 0, "alert handshake failure" in done.stderr) == (connects, not connects)
 
 
-@pytest.mark.integration
 def test_a_prefixed_setting_is_described_and_checked_like_its_base(ports):
     target = ("--broker", "1", "-b", f"127.0.0.1:{ports['PLAINTEXT']}")
     assert run_command("config", "get", "listener.name.few.max.connections", *target).out.strip() == "2"

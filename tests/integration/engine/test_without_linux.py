@@ -28,7 +28,6 @@ resource.setrlimit = refuse_the_hard_limit
 """
 
 
-@pytest.mark.integration
 def test_a_node_serves_large_fetches_and_raises_its_file_limit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "sitecustomize.py").write_text(LIKE_MACOS)
     monkeypatch.setenv("PYTHONPATH", str(tmp_path))

@@ -11,7 +11,6 @@ from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, T
 from logctl.wire.records import NewRecord, build_batch
 
 
-@pytest.mark.integration
 def test_a_request_that_has_timed_out_sends_nothing_more(tmp_path):
     """The broker stands still while half of a batch is sent; afterwards its buffer holds other records."""
     sent, other = (build_batch([NewRecord(None, letter * 30_000_000, (), 0)]) for letter in (b"a", b"b"))

@@ -9,13 +9,11 @@ from logctl.security.sasl.oauth import OAuthLogin, from_command
 OAUTH = ["security.protocol=SASL_SSL", "sasl.mechanism=OAUTHBEARER"]
 
 
-@pytest.mark.integration
 def test_a_command_prints_the_token():
     given = [*OAUTH, "logctl.oauth.token.command=echo 'abc'", "sasl.oauthbearer.extensions=logicalCluster=lkc-1"]
     assert parse_properties(given).login.dialogue("host").first() == b"n,,\1auth=Bearer abc\1logicalCluster=lkc-1\1\1"
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("line", "complaint"),
     [("false", "exit code 1"), ("./absent", "cannot be run"), ("echo a b", "returned no token"), ("'", "unclosed")],

@@ -6,8 +6,6 @@ import pytest
 from support.clients.shop import logctl
 from support.clusters.node import running_node
 
-pytestmark = pytest.mark.integration
-
 AUTHORIZER = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "allow.everyone.if.no.acl.found": "true",

@@ -21,7 +21,6 @@ def unprinted(script: str, shown: str, folder: Path) -> list[str]:
     return [pattern for pattern in patterns if not any(re.fullmatch(pattern, line) for line in printed)]
 
 
-@pytest.mark.integration
 @pytest.mark.timeout(600)
 def test_the_walk_through_prints_what_the_page_shows(tmp_path):
     port = str(free_ports_in_a_row(3))

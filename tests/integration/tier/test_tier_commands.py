@@ -26,7 +26,6 @@ from logctl.admin.topics import tier_status
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied
 
-pytestmark = pytest.mark.integration
 METADATA = "__remote_log_metadata"
 
 

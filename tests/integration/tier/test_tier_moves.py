@@ -4,15 +4,12 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import pytest
 from support.clients.tier_commands import TierCommands
 from support.clusters.real_cluster import running_nodes
 from support.clusters.tier import create_tiered, numbered, read_values, tier_settings, write_values
 from support.waiting import wait_until
 
 from logctl.admin.listings.units import size_text
-
-pytestmark = pytest.mark.integration
 
 
 def test_a_move_counts_and_copies_only_the_local_part(tmp_path: Path) -> None:

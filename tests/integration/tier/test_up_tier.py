@@ -23,7 +23,6 @@ from logctl.tier import names
 __all__ = ["up"]
 
 
-@pytest.mark.integration
 def test_the_store_is_remembered_and_guarded_and_no_later_start_depends_on_it(up: Up, tmp_path: Path) -> None:
     notes: list[str] = []
 
@@ -51,7 +50,6 @@ def test_the_store_is_remembered_and_guarded_and_no_later_start_depends_on_it(up
     assert start_options.load(tmp_path / "data").settings[names.URL_SETTING] == (tmp_path / "moved").as_uri()
 
 
-@pytest.mark.integration
 @pytest.mark.filterwarnings("ignore:subprocess .* is still running:ResourceWarning")
 def test_a_joining_node_gets_the_store_and_a_rehearsal_gets_its_own(tmp_path: Path) -> None:
     def store_at(session: Session) -> str:

@@ -44,8 +44,6 @@ from logctl.tier.store import ObjectStore
 from logctl.wire import records
 from logctl.wire.checksum import crc32c
 
-pytestmark = pytest.mark.integration
-
 
 @pytest.fixture(scope="module")
 def bucket(tmp_path_factory: pytest.TempPathFactory) -> Path:

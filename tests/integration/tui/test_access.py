@@ -2,11 +2,8 @@
 
 from __future__ import annotations
 
-import pytest
 from support.clusters.node import running_node
 from support.dashboard import dashboard
-
-pytestmark = pytest.mark.integration
 
 
 def test_a_cluster_without_acls_says_so(tmp_path):

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
 from support.clusters.node import running_node
 from support.command_runner import run_command
 from support.dashboard import dashboard
@@ -10,7 +9,6 @@ from support.dashboard import dashboard
 from logctl.tui.control.actions import registered
 
 
-@pytest.mark.integration
 def test_every_change_is_refused_read_only(tmp_path):
     with running_node(tmp_path) as node, dashboard(node.address, "topics", read_only=True) as dash:
         for action in registered():
@@ -21,7 +19,6 @@ def test_every_change_is_refused_read_only(tmp_path):
         dash.wait_for("the dashboard was started with --read-only")
 
 
-@pytest.mark.integration
 def test_names_are_completed_behind_a_view(tmp_path):
     with running_node(tmp_path) as node, dashboard(node.address, "brokers") as dash:
         created = run_command("topic", "create", "orders", "orders-late", "late-orders", "-y", "-b", node.address)

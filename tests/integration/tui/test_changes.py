@@ -17,8 +17,6 @@ from logctl.admin.contexts.target import ClusterTarget, resolve_connection
 from logctl.admin.runner import plan_change
 from logctl.tui.data.cluster import ShownCluster
 
-pytestmark = pytest.mark.integration
-
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):

@@ -10,8 +10,6 @@ from support.dashboard import dashboard
 from logctl.common.errors import UsageError
 from logctl.tui.screens.configs import entity_of
 
-pytestmark = pytest.mark.integration
-
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):

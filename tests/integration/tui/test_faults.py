@@ -7,7 +7,6 @@ from support.clusters.node import running_node
 from support.dashboard import dashboard
 
 
-@pytest.mark.integration
 def test_rows_stay_when_the_broker_dies_and_go_on_when_it_is_back(tmp_path):
     with running_node(tmp_path) as node, dashboard(node.address, "topics") as dash:
         dash.press("n")
@@ -28,7 +27,6 @@ def test_rows_stay_when_the_broker_dies_and_go_on_when_it_is_back(tmp_path):
         assert " orders " in dash.wait_until_gone("topics: ")
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("size", [(40, 10), (80, 24), (200, 60)])
 def test_a_window_of_any_size_shows_names_and_help(tmp_path, size):
     with running_node(tmp_path) as node, dashboard(node.address, "topics", size=size) as dash:

@@ -27,8 +27,6 @@ from logctl.tui.forms.reset_form import ResetForm
 from logctl.tui.view import view_class
 from logctl.tui.views import VIEWS
 
-pytestmark = pytest.mark.integration
-
 ESCAPES = "t\x1b]0;TITLE\x1b\\z\x1b[2J[b]x"
 GROUPS = [ESCAPES, '--it\'s "two" [b]words']
 SMALL = (80, 24)

@@ -17,8 +17,6 @@ from logctl.tui.screens.groups import GROUPS
 from logctl.wire import errors
 from logctl.wire.messages.list_groups import ListedGroup, ListGroupsResponse
 
-pytestmark = pytest.mark.integration
-
 RECORDS = 50
 
 

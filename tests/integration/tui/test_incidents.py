@@ -20,8 +20,6 @@ from logctl.admin.records.produce_rate import ProduceMeter
 from logctl.common.errors import LogctlError
 from logctl.local import local_nodes
 
-pytestmark = pytest.mark.integration
-
 SMALL = (80, 24)
 QUICK = ("broker.session.timeout.ms=2000", "broker.heartbeat.interval.ms=300", "offsets.topic.num.partitions=3")
 

@@ -13,8 +13,6 @@ from support.dashboard import dashboard
 from logctl.common.errors import UsageError
 from logctl.tui.records.record_address import parse_address
 
-pytestmark = pytest.mark.integration
-
 LARGEST_BYTES = 20 << 20
 
 

@@ -14,8 +14,6 @@ from logctl.tui.data.store import ReadingStore
 from logctl.tui.screens.brokers import BROKERS, LOAD, Brokers
 from logctl.tui.widgets.columns import ALERT
 
-pytestmark = pytest.mark.integration
-
 
 @pytest.fixture(scope="module")
 def nodes(tmp_path_factory):

@@ -75,21 +75,18 @@ def logctl(folder, *arguments: str) -> str:
     return done.stdout + done.stderr
 
 
-@pytest.mark.integration
 def test_the_read_is_a_command(node, folder):
     document = json.loads(logctl(folder, "endpoint", "list", "--scheme", "tcp", "-b", node.address, "-o", "json"))
     assert document["endpoints"] == [{"name": f"tcp://{node.address}"}]
     assert document["cluster_id"]
 
 
-@pytest.mark.integration
 def test_the_read_is_a_playbook_fact(node, folder):
     path = folder / "first-endpoint.yaml"
     path.write_text(PLAYBOOK)
     assert f"found kafka://{node.address}" in logctl(folder, "playbook", "run", str(path), "-b", node.address, "-y")
 
 
-@pytest.mark.integration
 def test_the_read_gives_the_rows_of_a_view(node, folder, monkeypatch):
     monkeypatch.setattr(catalogue, "__path__", [*catalogue.__path__, str(folder / "catalogue")])
     monkeypatch.setattr(screens, "__path__", [*screens.__path__, str(folder / "screens")])

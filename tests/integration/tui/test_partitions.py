@@ -15,8 +15,6 @@ from logctl.tui.screens.partitions import Partitions
 from logctl.tui.widgets.columns import ALERT
 from logctl.tui.widgets.filters import keep
 
-pytestmark = pytest.mark.integration
-
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):

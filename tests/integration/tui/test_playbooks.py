@@ -9,8 +9,6 @@ from support.dashboard import dashboard
 
 from logctl.common.folders import config_home
 
-pytestmark = pytest.mark.integration
-
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):

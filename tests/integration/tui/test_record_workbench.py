@@ -16,8 +16,6 @@ from support.clusters.registry import avro_record, running_registry
 from support.command_runner import run_command
 from support.dashboard import dashboard
 
-pytestmark = pytest.mark.integration
-
 ORDER = b'{"id": %d, "total": 0.10, "card": "4111", "customer": {"name": "Ann", "city": "Oslo"}}'
 BINARY = b"\x00\x00\x00\x00\x07\xff\r\n"
 

@@ -12,8 +12,6 @@ from textual import events
 
 from logctl.tui.sql import adhoc_run as question_run
 
-pytestmark = pytest.mark.integration
-
 ORDERS = (
     b'{"customer": "alice", "amount": 30, "card": "4111"}\n'
     b'{"customer": "[red]bob\\u001b[2J", "amount": 5, "card": "5500"}\n'

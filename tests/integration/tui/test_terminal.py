@@ -12,8 +12,6 @@ import termios
 import pytest
 from support.clusters.node import running_node
 
-pytestmark = pytest.mark.integration
-
 DASH = [sys.executable, "-m", "logctl", "dash"]
 
 

@@ -39,7 +39,6 @@ def node(tmp_path_factory):
         yield running
 
 
-@pytest.mark.integration
 def test_topics_are_listed_with_records_rate_retention_and_readers(node):
     with dashboard(node.address, "topics", size=(140, 40)) as dash:
         dash.wait_for("0/s")
@@ -49,14 +48,12 @@ def test_topics_are_listed_with_records_rate_retention_and_readers(node):
     assert re.search(rf"{LONG[-10:]} .* 0 +0/s +compact +0", screen)
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("width", [80, 40])
 def test_faults_are_the_last_column_to_be_left_out(node, width):
     with dashboard(node.address, "topics", size=(width, 24)) as dash:
         assert "FAULTS" in dash.wait_for("ciled.v2")
 
 
-@pytest.mark.integration
 def test_the_pages_of_a_topic_follow_each_other_below_its_summary(node):
     with dashboard(node.address, "topics", size=(80, 24)) as dash:
         dash.wait_for("orders")
@@ -72,7 +69,6 @@ def test_the_pages_of_a_topic_follow_each_other_below_its_summary(node):
     assert applying == [("User:ANONYMOUS", "topics with"), ("User:audit", "all topics"), ("User:shop", "this topic")]
 
 
-@pytest.mark.integration
 def test_a_reader_leads_to_its_next_record(node):
     with dashboard(node.address, "readers", "orders") as dash:
         dash.wait_for("billing")
@@ -81,7 +77,6 @@ def test_a_reader_leads_to_its_next_record(node):
         assert dash.app.table.current["name"] == "0:4"
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(("topic", "right"), [("secret", "read"), ("hidden", "describe")])
 def test_a_forbidden_topic_names_the_missing_right(node, topic, right):
     with dashboard(node.address, "messages", topic, size=(80, 24)) as dash:
@@ -90,7 +85,6 @@ def test_a_forbidden_topic_names_the_missing_right(node, topic, right):
     assert "no records" not in screen
 
 
-@pytest.mark.integration
 def test_a_deletion_is_previewed_for_a_user_who_sees_neither_size_nor_readers(node):
     deny = "acl grant --deny-principal User:ANONYMOUS --operation describe --cluster -y"
     run_command(*deny.split(), "-b", node.address)  # cannot be verified, since that needs the denied right

@@ -13,8 +13,6 @@ from logctl.tui.data.store import ReadingStore
 from logctl.tui.screens.topics import Topics
 from logctl.tui.widgets.columns import ALERT, NOT_READ, WARNING, in_order
 
-pytestmark = pytest.mark.integration
-
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):

@@ -5,10 +5,7 @@ from __future__ import annotations
 import subprocess
 import sys
 
-import pytest
 
-
-@pytest.mark.integration
 def test_nothing_is_loaded_or_compiled_before_it_is_needed() -> None:
     """Naming an API must not cost the import of ninety modules."""
     script = (

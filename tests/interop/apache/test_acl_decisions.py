@@ -14,7 +14,7 @@ ME = "User:ANONYMOUS"
 pytestmark = pytest.mark.xdist_group("acl-decisions")
 
 
-@pytest.fixture(scope="module", params=["logctl", pytest.param("apache", marks=pytest.mark.java)])
+@pytest.fixture(scope="module", params=["logctl", "apache"])
 def logctl(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Logctl]:
     """Commands of a client at 127.0.0.1 that is no super user, and has every right on the cluster."""
     folder = tmp_path_factory.mktemp(request.param)

@@ -17,7 +17,7 @@ from support.waiting import wait_until
 from logctl.engine.log.checkpoints import COMPACTED, read_offsets
 from logctl.engine.log.disk import RealDisk
 
-pytestmark = [pytest.mark.java, pytest.mark.timeout(300)]
+pytestmark = pytest.mark.timeout(300)
 AT_ONCE = {"log.cleaner.backoff.ms": "200", "log.initial.task.delay.ms": "500"}
 KEYS = 30
 TIME_MS = 1_700_000_000_000

@@ -15,8 +15,6 @@ from logctl.common.errors import UsageError
 from logctl.common.files.lines import Payloads
 from logctl.wire.records import NewRecord
 
-pytestmark = pytest.mark.java
-
 KEYED = ("parse.key=true", "key.separator=:")
 HEADED = ("parse.key=true", "parse.headers=true")
 CASES: dict[str, tuple[bytes, tuple[str, ...]]] = {

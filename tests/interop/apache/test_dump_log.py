@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-import pytest
 from support.clients.dump_log import SMALL_FILES, dump, dump_directory
 from support.clusters.node import running_node
 from support.generators.logs import NOW, append, batch, end_transaction, numbered, real_log
@@ -13,8 +12,6 @@ from support.generators.sample_workload import CLASSIC, MODERN, live_through
 
 from logctl.engine.log.log import Log, LogConfig
 from logctl.wire.compression import NAMES
-
-pytestmark = pytest.mark.java
 
 CONFIG = LogConfig(segment_bytes=12_000, index_interval_bytes=500)
 LOG_FILES = {".log", *SMALL_FILES}

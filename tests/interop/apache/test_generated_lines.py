@@ -95,7 +95,6 @@ def difference(script: str, words: list[str], new_scene: NewScene, apache: Tools
     )
 
 
-@pytest.mark.java
 @pytest.mark.parametrize("script", COMPARED)
 def test_exit_code_and_resulting_cluster_are_apaches(script: str, new_scene: NewScene, apache: Tools) -> None:
     lines = (generate(script, seed) for seed in range(COMPARED[script][1] * FACTOR))

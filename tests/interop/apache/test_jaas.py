@@ -12,8 +12,6 @@ from support.java import compile_java, java_command
 from logctl.common.errors import UsageError
 from logctl.security.sasl import jaas
 
-pytestmark = pytest.mark.java
-
 MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule required"
 OPTIONS = {
     "double quotes": 'username="ann" password="p;=w"',

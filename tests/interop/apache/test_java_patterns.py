@@ -7,7 +7,6 @@ from itertools import product
 from pathlib import Path
 from random import Random
 
-import pytest
 from support.java import JavaProgram, compile_java
 
 from logctl.common.files import java_patterns
@@ -20,7 +19,6 @@ PARTS = (
 TEXTS = ["".join(letters) for size in range(3) for letters in product("aAbB7٧é.]-^ ,", repeat=size)]
 
 
-@pytest.mark.java
 def test_generated_patterns_match_as_in_java() -> None:
     random = Random(1)
     classes = compile_java([Path(__file__).parent / "java" / "MatchPatterns.java"])

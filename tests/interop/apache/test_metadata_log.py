@@ -27,7 +27,7 @@ from logctl.local import apache
 from logctl.wire.messages.broker_registration import Feature
 from logctl.wire.primitives import uuid_text
 
-pytestmark = [pytest.mark.java, pytest.mark.xdist_group("metadata-log")]
+pytestmark = pytest.mark.xdist_group("metadata-log")
 
 
 def admin_of(node: apache.ApacheNode) -> AdminClient:

@@ -61,7 +61,7 @@ from logctl.wire.errors import NOT_LEADER_OR_FOLLOWER
 from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
 from logctl.wire.records import NewRecord, build_batch
 
-pytestmark = [pytest.mark.java, pytest.mark.timeout(300)]
+pytestmark = pytest.mark.timeout(300)
 
 
 def test_a_directory_goes_from_our_node_to_apache_kafka_and_back_and_back_again(tmp_path: Path) -> None:

@@ -15,7 +15,7 @@ from support.clusters.node import running_node
 
 from logctl.local.apache import ToolResult, run_tool
 
-pytestmark = [pytest.mark.java, pytest.mark.xdist_group("scripts")]
+pytestmark = pytest.mark.xdist_group("scripts")
 
 TOOLS = "org.apache.kafka.tools"
 

@@ -24,8 +24,6 @@ from support.waiting import wait_until
 
 from logctl.local import local_nodes
 
-pytestmark = pytest.mark.java
-
 CHUNK_BYTES = 4 << 20
 LARGE = 6000
 """Records of 1000 bytes: more than a segment of 5 MiB."""

@@ -20,7 +20,7 @@ from logctl.wire.messages.create_topics import CreatableTopic, CreateTopicsReque
 from logctl.wire.messages.find_coordinator import FindCoordinatorRequest
 from logctl.wire.messages.list_transactions import ListTransactionsRequest
 
-pytestmark = [pytest.mark.java, pytest.mark.xdist_group("transaction-protocol")]
+pytestmark = pytest.mark.xdist_group("transaction-protocol")
 
 SEEDS = int(os.environ.get("LOGCTL_TRANSACTION_SEEDS", "12"))
 STEPS = 40

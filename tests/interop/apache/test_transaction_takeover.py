@@ -13,7 +13,7 @@ from support.waiting import wait_until
 from logctl.wire.messages.create_topics import CreatableTopic, CreateTopicsRequest
 from logctl.wire.messages.find_coordinator import FindCoordinatorRequest
 
-pytestmark = [pytest.mark.java, pytest.mark.timeout(300)]
+pytestmark = pytest.mark.timeout(300)
 
 CASES = [(ending, version_2) for ending in ("commit", "abort", "fence") for version_2 in (False, True)]
 

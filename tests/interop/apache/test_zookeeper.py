@@ -32,7 +32,7 @@ from support.command_runner import CommandResult, run_command
 from support.ports import free_port
 from support.waiting import wait_until
 
-pytestmark = [pytest.mark.java, pytest.mark.xdist_group("zookeeper"), pytest.mark.timeout(400)]
+pytestmark = [pytest.mark.xdist_group("zookeeper"), pytest.mark.timeout(400)]
 TEMPORARY = {"min.cleanable.dirty.ratio": "0.0", "segment.ms": "10000"}
 
 

@@ -18,8 +18,6 @@ from support.waiting import wait_until
 
 from logctl.local import local_nodes
 
-pytestmark = pytest.mark.java
-
 
 @pytest.fixture(scope="module")
 def log_dir(tmp_path_factory: pytest.TempPathFactory) -> Path:

@@ -8,8 +8,6 @@ import subprocess
 import pytest
 from support.fixtures.cli import Logctl, make_topic
 
-pytestmark = pytest.mark.integration
-
 
 def kcat(*arguments: str) -> str:
     """An independent witness."""

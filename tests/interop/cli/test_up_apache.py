@@ -20,8 +20,6 @@ from logctl.local.apache import cluster
 
 __all__ = ["data"]
 
-pytestmark = pytest.mark.integration
-
 SMALL = ("--heap", "256m", "-c", "offsets.topic.num.partitions=2", "--timeout", "120s")
 SHORT_SESSIONS = ("-c", "broker.session.timeout.ms=2000", "-c", "broker.heartbeat.interval.ms=500")
 """Not for three voters: with frequent heartbeats the last broker loses its quorum more often, which slows the stop."""
@@ -35,7 +33,6 @@ def status(data: Path) -> dict[int, dict[str, Any]]:
 # -- with --------------------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.java
 def test_a_cluster_of_three_loses_a_node_and_gets_it_back(data: Path) -> None:
     classpath()
     first = free_ports_in_a_row(3)
@@ -77,7 +74,6 @@ def test_a_cluster_of_three_loses_a_node_and_gets_it_back(data: Path) -> None:
     wait_until(lambda: in_sync(addresses[0]) == [1, 2, 3], "the replicas to be in sync under logctl")
 
 
-@pytest.mark.java
 @pytest.mark.timeout(400)
 def test_a_secured_cluster_of_three_goes_to_apache_kafka_and_back(data: Path, tmp_path: Path) -> None:
     classpath()
@@ -106,7 +102,6 @@ def test_a_secured_cluster_of_three_goes_to_apache_kafka_and_back(data: Path, tm
     assert logctl("record", "consume", *orders, "-n", "3").split() == ["first", "apache", "logctl"]
 
 
-@pytest.mark.java
 @pytest.mark.timeout(400)
 def test_the_last_broker_stops_cleanly_when_the_other_voters_have_exited_before_its_approval(
     data: Path, monkeypatch: pytest.MonkeyPatch
@@ -140,7 +135,6 @@ def _lives(pid: int) -> bool:
         return False
 
 
-@pytest.mark.java
 def test_a_folder_changes_engines_and_an_orphan_is_found(data: Path) -> None:
     classpath()
     port = str(free_ports_in_a_row(1))

@@ -12,14 +12,10 @@ from logctl.local.apache import run_tool
 
 __all__ = ["logctl"]
 
-pytestmark = [
-    pytest.mark.integration,
-    pytest.mark.filterwarnings("ignore:subprocess .* is still running:ResourceWarning"),
-]
+pytestmark = pytest.mark.filterwarnings("ignore:subprocess .* is still running:ResourceWarning")
 """Nodes outlive the command that has started them."""
 
 
-@pytest.mark.java
 def test_apaches_tools_log_in_with_the_properties_of_the_folder(logctl: Logctl, tmp_path: Path) -> None:
     data = tmp_path / "data"
     logctl("up", "--secure", "--detach", "--data", str(data), "--port", "0")

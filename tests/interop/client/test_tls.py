@@ -5,7 +5,6 @@ from __future__ import annotations
 import subprocess
 from pathlib import Path
 
-import pytest
 from support.generators.certificates import Authority, Identity
 from support.shared.client_tls import (
     authority,
@@ -21,7 +20,6 @@ from logctl.local.apache import java
 __all__ = ["authority", "broker_identity"]
 
 
-@pytest.mark.java
 def test_stores_that_javas_keytool_made(authority: Authority, broker_identity: Identity, tmp_path: Path) -> None:
     """A truststore made as in Java's documentation, and an identity that keytool has converted."""
     trust, identity = tmp_path / "trust.p12", tmp_path / "identity.p12"

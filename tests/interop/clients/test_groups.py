@@ -43,7 +43,7 @@ ALL = {0, 1, 2, 3}
 
 
 def kinds(*, told: bool = False) -> pytest.MarkDecorator:
-    java = pytest.mark.java, pytest.mark.xdist_group("clients-java")
+    java = pytest.mark.xdist_group("clients-java")
     marked = [pytest.param(name, marks=java) if name.startswith("java") else name for name in names(told=told)]
     return pytest.mark.parametrize("kind", marked, indirect=True)
 

@@ -19,8 +19,6 @@ import pytest
 from support.clusters.engines import ENGINES, started
 from support.java import compile_java, java_command
 
-pytestmark = pytest.mark.java
-
 PROGRAM = Path(__file__).parent / "java" / "AdminCalls.java"
 SETTINGS = {
     "group.initial.rebalance.delay.ms": "0",

@@ -34,7 +34,6 @@ def test_nothing_acknowledged_is_lost_or_doubled(
         judge(node, [client, client], reader=cast("librdkafka"))
 
 
-@pytest.mark.java
 def test_nor_when_all_clients_write_at_once(engine: str, tmp_path: Path, cast: Callable[[str], Client]) -> None:
     everyone = [cast(name) for name in ("librdkafka", "kafka-python", "aiokafka", "java")]
     with started(engine, tmp_path) as node:

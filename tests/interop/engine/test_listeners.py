@@ -10,8 +10,6 @@ from support.shared.engine_listeners import Listeners, listeners
 
 __all__ = ["listeners"]
 
-pytestmark = pytest.mark.integration
-
 
 def test_records_of_a_megabyte_pass_tls_both_ways(listeners: Listeners) -> None:
     lines = b"".join(b"%03d" % number + b"x" * 900_000 + b"\n" for number in range(12))

@@ -22,7 +22,6 @@ def keytool(*arguments: str) -> None:
     subprocess.run(command, check=True, capture_output=True, timeout=60)
 
 
-@pytest.mark.java
 def test_key_and_trust_are_read(tmp_path: Path) -> None:
     authority = Authority(tmp_path)
     identity = authority.issue("localhost")

@@ -34,7 +34,6 @@ def store(path, kind, keys, trusted):
     return path
 
 
-@pytest.mark.java
 @pytest.mark.parametrize("kind", ["JKS", "PKCS12", "PKCS12 -J-Dkeystore.pkcs12.legacy"])
 def test_one_file_as_keystore_and_truststore(tmp_path, kind):
     of_nodes, of_clients = Authority(tmp_path, "nodes"), Authority(tmp_path, "clients")

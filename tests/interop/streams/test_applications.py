@@ -15,7 +15,7 @@ from support.dashboard import dashboard
 from support.eventually import settles
 from support.waiting import wait_until
 
-pytestmark = [pytest.mark.java, pytest.mark.timeout(400)]
+pytestmark = pytest.mark.timeout(400)
 
 
 @pytest.fixture(scope="module")

@@ -15,7 +15,7 @@ from support.clusters.stream_libraries import connect_jars, quixstreams_python
 from support.ports import free_port
 from support.waiting import wait_until
 
-pytestmark = [pytest.mark.java, pytest.mark.timeout(600)]
+pytestmark = pytest.mark.timeout(600)
 
 
 def test_streams_aggregates_joins_and_restores_from_compacted_changelogs(bootstrap, tmp_path):

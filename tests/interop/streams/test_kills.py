@@ -26,7 +26,7 @@ REPLICATED = {
 OPEN_TRANSACTIONS = {"commit.interval.ms": "500", "linger.ms": "5"}
 """With these settings nearly every kill meets a transaction that has written records."""
 
-pytestmark = [pytest.mark.java, pytest.mark.timeout(600 + 60 * KILLS)]
+pytestmark = pytest.mark.timeout(600 + 60 * KILLS)
 
 
 def write_orders(shop: Shop, end_s: float) -> None:

@@ -15,7 +15,7 @@ from support.clusters.apache import QUICK_FLAGS
 from support.clusters.engines import started
 from support.clusters.stream_libraries import streams_jars
 
-pytestmark = [pytest.mark.java, pytest.mark.timeout(400)]
+pytestmark = pytest.mark.timeout(400)
 
 PAGE = (Path(__file__).parents[3] / "docs" / "streams.md").read_text(encoding="utf-8")
 

@@ -47,7 +47,6 @@ def store(seaweed: Seaweed, tmp_path: Path) -> ObjectStore:
     return open_store(seaweed.url(f"a%20b/é/{tmp_path.name}"), CREDENTIALS)
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("request_name", REQUESTS)
 def test_a_missing_bucket_or_a_refusal_is_not_a_missing_object(seaweed: Seaweed, request_name: str) -> None:
     message = fault_of(request_name, open_store(seaweed.url(bucket="absent"), CREDENTIALS))
@@ -56,7 +55,6 @@ def test_a_missing_bucket_or_a_refusal_is_not_a_missing_object(seaweed: Seaweed,
     assert ("refused" in message, SECRET_KEY in message, "\n" in message) == (True, False, False)
 
 
-@pytest.mark.integration
 def test_credentials_that_only_read_fail_the_probe_and_deletions(seaweed: Seaweed) -> None:
     store = open_store(seaweed.url(), READ_ONLY)
     with pytest.raises(StoreFault, match="refused an upload"):

@@ -9,8 +9,6 @@ from support.clusters.engine_matrix import APACHE_SETTINGS, HEAP
 from support.command_runner import run_command
 from support.dashboard import dashboard
 
-pytestmark = pytest.mark.integration
-
 
 @pytest.fixture(scope="module")
 def apache(tmp_path_factory):
@@ -27,7 +25,6 @@ def carry_out(dash, title: str) -> None:
     dash.wait_until_gone(f"{title}: done")
 
 
-@pytest.mark.java
 def test_a_topic_is_created_altered_and_deleted(apache):
     with dashboard(apache.address, "topics") as dash:
         dash.wait_for("HEALTHY")
@@ -54,7 +51,6 @@ def test_a_topic_is_created_altered_and_deleted(apache):
         dash.wait_until_gone(" invoices ")
 
 
-@pytest.mark.java
 def test_a_setting_of_a_topic_is_edited(apache):
     assert run_command("topic", "create", "parcels", "-y", "-b", apache.address).code == 0
     with dashboard(apache.address, "configs", "parcels") as dash:
@@ -67,7 +63,6 @@ def test_a_setting_of_a_topic_is_edited(apache):
         dash.wait_for("keeps 1 d")
 
 
-@pytest.mark.java
 def test_the_offsets_of_a_group_are_reset(apache):
     where = "-b", apache.address
     assert run_command("topic", "create", "visits", "-y", *where).code == 0
@@ -83,7 +78,6 @@ def test_the_offsets_of_a_group_are_reset(apache):
     assert Committed(apache.address, "statistics").look() == {0: 3}
 
 
-@pytest.mark.java
 def test_an_acl_is_granted_and_exactly_that_revoked(apache):
     where = "-b", apache.address
     for topic in ("orders", "returns"):
@@ -116,7 +110,6 @@ def test_an_acl_is_granted_and_exactly_that_revoked(apache):
         assert "User:bob" in screen
 
 
-@pytest.mark.java
 def test_a_quota_is_set_edited_and_removed(apache):
     with dashboard(apache.address, "quotas") as dash:
         dash.wait_for("there are no quotas")
@@ -137,7 +130,6 @@ def test_a_quota_is_set_edited_and_removed(apache):
         dash.wait_for("there are no quotas")
 
 
-@pytest.mark.java
 def test_a_password_is_asked_for_and_never_shown(apache):
     with dashboard(apache.address, "users") as dash:
         dash.wait_for("there are no users")

@@ -32,7 +32,7 @@ from logctl.wire.stored.framing import (
     metadata_record_bytes,
 )
 
-pytestmark = [pytest.mark.java, pytest.mark.xdist_group("oracle")]
+pytestmark = pytest.mark.xdist_group("oracle")
 
 TURNS = 6
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import subprocess
 import sys
 
-import pytest
 from support.shared.admin_journal import journal
 
 from logctl.admin.changes.journal import Journal
@@ -22,7 +21,6 @@ for number in range(40):
 """
 
 
-@pytest.mark.integration
 def test_several_processes_write_whole_lines(journal: Journal) -> None:
     writers = [subprocess.Popen([sys.executable, "-c", WRITER, str(journal.folder), name]) for name in ("a", "b", "c")]
     assert [one.wait(60) for one in writers] == [0, 0, 0]

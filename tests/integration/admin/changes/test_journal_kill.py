@@ -23,8 +23,6 @@ from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 
-pytestmark = pytest.mark.integration
-
 ENTRIES = 9
 BEFORE = {"old-1": {"retention.ms": "1000"}, "old-2": {}}
 AFTER = {"old-1": {"retention.ms": "5000"}, "old-2": {"retention.ms": "5000"}, "new": {}}

@@ -7,8 +7,6 @@ import sys
 import pytest
 from support.fixtures.playbooks import PlaybookShell
 
-pytestmark = pytest.mark.integration
-
 
 def creating(name: str) -> str:
     """A remote step with an effect on the cluster that no plan can foresee."""

@@ -28,8 +28,6 @@ from logctl.admin.remote.events import RemoteOutput
 from logctl.cli.local.rehearsal import RehearsedCluster, rehearse_steps, rehearsed
 from logctl.local import local_nodes
 
-pytestmark = pytest.mark.integration
-
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SshServer]:

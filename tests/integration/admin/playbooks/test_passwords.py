@@ -18,8 +18,6 @@ from logctl.admin.playbooks.parameters import values_of
 from logctl.admin.playbooks.planning import PlaybookPlanner
 from logctl.admin.playbooks.run import PlaybookFront, PlaybookRun
 
-pytestmark = pytest.mark.integration
-
 PARAMETERS = {"user": "ann", "password": "env:NEW"}
 
 

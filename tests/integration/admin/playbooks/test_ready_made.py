@@ -20,8 +20,6 @@ from logctl.admin.playbooks.places import ready_made_folder
 from logctl.admin.playbooks.reader import COMMON_FIELDS, STEP_KINDS, read_file
 from logctl.admin.playbooks.schema import playbook_schema
 
-pytestmark = pytest.mark.integration
-
 FILES = sorted(ready_made_folder().glob("*.yaml"))
 
 

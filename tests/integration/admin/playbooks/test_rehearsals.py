@@ -10,8 +10,6 @@ from support.fixtures.playbooks import PlaybookShell
 from support.killed_commands import Kill
 from support.waiting import wait_until
 
-pytestmark = pytest.mark.integration
-
 
 def test_a_rehearsal_leaves_the_real_cluster_as_it_is(shell: PlaybookShell, name: str) -> None:
     shell("topic", "create", name, "--partitions", "2", "--config", "retention.ms=5000000")

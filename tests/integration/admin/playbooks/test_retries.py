@@ -5,15 +5,12 @@ from __future__ import annotations
 import json
 import os
 
-import pytest
 from support.fixtures.playbooks import PlaybookShell
 
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.admin.playbooks.planning import PlaybookPlanner
 from logctl.admin.playbooks.reader import read_playbook
 from logctl.admin.playbooks.run import PlaybookFront, PlaybookRetries, PlaybookRun
-
-pytestmark = pytest.mark.integration
 
 
 def counting(shell: PlaybookShell, script: str, fields: str = "") -> str:

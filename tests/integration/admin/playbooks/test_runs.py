@@ -17,8 +17,6 @@ from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.admin.playbooks.group_lock import held_by_group
 from logctl.common.errors import Declined
 
-pytestmark = pytest.mark.integration
-
 GROWS = """
   - change: topic create
     with: {{topics: [{name}], partitions: 2, if_not_exists: true}}

@@ -8,8 +8,6 @@ from support.command_runner import run_command
 from support.fixtures.playbooks import KILLED_BY_ANOTHER
 from support.ports import free_ports_in_a_row
 
-pytestmark = pytest.mark.integration
-
 
 def logctl(*words, code=0):
     done = run_command(*words, env={**os.environ, "PASSWORD": "s3cret"})

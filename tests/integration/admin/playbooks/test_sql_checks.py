@@ -37,7 +37,6 @@ def play(address, tmp_path):
     return run
 
 
-@pytest.mark.integration
 class TestRuns:
     def test_a_check_reads_the_rows_and_so_does_its_message(self, play):
         steps = """\

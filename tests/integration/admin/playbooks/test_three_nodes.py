@@ -27,7 +27,7 @@ from logctl.admin.playbooks.parameters import values_of
 from logctl.cli.local.rehearsal import RehearsedCluster, RehearsedFault, rehearse_steps, rehearsed
 from logctl.local import local_nodes
 
-pytestmark = [pytest.mark.integration, pytest.mark.timeout(300), pytest.mark.xdist_group("playbooks on three nodes")]
+pytestmark = [pytest.mark.timeout(300), pytest.mark.xdist_group("playbooks on three nodes")]
 
 
 class ThreeNodes(PlaybookShell):

@@ -10,7 +10,6 @@ from support.shared.admin_record_codecs import encode, json_schema
 from logctl.schemas.formats import parse
 
 
-@pytest.mark.integration
 def test_another_thread_validates_json_with_references():
     codec = json_schema({"items": {"$ref": "n.json"}}, [("n.json", parse("JSON", '{"type": "integer"}'))])
     with ThreadPoolExecutor(1) as thread, pytest.raises(ValueError, match=r"field \$\[1\]: 'x' is not of type"):

@@ -25,7 +25,6 @@ from logctl.admin.causes.retention import read_retention, tiered_sizes, with_upl
 from logctl.admin.contexts.session import open_session
 from logctl.admin.contexts.target import ClusterTarget
 
-pytestmark = pytest.mark.integration
 ALWAYS_FULL = ("-p", "full=0.000000001")
 
 

@@ -24,7 +24,6 @@ def run(line: str, broker: str, file: Path) -> CommandResult:
     return run_command(*words, env={"HOME": str(file.parent), "LOGCTL_BOOTSTRAP_SERVER": broker})
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("line", "limit_mib"),
     [
@@ -53,7 +52,6 @@ def test_a_file_of_a_gibibyte_is_refused(broker: str, tmp_path: Path, line: str,
     assert f"{file} is larger than {limit_mib} MiB" in done.out + done.err
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("line", ["topic list --command-config FILE", "group reset billing --from-file FILE"])
 def test_a_long_line_is_refused_and_not_repeated(broker: str, tmp_path: Path, line: str) -> None:
     file = tmp_path / "long"

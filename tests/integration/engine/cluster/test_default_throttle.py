@@ -3,13 +3,10 @@
 import json
 from functools import partial
 
-import pytest
 from support.clients.shop import logctl
 from support.clusters.data_folder import data_folder
 from support.command_runner import run_command
 from support.eventually import settles
-
-pytestmark = pytest.mark.integration
 
 SETTINGS = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",

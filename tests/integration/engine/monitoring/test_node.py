@@ -24,8 +24,6 @@ from logctl.wire.messages.offset_commit import (
 )
 from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
 
-pytestmark = pytest.mark.integration
-
 PAGE = Path(__file__).parents[4] / "docs" / "metrics-nodes.md"
 TIMES = "logctl_request_duration_seconds"
 

@@ -17,7 +17,6 @@ from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, T
 CONTROLLER = "kafka_controller_kafkacontroller_"
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("nodes", [1, 2])
 def test_a_taken_port_starts_no_node(tmp_path, nodes):
     port = free_ports_in_a_row(2)
@@ -28,7 +27,6 @@ def test_a_taken_port_starts_no_node(tmp_path, nodes):
         assert not [node for node in local_nodes.nodes_in(tmp_path) if node.is_running]
 
 
-@pytest.mark.integration
 def test_a_cluster_reports_the_loss_of_nodes(tmp_path):
     def total(name, **labels):
         return sum(scrape(address).total(name, **labels) for address in running.values())

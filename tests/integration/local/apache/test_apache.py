@@ -17,7 +17,6 @@ def has_java(tools: Path, version: str = "21.0.2") -> None:
     script(tools / "java", f"echo 'openjdk version \"{version}\" 2024-01-16' >&2")
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(("printed", "version"), [("1.8.0_392", 8), ("11.0.21", 11)])
 def test_an_old_java_is_named(tools: Path, printed: str, version: int) -> None:
     has_java(tools, printed)
@@ -25,14 +24,12 @@ def test_an_old_java_is_named(tools: Path, printed: str, version: int) -> None:
         apache.java()
 
 
-@pytest.mark.integration
 def test_a_java_that_does_not_run_is_named(tools: Path) -> None:
     script(tools / "java", "exit 1")
     with pytest.raises(UsageError, match="bin/java does not run"):
         apache.java()
 
 
-@pytest.mark.integration
 def test_java_home_goes_before_the_path(tools: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     has_java(tools, "17.0.1")
     home = tmp_path / "jdk"
@@ -42,7 +39,6 @@ def test_java_home_goes_before_the_path(tools: Path, tmp_path: Path, monkeypatch
     assert apache.java() == home / "bin" / "java"
 
 
-@pytest.mark.integration
 def test_missing_maven_is_reported_with_the_alternative(tools: Path) -> None:
     has_java(tools)
     with pytest.raises(UsageError, match="no mvn on PATH") as refusal:
@@ -51,7 +47,6 @@ def test_missing_maven_is_reported_with_the_alternative(tools: Path) -> None:
     assert "no mvn on PATH" in str(apache.available())
 
 
-@pytest.mark.integration
 def test_an_unpacked_distribution_needs_no_maven(tools: Path, tmp_path: Path) -> None:
     has_java(tools)
     libs = tmp_path / "kafka" / "libs"
@@ -63,7 +58,6 @@ def test_an_unpacked_distribution_needs_no_maven(tools: Path, tmp_path: Path) ->
     assert apache.available(kafka_home=tmp_path / "kafka") is None
 
 
-@pytest.mark.integration
 def test_artifacts_are_fetched_once(tools: Path) -> None:
     maven(tools, 'mkdir -p "$out"; touch "$out/one.jar"; echo run >> "$(dirname "$out")/runs"')
     first, second = apache.artifacts(), apache.artifacts()
@@ -72,7 +66,6 @@ def test_artifacts_are_fetched_once(tools: Path) -> None:
     assert (apache.data_home() / apache.VERSION / "runs").read_text() == "run\n"
 
 
-@pytest.mark.integration
 def test_an_interrupted_fetch_is_begun_anew(tools: Path) -> None:
     maven(tools, 'mkdir -p "$out"; touch "$out/half.jar"; echo "[ERROR] Connection reset" >&2; exit 1')
     with pytest.raises(OperationFailed, match=r"Maven could not fetch .*Connection reset"):
@@ -81,7 +74,6 @@ def test_an_interrupted_fetch_is_begun_anew(tools: Path) -> None:
     assert [jar.name for jar in apache.artifacts()] == ["whole.jar"]
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("output", "message"),
     [
@@ -98,7 +90,6 @@ def test_reasons_of_a_failed_fetch_are_distinguished(tools: Path, output: str, m
         apache.artifacts("9.9.9")
 
 
-@pytest.mark.integration
 def test_each_fetched_file_is_reported(tools: Path) -> None:
     maven(tools, 'mkdir -p "$out"; touch "$out/one.jar"; echo "Downloaded from there: scheme://host/a/one.jar (1 kB)"')
     fetched: list[str] = []
@@ -106,7 +97,6 @@ def test_each_fetched_file_is_reported(tools: Path) -> None:
     assert fetched == ["one.jar"]
 
 
-@pytest.mark.integration
 def test_artifacts_that_are_not_whole_any_more_are_named_and_fetched_anew(tools: Path) -> None:
     maven(tools, 'mkdir -p "$out"; echo text > "$out/one.jar"; echo text > "$out/two.jar"')
     [one, two] = apache.artifacts()

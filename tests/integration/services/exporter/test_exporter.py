@@ -16,7 +16,7 @@ from support.command_runner import run_command
 from support.ports import free_port
 from support.waiting import wait_until
 
-pytestmark = [pytest.mark.integration, pytest.mark.timeout(400)]
+pytestmark = pytest.mark.timeout(400)
 
 
 def test_the_exporter_starts_without_its_cluster_and_follows_it(folder: Path, tmp_path: Path) -> None:

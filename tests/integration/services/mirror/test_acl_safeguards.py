@@ -23,7 +23,7 @@ from logctl.services.mirror.server import topic_follower
 from logctl.services.mirror.server.topic_follower import FollowedTopics, TopicFollower
 from logctl.wire.access_control import AclOperation, AclResource
 
-pytestmark = [pytest.mark.integration, pytest.mark.timeout(600)]
+pytestmark = pytest.mark.timeout(600)
 
 AUTHORIZER = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",

@@ -22,8 +22,6 @@ from logctl.common.errors import Unreachable
 from logctl.services.mirror.admin import actions, catch_up
 from logctl.services.mirror.admin.backlog import MirrorBacklog, count_backlog
 
-pytestmark = pytest.mark.integration
-
 QUIET = ("--quiet-period", "1ms")
 _numbers = itertools.count(1)
 

@@ -14,7 +14,7 @@ from support.command_runner import CommandResult, run_command
 from logctl.services.mirror.admin import actions, catch_up
 from logctl.services.mirror.model.control import ControlWriter
 
-pytestmark = [pytest.mark.integration, pytest.mark.timeout(600)]
+pytestmark = pytest.mark.timeout(600)
 
 AUTHORIZER = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",

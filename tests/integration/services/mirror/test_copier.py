@@ -24,7 +24,6 @@ from logctl.services.mirror.server.copier_types import CopierLost
 from logctl.wire import errors
 from logctl.wire.records import NewRecord
 
-pytestmark = pytest.mark.integration
 OPEN_AUTHORIZER = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "allow.everyone.if.no.acl.found": "true",

@@ -28,8 +28,6 @@ from logctl.services.mirror.model.positions import PositionLog, read_positions
 from logctl.services.mirror.model.progress import CopyPosition, OffsetRun, PartitionStop, StopCause
 from logctl.services.mirror.server.group_follower import GroupFollower
 
-pytestmark = pytest.mark.integration
-
 
 def patience():
     return Deadline(PATIENCE_S)

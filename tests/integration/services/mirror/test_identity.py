@@ -16,7 +16,7 @@ from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.progress import StopCause
 from logctl.services.mirror.server.group_follower import GroupFollower
 
-pytestmark = [pytest.mark.integration, pytest.mark.timeout(600)]
+pytestmark = pytest.mark.timeout(600)
 
 
 @pytest.fixture(scope="module")

@@ -29,7 +29,6 @@ def run_block(script: str, folder: Path) -> list[str]:
     return [" ".join(line.split()) for line in done.stdout.splitlines()]
 
 
-@pytest.mark.integration
 @pytest.mark.timeout(600)
 def test_the_migration_prints_what_the_page_shows(tmp_path):
     ports, printed = {"19092": str(free_port()), "29092": str(free_port())}, []

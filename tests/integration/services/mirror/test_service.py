@@ -21,8 +21,6 @@ from logctl.services.mirror.model.names import transactional_id
 from logctl.services.mirror.model.progress import StopCause
 from logctl.wire.records import NewRecord
 
-pytestmark = pytest.mark.integration
-
 
 @pytest.fixture(scope="module")
 def pair(tmp_path_factory):

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import pytest
 from support.clusters.mirrors import PATIENCE_S, MirrorSide, cluster_pair
 from support.fakes.copiers import driven_copier
 from support.waiting import wait_until
@@ -12,8 +11,6 @@ from support.waiting import wait_until
 from logctl.client.deadline import now_ms
 from logctl.services.mirror.model.progress import StopCause
 from logctl.wire.records import NewRecord
-
-pytestmark = pytest.mark.integration
 
 COMPACTED = {
     "cleanup.policy": "compact",

@@ -22,8 +22,6 @@ from logctl.services.mirror.model.progress import CopyPosition, StopCause
 from logctl.services.mirror.server.source_reader import MEMORY_BYTES, SourceReader
 from logctl.wire.records import NewRecord
 
-pytestmark = pytest.mark.integration
-
 
 @pytest.fixture(scope="module")
 def source(tmp_path_factory: pytest.TempPathFactory) -> Iterator[MirrorSide]:

@@ -20,7 +20,7 @@ from logctl.services.mirror.model.topic_plan import held_back_settings
 from logctl.services.mirror.server.topic_follower import FollowedTopics, TopicFollower
 from logctl.wire.access_control import AclOperation, AclPermission
 
-pytestmark = [pytest.mark.integration, pytest.mark.timeout(600)]
+pytestmark = pytest.mark.timeout(600)
 
 AUTHORIZER = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",

@@ -12,7 +12,7 @@ from support.command_runner import CommandResult, run_command
 
 from logctl.client.deadline import Deadline
 
-pytestmark = [pytest.mark.integration, pytest.mark.timeout(600)]
+pytestmark = pytest.mark.timeout(600)
 
 AUTHORIZER = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",

@@ -22,8 +22,6 @@ from logctl.services.mirror.model.positions import PositionLog
 from logctl.services.mirror.model.progress import CopyPosition, OffsetRun
 from logctl.wire.records import NewRecord
 
-pytestmark = pytest.mark.integration
-
 STARTED_MS = now_ms()
 AUTHORIZER = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",

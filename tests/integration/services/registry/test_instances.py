@@ -28,8 +28,6 @@ from logctl.client.routing import Cluster
 from logctl.client.topic_table import TableOutdated, TableReader, TableWriter
 from logctl.common.errors import LogctlError
 
-pytestmark = pytest.mark.integration
-
 A, AB = avro_record("a"), avro_record("a", "b")
 
 

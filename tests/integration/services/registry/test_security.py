@@ -22,7 +22,6 @@ PERMISSIONS = {
 """Those of docs/registry.md, each with the right that a start lacks after it."""
 
 
-@pytest.mark.integration
 def test_secured_instances_on_a_secured_cluster_forward_with_the_clients_login(tmp_path: Path) -> None:
     authority, secrets = Authority(tmp_path), {"APP": "sécret:1", "KAFKA": "kafka-secret", "STORE": "store-secret"}
     keystore = authority.issue("127.0.0.1").p12(secrets["STORE"])

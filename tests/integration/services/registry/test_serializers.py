@@ -23,8 +23,6 @@ from support.clusters.engines import Node
 from support.clusters.registry import avro_record
 from support.clusters.registry_process import RegistryProcess
 
-pytestmark = pytest.mark.integration
-
 CUSTOMER = {"name": "Ada", "home": {"zip": 1010}}
 PROTO_FILES = (
     """name: "shop/address.proto" package: "shop" syntax: "proto3"

@@ -12,8 +12,6 @@ import pytest
 from logctl.services.registry.model.errors import RegistryError
 from logctl.services.registry.server.workers import WorkerProcesses
 
-pytestmark = pytest.mark.integration
-
 
 def test_a_job_that_never_ends_delays_no_other_job_and_no_stop() -> None:
     async def run() -> None:

@@ -22,7 +22,7 @@ from support.ports import free_port
 
 from logctl import __version__
 
-pytestmark = [pytest.mark.integration, pytest.mark.timeout(600)]
+pytestmark = pytest.mark.timeout(600)
 
 ORDERS = [event for event in random_events(3, 60) if event.topic == "orders"]
 

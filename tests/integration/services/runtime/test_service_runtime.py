@@ -42,7 +42,7 @@ from logctl.local import services
 from logctl.services.connect.server.topic_watch import TopicWatch
 from logctl.services.runtime.log_file import ServiceLogFile
 
-pytestmark = [pytest.mark.integration, pytest.mark.usefixtures("folder", "scripted_java")]
+pytestmark = pytest.mark.usefixtures("folder", "scripted_java")
 
 
 @pytest.fixture(scope="module")

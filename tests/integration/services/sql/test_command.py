@@ -64,7 +64,6 @@ def test_a_question(sql):
     assert (done.out, done.err) == ("customer  total\nalice         7\nbob           5\n", "")
 
 
-@pytest.mark.integration
 class TestQuestions:
     def test_scripts_come_from_files_as_saved_and_from_stdin(self, sql, tmp_path):
         script = f"-- totals; by customer\r\n{TOTALS};\r\nSELECT 'ä;'"
@@ -102,7 +101,6 @@ class TestQuestions:
         assert sql(question, code=2).out == ""
 
 
-@pytest.mark.integration
 class TestChanges:
     def test_a_dry_run_changes_nothing_and_its_plan_can_be_carried_out(self, sql):
         script = f"{stream('planned')}; CREATE STREAM derived AS SELECT * FROM planned"
@@ -158,7 +156,6 @@ def at_terminal(environment: dict[str, str]) -> Iterator[PromptTerminal]:
             os.close(theirs)
 
 
-@pytest.mark.integration
 def test_the_prompt_completes_and_outlives_errors_and_ctrl_c(environment, tmp_path):
     with at_terminal(environment) as terminal:
         terminal.until("sql>")
@@ -186,7 +183,6 @@ def test_the_prompt_completes_and_outlives_errors_and_ctrl_c(environment, tmp_pa
     assert json.loads(first) == "SELECT max(amount) * 111\nFROM orders WHERE customer = 'alice';"
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(("number", "code"), [(signal.SIGINT, 130), (signal.SIGTERM, -signal.SIGTERM)])
 def test_a_signal_ends_a_push_query_and_leaves_no_temporary_file(sql, environment, tmp_path, number, code):
     sql(stream("followed"))

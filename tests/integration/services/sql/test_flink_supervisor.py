@@ -18,8 +18,6 @@ from support.waiting import wait_until
 from logctl.local.jvm.flink_jars import FLINK_VERSION
 from logctl.local.services import service_folder
 
-pytestmark = pytest.mark.integration
-
 _JAVA = """\
 #!/bin/sh
 [ "$1" = -version ] && echo 'openjdk version "21.0.2"' >&2 && exit

@@ -20,8 +20,6 @@ from logctl.embedded import Node
 from logctl.services.sql.admin.answer import SqlOptions
 from logctl.services.sql.admin.statements import prepare
 
-pytestmark = pytest.mark.integration
-
 PARTITIONS = 4
 NAMES = [f"k{number}".encode() for number in range(20)]
 

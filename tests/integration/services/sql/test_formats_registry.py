@@ -27,8 +27,6 @@ from logctl.services.sql.model.formats.decoding import UnreadableRecords
 from logctl.services.sql.model.formats.encoding import RowEncoder
 from logctl.wire.record_chunk import BinaryColumn
 
-pytestmark = pytest.mark.integration
-
 FORMATS = ["AVRO", "PROTOBUF", "JSON_SR"]
 
 

@@ -15,8 +15,6 @@ from logctl.embedded import Node
 from logctl.services.sql.admin.query_rights import ClusterAccess, missing_rules, service_rule, service_rules
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC
 
-pytestmark = pytest.mark.integration
-
 AUTHOR = "User:ANONYMOUS"
 SETTINGS = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",

@@ -33,7 +33,6 @@ def values_until(reader: ChunkReader, is_done) -> list[bytes]:
     return values
 
 
-@pytest.mark.integration
 def test_following_passes_aborted_records_and_markers_and_stops_before_an_open_transaction(node, cluster):
     topic = node.create_topic(partitions=1)
     producer = Producer({"bootstrap.servers": node.bootstrap_servers, "transactional.id": topic})
@@ -52,7 +51,6 @@ def test_following_passes_aborted_records_and_markers_and_stops_before_an_open_t
     assert values_until(reader, lambda: reader.positions[topic, 0] == 6) == [b"open"]
 
 
-@pytest.mark.integration
 def test_a_paused_topic_loses_nothing(node, cluster):
     for topic in ("left", "right"):
         fill(node.bootstrap_servers, topic, [(None, topic.encode())] * 3)
@@ -65,7 +63,6 @@ def test_a_paused_topic_loses_nothing(node, cluster):
     assert values_until(reader, lambda: reader.is_finished) == [b"right"] * (2 - was_read)
 
 
-@pytest.mark.integration
 def test_compressed_records_come_in_bounded_chunks(node, cluster):
     topic = node.create_topic(partitions=1)
     producer = Producer({"bootstrap.servers": node.bootstrap_servers, "compression.type": "zstd"})
@@ -80,7 +77,6 @@ def test_compressed_records_come_in_bounded_chunks(node, cluster):
     assert max(sizes) <= 20
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(("start", "message"), [(0, "offsets 0 to 1 were deleted"), (9, "now ends at offset 3")])
 def test_offsets_that_the_partition_lacks_raise(node, cluster, start, message):
     topic = node.create_topic(partitions=1)
@@ -92,7 +88,6 @@ def test_offsets_that_the_partition_lacks_raise(node, cluster, start, message):
         values_until(ChunkReader(cluster, {(topic, 0): (start, None)}), lambda: False)
 
 
-@pytest.mark.integration
 def test_a_topic_that_is_created_again_raises(node, cluster):
     fill(node.bootstrap_servers, "again", [(None, b"old")])
     reader = ChunkReader(cluster, {("again", 0): (0, None)})

@@ -22,8 +22,6 @@ from logctl.services.sql.admin.adhoc_query import ask
 from logctl.services.sql.admin.answer import SqlOptions
 from logctl.services.sql.model.continuous.plan import SqlColumn, SqlRelation
 
-pytestmark = pytest.mark.integration
-
 PROTOBUF = """syntax = "proto3"; import "google/type/date.proto";
 message M { uint64 u = 1; string card_no = 2; int32 z = 3; google.type.Date born = 4; map<string, int32> pins = 5; }"""
 MONEY = {"type": "bytes", "logicalType": "decimal", "precision": 30, "scale": 2}

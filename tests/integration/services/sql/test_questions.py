@@ -24,8 +24,6 @@ from logctl.embedded import Node
 from logctl.services.sql.admin.adhoc_query import ask, columns_of
 from logctl.services.sql.admin.answer import SqlOptions
 
-pytestmark = pytest.mark.integration
-
 LARGE = 30_000
 """Records of 400 bytes: several chunks."""
 

@@ -24,7 +24,7 @@ from logctl.services.sql.server.chains import QueryChains
 from logctl.services.sql.server.inputs import StepLimits
 from logctl.services.sql.server.query_run import QueryRun
 
-pytestmark = [pytest.mark.integration, pytest.mark.timeout(400)]
+pytestmark = pytest.mark.timeout(400)
 
 WINDOWS = (
     "CREATE TABLE R# AS SELECT id, COUNT(*) AS n FROM {} WINDOW TUMBLING (SIZE 10 SECONDS, GRACE PERIOD 0 SECONDS) "

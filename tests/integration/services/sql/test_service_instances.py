@@ -17,7 +17,7 @@ from support.waiting import wait_until
 from logctl.client.deadline import Deadline
 from logctl.services.sql.admin.definition_store import update_definitions
 
-pytestmark = [pytest.mark.integration, pytest.mark.timeout(600)]
+pytestmark = pytest.mark.timeout(600)
 
 ORDERS = [event for event in random_events(3, 120) if event.topic == "orders"]
 AUTHORIZER = {

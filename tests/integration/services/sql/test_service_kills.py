@@ -17,7 +17,7 @@ from support.waiting import wait_until
 from logctl.client.deadline import Deadline
 from logctl.client.positions import ranges
 
-pytestmark = [pytest.mark.integration, pytest.mark.timeout(1200)]
+pytestmark = pytest.mark.timeout(1200)
 
 FAULTS = ("node", "both", "state")
 NEVER_IDLE = ("--idle-after", "1h")

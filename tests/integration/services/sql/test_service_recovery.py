@@ -30,7 +30,7 @@ from logctl.services.sql.server.problems import QueryProblem, problem_of
 from logctl.services.sql.server.query_run import QueryRun
 from logctl.services.sql.server.state_folder import ResultOutbox
 
-pytestmark = [pytest.mark.integration, pytest.mark.timeout(400)]
+pytestmark = pytest.mark.timeout(400)
 
 COUNT = "TABLE {sink} AS SELECT id, COUNT(*) AS n FROM {s} GROUP BY id"
 WINDOWS = (

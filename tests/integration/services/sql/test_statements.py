@@ -28,8 +28,6 @@ from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, plan_of
 from logctl.services.sql.model.status import ELECTION_GROUP
 
-pytestmark = pytest.mark.integration
-
 WITH_ACLS = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "allow.everyone.if.no.acl.found": True,

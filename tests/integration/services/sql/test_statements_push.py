@@ -15,8 +15,6 @@ from logctl.services.sql.admin import push
 from logctl.services.sql.admin.answer import SqlAnswer, SqlOptions
 from logctl.services.sql.admin.statements import prepare
 
-pytestmark = pytest.mark.integration
-
 CUSTOMERS = (
     "CREATE TABLE customers (id VARCHAR PRIMARY KEY, city VARCHAR) "
     "WITH (KAFKA_TOPIC='customers', VALUE_FORMAT='JSON', PARTITIONS=1)"

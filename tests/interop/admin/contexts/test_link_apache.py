@@ -33,7 +33,7 @@ from logctl.common.errors import AccessDenied, LogctlError, Unreachable, UsageEr
 from logctl.local.apache import ApacheNode
 from logctl.wire.messages.metadata import MetadataRequest
 
-pytestmark = [pytest.mark.java, pytest.mark.xdist_group("link-apache")]
+pytestmark = pytest.mark.xdist_group("link-apache")
 
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
 SCRAM = "org.apache.kafka.common.security.scram.ScramLoginModule required"

@@ -6,8 +6,6 @@ import base64
 import subprocess
 from pathlib import Path
 
-import pytest
-
 from logctl.common.files.properties import parse
 from logctl.local.apache import java
 
@@ -32,7 +30,6 @@ ODD_LINES = (
 )
 
 
-@pytest.mark.java
 def test_java_agrees_with_that(tmp_path: Path) -> None:
     source = tmp_path / "Show.java"
     source.write_text(SHOW_JAVA)

@@ -11,7 +11,7 @@ from support.command_runner import run_command
 
 from logctl.services.exporter.admin.alerts import ALERTS
 
-pytestmark = [pytest.mark.integration, needs_prometheus]
+pytestmark = needs_prometheus
 
 CONTROLLER = "kafka_controller_kafkacontroller_"
 REPLICAS = "kafka_server_replicamanager_"

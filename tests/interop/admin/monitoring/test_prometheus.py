@@ -127,7 +127,6 @@ def folder(tmp_path, monkeypatch):
 
 
 @needs_prometheus
-@pytest.mark.integration
 @pytest.mark.timeout(900)
 def test_from_nothing_to_a_firing_alert(folder):
     start, setup, (server, _), lag, stop_node, alert, clean_up = blocks_on_free_ports()

@@ -2,15 +2,11 @@
 
 from __future__ import annotations
 
-import pytest
 from support.clusters.apache import quick_environment
 from support.fixtures.playbooks import PlaybookShell
 from support.ports import free_port
 
-pytestmark = pytest.mark.integration
 
-
-@pytest.mark.java
 def test_apache_kafka_takes_over_the_data_of_a_node_and_gives_it_back(shell: PlaybookShell) -> None:
     port, data = free_port(), f"{shell.home}/data"
     alone = PlaybookShell(shell.commands, f"127.0.0.1:{port}", shell.home)

@@ -26,7 +26,7 @@ from support.waiting import wait_until
 
 from logctl.admin.remote.site_security import SiteSecurity
 
-pytestmark = [pytest.mark.java, pytest.mark.timeout(1500)]
+pytestmark = pytest.mark.timeout(1500)
 
 KILLS = os.environ.get("LOGCTL_SITE_KILLS") != "0"
 CONFIRMED = "-y", "--timeout", f"{PATIENCE_S}s"

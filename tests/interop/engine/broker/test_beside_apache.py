@@ -35,7 +35,7 @@ from logctl.wire.primitives import ZERO_UUID
 from logctl.wire.records import HEADER, NewRecord, build_batch, read_header
 from logctl.wire.schema import Message
 
-pytestmark = [pytest.mark.java, pytest.mark.xdist_group("beside-apache")]
+pytestmark = pytest.mark.xdist_group("beside-apache")
 
 TOPICS = {
     "plain": {},

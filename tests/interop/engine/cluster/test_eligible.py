@@ -6,7 +6,6 @@ import re
 from functools import partial
 from pathlib import Path
 
-import pytest
 from kafka import KafkaProducer
 from kafka.admin import KafkaAdminClient, NewTopic
 from support.clients.tools import Shell, shared_tools
@@ -36,7 +35,6 @@ def is_so(shell: Shell, leader: str, isr: str, elr: str) -> bool:
     return found is not None and found.groups() == (leader, isr, elr)
 
 
-@pytest.mark.java
 def test_who_left_in_order_leads_when_nobody_else_can(tmp_path: Path) -> None:
     tools = shared_tools()
     with running_nodes(tmp_path, 3) as nodes:

@@ -22,7 +22,6 @@ def engines(folder: DataFolder) -> list[str | None]:
     return [node.engine if node.is_running else None for node in local_nodes.nodes_in(folder.path)]
 
 
-@pytest.mark.java
 @pytest.mark.timeout(1200)
 def test_nothing_is_lost_or_doubled_on_the_way_to_apache_kafka_and_back(folder: DataFolder, tmp_path: Path) -> None:
     classpath()

@@ -35,7 +35,6 @@ VICTIMS: dict[str, Callable[[FaultInjector], int]] = {
 }
 
 
-@pytest.mark.java
 def test_whoever_is_killed_three_clients_and_a_group_go_on(room: FaultInjector, cast: Callable[[str], Client]) -> None:
     room.create_topic(partitions=PARTITIONS, min_insync_replicas="2")
     clients = [cast(name) for name in ("librdkafka", "kafka-python", "java")]

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import pytest
 from support.clients.dump_log import dump
 from support.clients.tools import shared_tools
 from support.clusters.real_cluster import running_nodes
@@ -14,7 +13,6 @@ from support.waiting import wait_until
 from logctl.wire.primitives import uuid_text
 
 
-@pytest.mark.java
 def test_apache_s_tool_adds_and_removes_voters_and_apache_s_reader_knows_the_records(tmp_path: Path) -> None:
     tools = shared_tools()
     with running_nodes(tmp_path, 1, named=True) as nodes:

@@ -26,7 +26,7 @@ from support.ports import free_ports_in_a_row
 
 from logctl.local import local_nodes, start_options
 
-pytestmark = [pytest.mark.java, pytest.mark.timeout(300)]
+pytestmark = pytest.mark.timeout(300)
 
 CLUSTERS = {"apache3": ("apache", "   "), "ours3": ("logctl", "   "), "ours5": ("logctl", "ababb")}
 """The engine, and the rack of each node."""

@@ -77,7 +77,6 @@ def produce(nodes: dict[int, Node], first: int, topic: str = "orders") -> None:
     assert not producer.flush(20)
 
 
-@pytest.mark.java
 def test_apaches_consumer_reads_where_it_is_sent(nodes: dict[int, Node]) -> None:
     """The leader gives it nothing: what it got came from the follower."""
     produce(nodes, 0, "payments")

@@ -1,6 +1,5 @@
 """Apache's tools at the controller listener, and Apache Kafka as a replica beside logctl nodes."""
 
-import pytest
 from support.clients.tools import shared_tools
 from support.clusters.apache import new_apache_node
 from support.clusters.node import running_node
@@ -14,7 +13,6 @@ from logctl.engine.config.authorizer_settings import STANDARD
 from logctl.wire.messages.metadata import MetadataRequest
 
 
-@pytest.mark.java
 def test_apache_tools_change_acls_at_the_controller_listener(tmp_path):
     port, controller = free_port(), free_port()
     settings = only_voter(port, controller) | {"authorizer.class.name": STANDARD, "super.users": "User:ANONYMOUS"}
@@ -25,7 +23,6 @@ def test_apache_tools_change_acls_at_the_controller_listener(tmp_path):
         assert "User:ann" in logctl("acl", "list", "-b", node.address)
 
 
-@pytest.mark.java
 def test_apache_kafka_follows_a_logctl_leader_and_leads_a_logctl_follower(tmp_path):
     with running_nodes(tmp_path, 1, {"broker.session.timeout.ms": "18000"}) as nodes:
         apache = new_apache_node(tmp_path / "apache")

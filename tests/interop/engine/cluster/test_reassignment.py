@@ -7,7 +7,6 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
-import pytest
 from kafka import KafkaConsumer, KafkaProducer
 from support.clients.tools import Shell, shared_tools
 from support.clusters.metadata_barrier import MetadataBarrier
@@ -56,7 +55,6 @@ def under_way(node: Node, topic: str) -> list[int]:
     return [one.partition_index for topic in answer.topics for one in topic.partitions]
 
 
-@pytest.mark.java
 def test_a_partition_moves_with_all_that_is_in_it(nodes: dict[int, Node], tmp_path: Path) -> None:
     create(nodes, "orders", [1, 2])
     producer = KafkaProducer(bootstrap_servers=nodes[1].address, acks="all")
@@ -82,7 +80,6 @@ def test_a_partition_moves_with_all_that_is_in_it(nodes: dict[int, Node], tmp_pa
     assert values == list(range(500))
 
 
-@pytest.mark.java
 def test_what_cannot_be_completed_is_listed_and_taken_back(nodes: dict[int, Node]) -> None:
     create(nodes, "orders", [1, 2])
     nodes[3].kill()

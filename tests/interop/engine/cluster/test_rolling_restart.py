@@ -14,7 +14,6 @@ PARTITIONS = 3
 pytestmark = [pytest.mark.timeout(120 + 60 * ROUNDS), pytest.mark.xdist_group("Java under load")]
 
 
-@pytest.mark.java
 def test_no_client_hears_of_it(room: FaultInjector, cast: Callable[[str], Client]) -> None:
     room.create_topic(partitions=PARTITIONS, min_insync_replicas="2")
     clients = [cast(name) for name in ("librdkafka", "java")]

@@ -9,7 +9,6 @@ __all__ = ["folder"]
 pytestmark = pytest.mark.timeout(300)
 
 
-@pytest.mark.java
 def test_a_secured_node_goes_to_apache_kafka_and_back(folder):
     environment = quick_environment()
     folder.up("--secure")

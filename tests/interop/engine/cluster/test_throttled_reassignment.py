@@ -17,7 +17,7 @@ from support.clusters.node import Node
 from support.clusters.real_cluster import partitions_seen_by, running_nodes
 from support.waiting import wait_until
 
-pytestmark = [pytest.mark.java, pytest.mark.xdist_group("throttled-reassignment")]
+pytestmark = pytest.mark.xdist_group("throttled-reassignment")
 
 REASSIGN: Final = "reassign.ReassignPartitionsCommand"
 RATES: Final = "leader.replication.throttled.rate", "follower.replication.throttled.rate"

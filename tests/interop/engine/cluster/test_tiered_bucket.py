@@ -21,8 +21,6 @@ from support.waiting import wait_until
 
 from logctl.local import local_nodes
 
-pytestmark = pytest.mark.java
-
 TOPIC = "orders"
 RECORD_BYTES, SEGMENT_BYTES, LOCAL_BYTES = 1000, 128 << 10, 256 << 10
 TRANSACTION_RECORDS = 150

@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-import pytest
 from support.generators.setting_facts import as_lines, ask_apache, stored
 
 FACTS, TOGETHER = stored()
 
 
-@pytest.mark.java
 def test_the_facts_are_those_of_apache_kafka() -> None:
     assert as_lines(*ask_apache()) == as_lines(FACTS, TOGETHER)

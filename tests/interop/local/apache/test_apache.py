@@ -15,7 +15,6 @@ from logctl.local import apache
 # A broker's life ------------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.java
 def test_a_broker_keeps_its_topics_through_stop_and_kill(tmp_path: Path) -> None:
     topics = "org.apache.kafka.tools.TopicCommand", "--bootstrap-server"
     with apache_node(tmp_path / "node") as node:
@@ -33,7 +32,6 @@ def test_a_broker_keeps_its_topics_through_stop_and_kill(tmp_path: Path) -> None
     assert not node.running
 
 
-@pytest.mark.java
 def test_settings_take_precedence_and_a_bad_one_is_reported(tmp_path: Path) -> None:
     node = new_apache_node(tmp_path / "node", {"num.partitions": "7", "log.dirs": str(tmp_path / "elsewhere")})
     assert node.properties()["num.partitions"] == "7"
@@ -44,7 +42,6 @@ def test_settings_take_precedence_and_a_bad_one_is_reported(tmp_path: Path) -> N
     assert not node.running
 
 
-@pytest.mark.java
 def test_a_port_in_use_is_found_before_the_jvm_starts(tmp_path: Path) -> None:
     node = new_apache_node(tmp_path / "node")
     with (
@@ -55,7 +52,6 @@ def test_a_port_in_use_is_found_before_the_jvm_starts(tmp_path: Path) -> None:
     assert node.process is None
 
 
-@pytest.mark.java
 def test_a_tool_that_does_not_end_is_killed() -> None:
     classpath()
     unused = f"127.0.0.1:{free_port()}"

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
 from support.clusters.connect_plugins import worker_environment
 from support.command_runner import run_command
 from support.shared.connect_plugins import JAR, home
@@ -10,8 +9,6 @@ from support.shared.connect_plugins import JAR, home
 __all__ = ["home"]
 
 
-@pytest.mark.java
-@pytest.mark.integration
 def test_maven_fetches_a_jar_and_its_dependencies_from_another_repository(tmp_path, home, monkeypatch) -> None:
     monkeypatch.setenv("MAVEN_OPTS", worker_environment("file")["KAFKA_JVM_PERFORMANCE_OPTS"])
     version = "<version>1-SNAPSHOT</version>"

@@ -31,7 +31,7 @@ from support.waiting import wait_until
 
 from logctl.local import local_nodes, services
 
-pytestmark = [pytest.mark.java, pytest.mark.integration, pytest.mark.timeout(900)]
+pytestmark = pytest.mark.timeout(900)
 
 PAGE = Path(__file__).parents[4] / "docs" / "connect.md"
 AT_ONCE = "-c", "group.initial.rebalance.delay.ms=0"

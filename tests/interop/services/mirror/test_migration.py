@@ -34,7 +34,7 @@ from support.clusters.mirrors import MirrorProcess
 from support.command_runner import run_command
 from support.waiting import wait_until
 
-pytestmark = [pytest.mark.java, pytest.mark.timeout(600)]
+pytestmark = pytest.mark.timeout(600)
 
 BOTH_ENGINES = {
     "offsets.topic.num.partitions": "3",

@@ -13,7 +13,7 @@ from support.clusters.stream_libraries import mirror_maker_jars
 from support.java import compile_java
 from support.waiting import wait_until
 
-pytestmark = [pytest.mark.java, pytest.mark.timeout(400)]
+pytestmark = pytest.mark.timeout(400)
 
 SOURCE = Path(__file__).parent / "java" / "RemoteClusters.java"
 PREFIXED = "--prefix", "--source-alias", "east", "--target-alias", "west"

@@ -30,7 +30,7 @@ from logctl.services.sql.admin.answer import SqlOptions
 from logctl.services.sql.admin.flink_inputs import topic_ranges
 from logctl.services.sql.admin.statements import prepare
 
-pytestmark = [pytest.mark.java, pytest.mark.timeout(900)]  # the first test also waits for a cold JVM
+pytestmark = pytest.mark.timeout(900)  # the first test also waits for a cold JVM
 
 PATIENCE_S = 240
 PASSWORD = 'it\'s "a" s3cret\\'

@@ -38,7 +38,6 @@ def signalled_import(registry, folder: Path, number: signal.Signals) -> Iterator
         yield arguments
 
 
-@pytest.mark.integration
 def test_ctrl_c_restores_the_mode(folder, registry):
     with signalled_import(registry, folder, signal.SIGINT):
         assert "old address" in registry.get("/subjects")
@@ -46,7 +45,6 @@ def test_ctrl_c_restores_the_mode(folder, registry):
         assert registry.send("GET", "/mode/gone").status == 404
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("continuation", ["resume", "repeat", "undo"])
 def test_no_subject_stays_in_import_mode_after_a_kill(source, folder, registry, continuation):
     before = contents(registry)

@@ -13,8 +13,6 @@ from support.dashboard import dashboard
 PAGE = Path(__file__).parents[5] / "docs" / "subjects.md"
 SUBJECT = "[red]orders, eu"
 
-pytestmark = pytest.mark.integration
-
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
