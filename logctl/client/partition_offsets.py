@@ -26,9 +26,8 @@ from logctl.client.routing import Cluster, leaderless, refusal
 from logctl.common.errors import LogctlError
 from logctl.wire import errors
 from logctl.wire.schema import Message
+from logctl.wire.special_timestamps import EARLIEST, LATEST
 
-_LATEST: Final = -1
-_EARLIEST: Final = -2
 _UNKNOWN: Final = -1
 _REMOTE_TIMEOUT_MS: Final = 30_000
 """A field of the request, for searches in remote storage. The edges need no search."""
@@ -37,7 +36,7 @@ _KEPT_AS: Final = "requests for edges"
 FIRST: Final = "first"
 STABLE: Final = "stable"
 END: Final = "end"
-_ASKED: Final = {FIRST: (_EARLIEST, False), END: (_LATEST, False), STABLE: (_LATEST, True)}
+_ASKED: Final = {FIRST: (EARLIEST, False), END: (LATEST, False), STABLE: (LATEST, True)}
 """In this order: records that arrive between two requests must not look like those of an open transaction."""
 
 Wanted = Mapping[str, Iterable[int]]

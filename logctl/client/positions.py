@@ -19,13 +19,12 @@ from logctl.client.routing import Cluster, leaderless
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import UsageError
 from logctl.wire import errors
+from logctl.wire.special_timestamps import EARLIEST, LATEST
 
 TopicPartition = tuple[str, int]
 """(topic, partition)."""
 
 _ELECTION_S: Final = 10.0
-_LATEST: Final = -1
-_EARLIEST: Final = -2
 
 
 class PositionKind(Enum):
@@ -130,8 +129,8 @@ def ranges(
 ) -> dict[TopicPartition, Range]:
     """First and end offset of each partition; with `committed` the end is the last stable offset."""
     wanted = list(partitions)
-    firsts = list_offsets(cluster, dict.fromkeys(wanted, _EARLIEST), committed, deadline)
-    ends = list_offsets(cluster, dict.fromkeys(wanted, _LATEST), committed, deadline)
+    firsts = list_offsets(cluster, dict.fromkeys(wanted, EARLIEST), committed, deadline)
+    ends = list_offsets(cluster, dict.fromkeys(wanted, LATEST), committed, deadline)
     return {partition: Range(firsts[partition], ends[partition]) for partition in wanted}
 
 

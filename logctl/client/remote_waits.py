@@ -16,9 +16,9 @@ from logctl.client.positions import TopicPartition, list_offsets
 from logctl.client.read_errors import read_refusal
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, LogctlError
-from logctl.tier.names import EARLIEST_LOCAL
 from logctl.wire import errors
 from logctl.wire.api import BY_NAME
+from logctl.wire.special_timestamps import EARLIEST_LOCAL
 
 _EARLIEST_LOCAL_VERSION: Final = 8
 _NOTICE_AFTER_S: Final = 5.0

@@ -28,13 +28,13 @@ from logctl.client.transactions import TransactionalProducer
 from logctl.common.errors import Cancelled, OperationFailed, UsageError
 from logctl.wire import errors
 from logctl.wire.records import NewRecord, Record
+from logctl.wire.special_timestamps import LATEST
 
 TIMEOUT_S: Final = 10.0
 """For each step."""
 _REPLICAS: Final = 3
 _WRITE_BIT: Final = 1 << 4
 """Among the authorized operations."""
-_LATEST: Final = -1
 _TRANSACTION_TIMEOUT_MS: Final = 30_000
 _MIN_ABSENCE_S: Final = 60.0
 
@@ -109,7 +109,7 @@ def table_end(cluster: Cluster, topic: str, deadline: Deadline) -> int:
     """The position at which a reader has all committed records."""
     if (topic, 0) not in cluster.leaders:
         cluster.refresh(deadline, (topic,))
-    return list_offsets(cluster, {(topic, 0): _LATEST}, True, deadline)[topic, 0]
+    return list_offsets(cluster, {(topic, 0): LATEST}, True, deadline)[topic, 0]
 
 
 class TableReader:

@@ -9,8 +9,6 @@ VERIFY_COMMAND: Final = "`logctl tier verify`"
 """As the hints of missing and damaged objects name it. Commands look for this text in the hints of brokers."""
 SWITCH_SETTING: Final = "remote.log.storage.system.enable"
 TOPIC_SWITCH: Final = "remote.storage.enable"
-EARLIEST_LOCAL: Final = -4
-"""The timestamp with which ListOffsets asks for the start of the local log."""
 INSTANCE_METADATA: Final = "remote.log.storage.instance.metadata"
 S3_KEY_ID: Final = "remote.log.storage.s3.access.key.id"
 S3_SECRET_KEY: Final = "remote.log.storage.s3.secret.access.key"

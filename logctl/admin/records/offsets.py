@@ -16,10 +16,8 @@ from logctl.client.read_errors import may_pass, read_refusal
 from logctl.client.routing import Cluster, leaderless
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire import errors
+from logctl.wire.special_timestamps import EARLIEST, LATEST, MAX_TIMESTAMP
 
-LATEST: Final = -1
-EARLIEST: Final = -2
-MAX_TIMESTAMP: Final = -3
 _PATIENCE_S: Final = 5.0
 
 _WORDS: Final = {

@@ -13,10 +13,11 @@ import time
 from collections.abc import Callable
 from typing import Final, NamedTuple
 
-from logctl.admin.records.offsets import LATEST, spots_at
+from logctl.admin.records.offsets import spots_at
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
+from logctl.wire.special_timestamps import LATEST
 
 BUSIEST: Final = 1000
 """So many partitions are asked each time."""

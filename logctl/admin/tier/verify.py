@@ -40,14 +40,12 @@ from logctl.client.positions import list_offsets
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed
 from logctl.tier import objects
 from logctl.tier.catalogue import PartitionSegments
-from logctl.tier.names import EARLIEST_LOCAL
 from logctl.tier.other_records import remedy
 from logctl.tier.segment import Epochs, RemotePartition, RemoteSegment
 from logctl.tier.store import ObjectDamaged, ObjectMissing, ObjectStore
 from logctl.wire.primitives import uuid_text
+from logctl.wire.special_timestamps import EARLIEST, EARLIEST_LOCAL, LATEST
 
-_EARLIEST: Final = -2
-_LATEST: Final = -1
 _PROGRESS_S: Final = 0.2
 _NOT_READ: Final = "the content of record batches and indexes; --read-all reads them"
 
@@ -282,7 +280,7 @@ class TierVerifier:
                 yield _finding("orphaned", name.partition if name else None, problem, key)
 
     def _uncovered(self, check: _TopicCheck, topic: Topic) -> Iterator[TierFinding]:
-        for number, start in sorted(self._offsets(check, topic, _EARLIEST).items()):
+        for number, start in sorted(self._offsets(check, topic, EARLIEST).items()):
             local_start = check.local_starts.get(number, start)
             if start >= local_start:
                 continue
@@ -294,7 +292,7 @@ class TierVerifier:
                 start = max(start, end)
 
     def _conflicts(self, check: _TopicCheck, topic: Topic) -> Iterator[TierFinding]:
-        ends = self._offsets(check, topic, _LATEST)
+        ends = self._offsets(check, topic, LATEST)
         for known in self._partitions.get((check.name, check.topic_id), ()):
             number = known.partition.partition
             try:

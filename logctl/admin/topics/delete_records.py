@@ -43,6 +43,7 @@ from logctl.common.durations import span_ms
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
 from logctl.wire.schema import Message
+from logctl.wire.special_timestamps import EARLIEST, LATEST
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -51,8 +52,6 @@ Wanted = Mapping[str, tuple[int, ...] | None]
 """Topics and their partitions, None for all of them."""
 
 _NAMED_AT_MOST: Final = 5
-_LATEST: Final = -1
-_EARLIEST: Final = -2
 
 
 class OffsetBeyondEnd(OperationFailed):
@@ -192,7 +191,7 @@ class TrimAsListed(NamedTuple):
         for topic, number in self.cuts:
             wanted[topic] = (*(wanted.get(topic) or ()), number)
         _places(session.cluster, wanted, session.deadline)
-        open_ends = {place: _LATEST for place, offset in self.cuts.items() if offset == _LATEST}
+        open_ends = {place: LATEST for place, offset in self.cuts.items() if offset == LATEST}
         ends = list_offsets(session.cluster, open_ends, False, session.deadline) if open_ends else {}
         return Trim({place: ends.get(place, offset) for place, offset in self.cuts.items()})
 
@@ -206,7 +205,7 @@ def trim_before(cluster: Cluster, wanted: Wanted, cut: Position, deadline: Deadl
     for place in places:
         if cluster.leaders[place].node_id < 0:
             raise _no_leader(place)
-    ends = list_offsets(cluster, dict.fromkeys(places, _LATEST), False, deadline)
+    ends = list_offsets(cluster, dict.fromkeys(places, LATEST), False, deadline)
     held = {place: Range(0, ends[place]) for place in places}
     return Trim(resolve(cluster, cut, held, False, deadline))
 
@@ -258,7 +257,7 @@ def read_cuts(text: str, path: str) -> dict[TopicPartition, int]:
     document, entries = read_partition_file(text, path, _FORM)
     if document.get("version", 1) != 1:
         raise UsageError(f"{path}: file format version {document['version']!r} is not supported; use 1", _FORM)
-    return {one.place: whole_number(one.fields, "offset", _LATEST, one.where, _FORM) for one in entries}
+    return {one.place: whole_number(one.fields, "offset", LATEST, one.where, _FORM) for one in entries}
 
 
 # -- looking ---------------------------------------------------------------------------------------------------------
@@ -271,8 +270,8 @@ def observe_logs(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -
     failures = _unreadable(found, places)
     there = {(topic.name, entry.partition_index) for topic in found for entry in topic.partitions}
     known = [place for place in places if place in there and place_text(place) not in failures]
-    starts = list_offsets(cluster, dict.fromkeys(known, _EARLIEST), False, deadline)
-    ends = list_offsets(cluster, dict.fromkeys(known, _LATEST), False, deadline)
+    starts = list_offsets(cluster, dict.fromkeys(known, EARLIEST), False, deadline)
+    ends = list_offsets(cluster, dict.fromkeys(known, LATEST), False, deadline)
     sizes = _sizes(cluster, known, deadline)
     states: dict[str, State] = {
         place_text(place): {"start": starts[place], "end": ends[place], "size_bytes": sizes.get(place)}

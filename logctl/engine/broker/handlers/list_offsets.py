@@ -32,6 +32,14 @@ from logctl.wire.messages.list_offsets import (
     ListOffsetsResponse,
     ListOffsetsTopicResponse,
 )
+from logctl.wire.special_timestamps import (
+    EARLIEST,
+    EARLIEST_LOCAL,
+    EARLIEST_PENDING_UPLOAD,
+    LATEST,
+    LATEST_TIERED,
+    MAX_TIMESTAMP,
+)
 
 if TYPE_CHECKING:
     from logctl.engine.broker.broker import Broker
@@ -41,12 +49,6 @@ if TYPE_CHECKING:
 API_KEY = 2
 VERSIONS = (1, 11)
 
-LATEST: Final = -1
-EARLIEST: Final = -2
-MAX_TIMESTAMP: Final = -3
-EARLIEST_LOCAL: Final = -4
-LATEST_TIERED: Final = -5
-EARLIEST_PENDING_UPLOAD: Final = -6
 _UNDERSTOOD_FROM: Final = {
     LATEST: 1,
     EARLIEST: 1,

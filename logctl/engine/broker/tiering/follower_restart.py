@@ -25,7 +25,6 @@ from logctl.engine.log.disk import DiskFault
 from logctl.engine.log.epochs import LeaderEpochs
 from logctl.engine.log.remote_part import RemotePart
 from logctl.tier import objects
-from logctl.tier.names import EARLIEST_LOCAL
 from logctl.tier.objects import IndexKind
 from logctl.tier.store import ObjectDamaged
 from logctl.wire import errors
@@ -35,6 +34,7 @@ from logctl.wire.messages.offset_for_leader_epoch import (
     OffsetForLeaderPartition,
     OffsetForLeaderTopic,
 )
+from logctl.wire.special_timestamps import EARLIEST_LOCAL
 
 if TYPE_CHECKING:
     from logctl.engine.broker.metadata.quorum_channel import Done

@@ -27,6 +27,7 @@ from logctl.wire.errors import WireError
 from logctl.wire.messages.fetch import FetchPartition, FetchRequest, FetchTopic
 from logctl.wire.messages.list_offsets import ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic
 from logctl.wire.primitives import MalformedMessage
+from logctl.wire.special_timestamps import EARLIEST, LATEST
 
 if TYPE_CHECKING:
     from logctl.engine.broker.broker import Broker
@@ -41,8 +42,6 @@ _TIMEOUT_MS: Final = 10_000
 _RETRY_MS: Final = 100
 _SILENT_MS: Final = 10_000
 """Failures are reported after so long: a change of leader takes less."""
-_LATEST: Final = -1
-_EARLIEST: Final = -2
 _HINT: Final = f"Check topic {METADATA_TOPIC} with `logctl cluster health`; the brokers need READ and WRITE on it"
 
 
@@ -197,7 +196,7 @@ class MetadataReader(Watcher):
         request: ListOffsetsRequest | FetchRequest
         if unplaced := [home for home in homes if home.position is None or home.current_at is None]:
             asked = [
-                ListOffsetsPartition(home.number, epochs[home.number], _EARLIEST if home.position is None else _LATEST)
+                ListOffsetsPartition(home.number, epochs[home.number], EARLIEST if home.position is None else LATEST)
                 for home in unplaced
             ]
             request = ListOffsetsRequest(replica_id=-1, topics=[ListOffsetsTopic(METADATA_TOPIC, asked)])

@@ -42,6 +42,7 @@ from logctl.wire.messages.offset_for_leader_epoch import (
     OffsetForLeaderTopic,
 )
 from logctl.wire.primitives import ZERO_UUID
+from logctl.wire.special_timestamps import EARLIEST, LATEST
 
 MEMORY_BYTES: Final = 24 << 20
 
@@ -58,8 +59,6 @@ _LAST_RETRY_S: Final = 1.0
 _MISSING_S: Final = 1.0
 """For how long a topic must be unknown to count as deleted. A broker may be behind with its metadata."""
 _LAST_FETCH_BY_NAME: Final = 12
-_EARLIEST: Final = -2
-_LATEST: Final = -1
 _SESSION_ERRORS: Final = (errors.FETCH_SESSION_ID_NOT_FOUND, errors.INVALID_FETCH_SESSION_EPOCH)
 
 
@@ -393,7 +392,7 @@ class SourceReader:
                 self._stop_truncated(cursor, answer.end_offset, is_exact=answer.leader_epoch == cursor.epoch)
             else:
                 cursor.checked_epoch = leader_epoch
-        for cursor, end_offset in self._list_offsets(node, restored, _LATEST):
+        for cursor, end_offset in self._list_offsets(node, restored, LATEST):
             self._stop_truncated(cursor, end_offset, is_exact=False)
 
     def _stop_truncated(self, cursor: SourceCursor, end_offset: int, *, is_exact: bool) -> None:
@@ -488,7 +487,7 @@ class SourceReader:
     def _find_range(self, node: int, cursors: list[SourceCursor]) -> None:
         """The read position is outside the log. Beyond the end, the check of the epoch gives the exact offset."""
         beyond = []
-        for cursor, first_offset in self._list_offsets(node, cursors, _EARLIEST):
+        for cursor, first_offset in self._list_offsets(node, cursors, EARLIEST):
             if cursor.is_in_doubt and cursor.offset == first_offset:
                 cursor.is_in_doubt = False
             elif cursor.offset >= first_offset:
@@ -497,7 +496,7 @@ class SourceReader:
                 cursor.offset = first_offset
             else:
                 self._stop(cursor, source_stops.records_expired(cursor.partition, cursor.position, first_offset))
-        for cursor, end_offset in self._list_offsets(node, beyond, _LATEST):
+        for cursor, end_offset in self._list_offsets(node, beyond, LATEST):
             if cursor.offset > end_offset and (cursor.epoch < 0 or cursor.was_out_of_range):
                 self._stop_truncated(cursor, end_offset, is_exact=False)
             else:

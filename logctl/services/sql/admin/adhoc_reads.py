@@ -22,6 +22,7 @@ from logctl.services.sql.admin.masking import chunk_masker
 from logctl.services.sql.model.adhoc.pushdown import ReadBounds
 from logctl.wire import errors
 from logctl.wire.record_chunk import BinaryColumn, RecordChunk
+from logctl.wire.special_timestamps import LATEST
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -34,7 +35,6 @@ _FIRST_FETCH_BYTES: Final = 64 << 10
 _FETCH_BYTES: Final = 16 << 20
 """DuckDB plans a query for each chunk, which takes as long as converting a MiB."""
 _POLL_S: Final = 0.2
-_LATEST: Final = -1
 _KEPT_BLOCK_BYTES: Final = 31 << 20
 
 
@@ -119,7 +119,7 @@ class QuestionReads:
             raise refusal(f"topic {name}", entry.error_code)
         places = [(name, number) for number in range(len(entry.partitions))]
         # Asked for first, so that only an open transaction leaves a last stable offset below its high watermark.
-        self._high_watermarks |= list_offsets(cluster, dict.fromkeys(places, _LATEST), False, deadline)
+        self._high_watermarks |= list_offsets(cluster, dict.fromkeys(places, LATEST), False, deadline)
         self._held[name] = ranges(cluster, places, True, deadline)
         return name
 

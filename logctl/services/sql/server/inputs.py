@@ -22,6 +22,7 @@ from logctl.services.sql.server.checkpoint import QueryCheckpoint
 from logctl.services.sql.server.commits import TIMEOUT_S, input_partitions
 from logctl.services.sql.server.problems import QueryProblem
 from logctl.wire.record_chunk import RecordChunk
+from logctl.wire.special_timestamps import LATEST
 
 _POLL_S: Final = 0.25
 _CHAIN_POLL_S: Final = 0.05
@@ -34,7 +35,6 @@ SMALLEST_STEP_BYTES: Final = 256 << 10
 _FIRST_STEP_BYTES: Final = 2 << 20
 _STEP_RESULTS: Final = 100_000
 """Results are Python objects, outside of the database's memory limit."""
-_LATEST: Final = -1
 
 TopicChunks = dict[str, list[RecordChunk]]
 
@@ -219,7 +219,7 @@ class QueryInputs:
                 known = list(self._offsets)
             ends: dict[TopicPartition, int] = {}
             for topic in barrier.topics:
-                wanted = {partition: _LATEST for partition in known if partition[0] == topic}
+                wanted = {partition: LATEST for partition in known if partition[0] == topic}
                 ends |= list_offsets(self._cluster, wanted, topic not in written, self._deadline())
             barrier.ends = ends
         return all(offsets.get(partition, 0) >= end for partition, end in barrier.ends.items())
@@ -272,7 +272,7 @@ class QueryInputs:
         self._idle &= quiet
         is_limited = self._idle_limit_ms < self._time.highest_ms
         if quiet and (has_records or is_limited or quiet != self._idle) and self._idle_check.expired:
-            ends = list_offsets(self._cluster, dict.fromkeys(quiet, _LATEST), False, self._deadline())
+            ends = list_offsets(self._cluster, dict.fromkeys(quiet, LATEST), False, self._deadline())
             self._idle = frozenset(partition for partition in quiet if self._offsets[partition] >= ends[partition])
             self._idle_limit_ms = self._time.settled_ms(now_s)
             self._idle_check = Deadline(min(_IDLE_CHECK_S, self._limits.idle_s))
