@@ -20,8 +20,9 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
+from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import OperationFailed
-from logctl.local.local_nodes import APACHE_FOLDER, APACHE_MEMORY, read_properties, replace_file
+from logctl.local.local_nodes import APACHE_FOLDER, APACHE_MEMORY, read_properties
 from logctl.local.start_options import forget_node
 
 FILE: Final = "nodes.json"
@@ -164,4 +165,4 @@ def identity_of(log_dir: Path) -> dict[str, Any] | None:
 
 def _write(path: Path, document: dict[str, Any]) -> None:
     mode = path.stat().st_mode & 0o777 if path.exists() else 0o666
-    replace_file(path, json.dumps(document, indent=2) + "\n", mode)
+    atomic_write(path, json.dumps(document, indent=2) + "\n", mode)

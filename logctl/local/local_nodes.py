@@ -28,6 +28,7 @@ from pathlib import Path
 from typing import BinaryIO, Final
 
 from logctl.common import folders
+from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import DeadlineExceeded, OperationFailed
 
 LOCK: Final = ".lock"
@@ -209,13 +210,10 @@ def addresses_in(data: Path) -> list[str]:
 
 def publish(node: LocalNode) -> None:
     """Write a node's description. The node does this itself, while it holds the lock."""
-    path = Path(node.log_dir) / DESCRIPTION
-    temporary = path.with_suffix(".tmp")
     described = asdict(node)
     if node.metrics_address is None:
         del described["metrics_address"]  # earlier releases cannot read a description with this field
-    temporary.write_text(json.dumps(described), encoding="utf-8")
-    temporary.replace(path)
+    atomic_write(Path(node.log_dir) / DESCRIPTION, json.dumps(described))
 
 
 def withdraw(node: LocalNode) -> None:
@@ -294,18 +292,7 @@ def _lock_query() -> bytes:
 
 def write_private(path: Path, text: str) -> None:
     """Write a file with access for its owner only, since settings may hold passwords. Atomic."""
-    replace_file(path, text, 0o600)
-
-
-def replace_file(path: Path, text: str, mode: int) -> None:
-    """Atomic. Nodes that start together write the same files, so each writer has a temporary file of its own."""
-    partial = path.with_name(f"{path.name}.{os.urandom(4).hex()}.partial")
-    try:
-        with open(os.open(partial, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode), "w", encoding="utf-8") as file:
-            file.write(text)
-        partial.replace(path)
-    finally:
-        partial.unlink(missing_ok=True)
+    atomic_write(path, text, 0o600)
 
 
 def read_properties(path: Path) -> dict[str, str]:

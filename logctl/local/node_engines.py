@@ -15,8 +15,9 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import OperationFailed
-from logctl.local.local_nodes import APACHE_FOLDER, APACHE_MEMORY, ENGINES_FILE, engine_of, replace_file
+from logctl.local.local_nodes import APACHE_FOLDER, APACHE_MEMORY, ENGINES_FILE, engine_of
 
 ENGINES: Final = ("logctl", "apache")
 _FORM: Final = 1
@@ -87,7 +88,7 @@ def save_engines(folder: Path, engines: NodeEngines) -> None:
     """Raises OperationFailed."""
     path = folder / ENGINES_FILE
     try:
-        replace_file(path, json.dumps({"form": _FORM, **engines._asdict()}, indent=2) + "\n", 0o666)
+        atomic_write(path, json.dumps({"form": _FORM, **engines._asdict()}, indent=2) + "\n")
     except OSError as error:
         message = f"cannot save each node's engine (logctl or Apache Kafka) in {path}: {error.strerror}"
         raise OperationFailed(message) from error

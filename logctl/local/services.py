@@ -171,9 +171,7 @@ def publish_service(service: LocalService) -> None:
     if service.state == "running" and service.cluster_id is not None and service.identity:
         folder = _cluster_folder(service.cluster_id)
         folder.mkdir(parents=True, exist_ok=True, mode=0o700)
-        draft = folder / f"{service.name}.new"  # instances with the same identity may become ready at the same time
-        write_private(draft, text)
-        draft.replace(folder / f"{_file_name(f'{service.kind} {service.identity}')}.json")
+        write_private(folder / f"{_file_name(f'{service.kind} {service.identity}')}.json", text)
     write_private(service_folder(service.name) / _DESCRIPTION, text)
 
 

@@ -10,7 +10,6 @@ nodes use among themselves. Files with keys are readable by their owner alone.
 
 from __future__ import annotations
 
-import os
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 from ipaddress import ip_address
@@ -23,6 +22,7 @@ from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, load_pem_private_key
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
+from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files.sizes import KEYS_MAX_BYTES, read_file
 
@@ -182,13 +182,9 @@ def _make(folder: Path) -> None:
 
 
 def _write(path: Path, data: bytes, mode: int = 0o600) -> None:
-    """The whole file or nothing, so that a node that reads it now gets one or the other."""
-    partial = path.with_name(f"{path.name}.partial")
+    """Write a file atomically, since a running node may read it. Raises OperationFailed."""
     try:
-        partial.unlink(missing_ok=True)
-        with open(os.open(partial, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode), "wb") as file:
-            file.write(data)
-        partial.replace(path)
+        atomic_write(path, data, mode)
     except OSError as error:
         raise OperationFailed(f"the certificate or key file {path} cannot be written: {error.strerror}") from None
 

@@ -29,10 +29,10 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
+from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import UsageError
 from logctl.common.files.sizes import DOCUMENT_MAX_BYTES, read_stream
 from logctl.common.folders import NoHome, config_home
-from logctl.common.fsync import fsync
 
 GUARDS: Final = ("none", "confirm", "type-name", "read-only")
 COLOURS: Final = ("red", "green", "yellow", "blue", "magenta", "cyan", "white")
@@ -226,19 +226,8 @@ def _save(contexts: Contexts, place: Path) -> None:
     import yaml
 
     text = _HEADER + yaml.safe_dump(_document(contexts), sort_keys=False, allow_unicode=True)
-    place = place.resolve()  # the file may be a link into a folder that is kept elsewhere
-    temporary = place.with_suffix(".tmp")
-    temporary.unlink(missing_ok=True)
-    descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600)
-    try:
-        with open(descriptor, "w", encoding="utf-8") as file:
-            file.write(text)
-            file.flush()
-            fsync(file.fileno())
-        os.replace(temporary, place)
-    except BaseException:
-        temporary.unlink(missing_ok=True)
-        raise
+    # The file may be a link into a folder that is kept elsewhere.
+    atomic_write(place.resolve(), text, 0o600, durable=True)
 
 
 def _document(contexts: Contexts) -> dict[str, Any]:

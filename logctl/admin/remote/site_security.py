@@ -15,9 +15,9 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.access.secured_folder import ADMIN, CERTIFICATE_DAYS, admin_properties, make_admin
 from logctl.admin.contexts.contexts import site_folder
+from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files.sizes import KEYS_MAX_BYTES, read_file
-from logctl.local.local_nodes import replace_file
 from logctl.security.secrets import Secret
 
 if TYPE_CHECKING:
@@ -80,7 +80,7 @@ class SiteSecurity(NamedTuple):
                 (self.folder / "ca.key").unlink(missing_ok=True)
                 (self.folder / "ca.key").symlink_to(Path(self.own_ca, "ca.key"))
             if self.own_ca is not None and not self.exists:
-                replace_file(self.folder / "ca.pem", _certificates(Path(self.own_ca, "ca.pem")).decode(), 0o644)
+                atomic_write(self.folder / "ca.pem", _certificates(Path(self.own_ca, "ca.pem")).decode(), 0o644)
         except OSError as error:
             raise OperationFailed(f"the CA folder {self.folder} cannot be written: {error.strerror}") from None
         if not self.exists:

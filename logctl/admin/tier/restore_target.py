@@ -18,6 +18,7 @@ from logctl.client.batch_reader import Batches, BatchReader, PartitionUnreadable
 from logctl.client.consumer import ConsumeOptions
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import Declined, OperationFailed
 from logctl.common.folders import state_home
 from logctl.wire import records
@@ -126,9 +127,7 @@ class RestoreCheckpoint:
         saved = {"after": self._after(position.ranges), **position._asdict()}
         with suppress(OSError):
             self._path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-            partial = self._path.with_suffix(".partial")
-            partial.write_text(json.dumps(saved))
-            partial.replace(self._path)
+            atomic_write(self._path, json.dumps(saved))
 
     def _after(self, count: int) -> list[Any] | None:
         if not count:

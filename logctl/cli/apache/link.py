@@ -13,6 +13,7 @@ import typer
 
 from logctl.cli.apache.start import SCRIPTS, run_script
 from logctl.cli.shell import output
+from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import Declined, UsageError
 
 _MARK: Final = "# Written by `logctl apache link`."
@@ -77,11 +78,9 @@ def _refuse_others(path: Path) -> None:
 
 
 def _write(path: Path) -> None:
-    """Beside the file first: another process may be starting it."""
-    temporary = path.with_name(f".{path.name}.{os.getpid()}")
-    temporary.write_text(f'#!/bin/sh\n{_MARK}\nexec {_command()} apache {path.name} "$@"\n', encoding="utf-8")
-    temporary.chmod(0o755)
-    temporary.replace(path)
+    """Write the script atomically, since another process may be starting it."""
+    atomic_write(path, f'#!/bin/sh\n{_MARK}\nexec {_command()} apache {path.name} "$@"\n', 0o755)
+    path.chmod(0o755)  # whatever the umask
 
 
 def _command() -> str:

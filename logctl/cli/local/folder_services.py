@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Final
 from logctl.cli.local.metrics_option import stored_metrics_address
 from logctl.cli.local.starting import FOREGROUND_PATIENCE_S, SERVICES_FILE
 from logctl.cli.shell.output import note, warn
+from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import LogctlError, UsageError
 from logctl.local import local_nodes
 
@@ -136,7 +137,7 @@ def _start_services(folder: Path, wanted: Wanted, wait_s: float, free_ports: boo
     from logctl.cli.service.background import start_in_background
 
     # Written first: if a service fails to start, the next `logctl up` must try all services again.
-    local_nodes.replace_file(folder / SERVICES_FILE, f"{_text(wanted)}\n", 0o644)
+    atomic_write(folder / SERVICES_FILE, f"{_text(wanted)}\n", 0o644)
     running = {service.kind: service for service in _services_of(folder) if service.is_running}
     for kind, port in wanted.items():
         metrics = _metrics_options(folder, kind)

@@ -19,8 +19,8 @@ from itertools import count
 from pathlib import Path
 from typing import Final, Literal, NamedTuple
 
+from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import Declined, OperationFailed, UsageError
-from logctl.local.local_nodes import replace_file
 from logctl.services.exporter.admin import prometheus
 from logctl.services.exporter.admin.alerts import rules_text
 from logctl.services.exporter.admin.grafana import dashboard_text
@@ -70,7 +70,7 @@ def write_files(folder: Path, texts: Mapping[str, str], interval_s: int, *, over
         lines = [_update(folder / name, text, states[name], overwrite) for name, text in texts.items()]
         digests |= {name: _digest(text.encode()) for name, text in texts.items()}
         manifest = SetupManifest(interval_s, digests)
-        replace_file(folder / _MANIFEST, json.dumps(manifest._asdict(), indent=2) + "\n", 0o666)
+        atomic_write(folder / _MANIFEST, json.dumps(manifest._asdict(), indent=2) + "\n")
     except OSError as error:
         hint = "name a writable folder for the generated Prometheus and Grafana files"
         raise OperationFailed(f"cannot write {error.filename or folder}: {error.strerror}", hint) from None
@@ -120,7 +120,7 @@ def _update(path: Path, text: str, state: _FileState, overwrite: bool) -> str:
         return f"kept edited {path}"
     line = f"wrote {path}" if state == "outdated" else f"replaced edited {path}; backup: {_back_up(path)}"
     path.parent.mkdir(parents=True, exist_ok=True)
-    replace_file(path.resolve(), text, 0o666)
+    atomic_write(path.resolve(), text)
     return line
 
 

@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 from urllib.parse import quote
 
+from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files import json_text
 from logctl.common.files.text import read_text, reason
@@ -127,10 +128,7 @@ def _write(path: Path, text: str) -> None:
     if path.is_file() and path.stat().st_size == len(data) and path.read_bytes() == data:
         return
     path.parent.mkdir(parents=True, exist_ok=True)
-    temporary = path.with_name(f".{path.name}.new")
-    temporary.unlink(missing_ok=True)
-    temporary.write_bytes(data)
-    temporary.replace(path)
+    atomic_write(path, data)
 
 
 def _remove(folder: Path, file: str) -> None:
