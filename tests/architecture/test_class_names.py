@@ -4,25 +4,22 @@ from __future__ import annotations
 
 import ast
 from collections import defaultdict
-from pathlib import Path
 
-ROOT = Path(__file__).parents[2]
+from support.syntax_trees import syntax_trees
 
 SCHEMAS = ("logctl/wire/messages/", "logctl/wire/stored/")
 """Kafka's schemas name the structs of each message, and use a name for several of them."""
 
 
-def public_classes(path: Path) -> list[str]:
-    tree = ast.parse(path.read_text(encoding="utf-8"))
+def public_classes(tree: ast.Module) -> list[str]:
     return [node.name for node in tree.body if isinstance(node, ast.ClassDef) and not node.name.startswith("_")]
 
 
 def test_a_public_class_name_is_defined_once() -> None:
     files = defaultdict(list)
-    for path in sorted((ROOT / "logctl").rglob("*.py")):
-        name = path.relative_to(ROOT).as_posix()
+    for name, tree in syntax_trees().items():
         if not name.startswith(SCHEMAS):
-            for public in public_classes(path):
+            for public in public_classes(tree):
                 files[public].append(name)
     assert len(files) > 500
     shared = {public: names for public, names in files.items() if len(names) > 1}

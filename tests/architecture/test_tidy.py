@@ -9,6 +9,7 @@ import subprocess
 from pathlib import Path
 
 import pytest
+from support.syntax_trees import nodes_of
 
 ROOT = Path(__file__).parents[2]
 SOURCES = sorted((ROOT / "logctl").rglob("*.py"))
@@ -20,18 +21,9 @@ LONGEST_FILE = 600
 LONG_FUNCTIONS_WITH_A_REASON: dict[str, str] = {}
 
 
-def functions(path: Path) -> list[tuple[str, int]]:
-    tree = ast.parse(path.read_text(encoding="utf-8"))
-    name = path.relative_to(ROOT).as_posix()
-    return [
-        (f"{name}:{node.name}", (node.end_lineno or node.lineno) - node.lineno + 1)
-        for node in ast.walk(tree)
-        if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef)
-    ]
-
-
 def test_functions_stay_short() -> None:
-    every = [found for path in SOURCES for found in functions(path)]
+    functions = nodes_of(ast.FunctionDef, ast.AsyncFunctionDef)
+    every = [(f"{path}:{node.name}", node.end_lineno - node.lineno + 1) for path, node in functions]
     long = {name for name, lines in every if lines > LONGEST_FUNCTION}
     assert long == set(LONG_FUNCTIONS_WITH_A_REASON)
     lengths = sorted(lines for _, lines in every)
