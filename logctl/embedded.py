@@ -14,7 +14,7 @@ number of nodes run side by side. It ends with `stop`, at the end of the `with` 
 with the interpreter; a child process also ends when this process is killed.
 
 Settings have Apache Kafka's names. Some defaults differ from Apache's, because tests would have to wait for them: see
-`logctl.engine.process.ephemeral.SETTINGS`.
+`logctl.local.bundled.ephemeral.SETTINGS`.
 
 `SchemaRegistry` is a schema registry for tests. It needs no node.
 """
@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from logctl.engine.config.config_file import ConfigFileEntry
     from logctl.engine.config.settings import Settings
     from logctl.engine.node import NodeProcess as Engine
-    from logctl.engine.process.ephemeral import Scratch
+    from logctl.local.bundled.ephemeral import Scratch
     from logctl.services.registry.server.embedded import RegistryThread
 
 MODES: Final = ("process", "thread")
@@ -294,7 +294,7 @@ def _end_of(owner: int, runner: _Runner) -> None:
 def _prepared(port: int, settings: Mapping[str, str]) -> tuple[Scratch, list[ConfigFileEntry]]:
     from logctl.engine.config.config_file import ConfigFileEntry
     from logctl.engine.config.settings import Settings
-    from logctl.engine.process import ephemeral
+    from logctl.local.bundled import ephemeral
 
     given = [ConfigFileEntry(name, value, f"settings[{name!r}]") for name, value in settings.items()]
     Settings.of(given)
@@ -323,7 +323,7 @@ class _Process:
         return _read(self._scratch)
 
     def start(self, port: int, settings: Mapping[str, str], timeout_s: float) -> list[str]:
-        from logctl.engine.process.lifecycle import start_detached
+        from logctl.local.bundled.process import start_detached
         from logctl.local.local_nodes import describe
 
         self._scratch, entries = _prepared(port, settings)

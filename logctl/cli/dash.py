@@ -161,7 +161,7 @@ def _properties(masks: Iterable[str], registry: str | None, connect: str | None,
 
 def _check_incidents(incidents: Iterable[str], demo: bool) -> None:
     for name in incidents:
-        from logctl.cli.local.demo import check_incident
+        from logctl.local.demo.cluster import check_incident
 
         if not demo:
             raise UsageError("--incident works only with --demo", "add --demo")
@@ -171,7 +171,7 @@ def _check_incidents(incidents: Iterable[str], demo: bool) -> None:
 def _show_demo(
     view: str, about: str, read_only: bool, record: Path | None, properties: list[str], incidents: Iterable[str]
 ) -> None:
-    from logctl.cli.local.demo import demo_cluster
+    from logctl.local.demo.cluster import demo_cluster
 
     record = None if record is None else record.absolute()
     with demo_cluster() as cluster:

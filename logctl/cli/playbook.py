@@ -264,7 +264,7 @@ def rehearse(
     Example:
       logctl playbook rehearse raise-replication-factor -p topic=orders --fault 2=kill:3
     """
-    from logctl.cli.local.rehearsal import check_rehearsal, parse_fault, rehearse_steps, rehearsed
+    from logctl.local.rehearsal.cluster import check_rehearsal, parse_fault, rehearse_steps, rehearsed
 
     playbook = _open(name)
     values = _values(playbook, parameters)

@@ -23,13 +23,13 @@ from logctl.common.process_log import ProcessLog
 from logctl.engine.config.config_file import ConfigFileEntry
 
 if TYPE_CHECKING:
-    from logctl.engine.process.ephemeral import Scratch
+    from logctl.local.bundled.ephemeral import Scratch
 
 
 def _scratch(argument: str | None) -> Scratch | None:
     if argument is None:
         return None
-    from logctl.engine.process.ephemeral import Scratch
+    from logctl.local.bundled.ephemeral import Scratch
 
     return Scratch.inherited(argument)
 

@@ -26,6 +26,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
+from logctl.common import metrics_listener
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.common.process_log import ProcessLog
 from logctl.engine.broker.partitions.directory_watch import Reopenings, is_worth_waiting
@@ -38,7 +39,7 @@ from logctl.engine.network.poller import TickLoop
 from logctl.engine.running_node import RunningNode
 from logctl.engine.storage.log_dir_setup import LogDirSetup
 from logctl.engine.storage.node_disk import NodeDisk
-from logctl.local import local_nodes, metrics_listener
+from logctl.local import local_nodes
 from logctl.local.local_nodes import LocalNode
 from logctl.security.secrets import Secret
 from logctl.wire.errors import WireError

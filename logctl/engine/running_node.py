@@ -14,6 +14,7 @@ from threading import Event, Thread
 from typing import TYPE_CHECKING, Final
 
 from logctl.common.errors import LogctlError, UsageError
+from logctl.common.ports import port_owner
 from logctl.engine.broker.metadata.broker_lifecycle import Stage
 from logctl.engine.broker.metadata.snapshot_policy import SnapshotTask
 from logctl.engine.broker.partitions.log_cleaner import CleaningTask, Outcome
@@ -26,7 +27,6 @@ from logctl.engine.network.busy_notice import BusyNotice
 from logctl.engine.network.event_loop import asyncio
 from logctl.engine.network.limits import limits_of
 from logctl.engine.network.peers import Peers
-from logctl.engine.network.port_owner import port_owner
 from logctl.engine.network.server import Server
 from logctl.engine.quorum.voters import VoterEndpoint
 from logctl.engine.storage.cleaner_thread import CleanerThread

@@ -16,9 +16,9 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError
+from logctl.common.shorthands import with_synonyms
 from logctl.local.known_folders import remember
 from logctl.local.local_nodes import APACHE_FOLDER, APACHE_MEMORY, write_private
-from logctl.local.shorthands import with_synonyms
 
 FILE: Final = "options.json"
 _FORM: Final = 1

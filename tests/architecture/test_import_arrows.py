@@ -215,11 +215,11 @@ FOLDERS = {
 
 # These modules may import the engine, inside the function that starts or prepares a node.
 NODE_STARTERS = {
-    "logctl.cli.local.switched_nodes", "logctl.cli.local.tiered_nodes", "logctl.cli.local.tier_option",
-    "logctl.cli.local.up", "logctl.cli.node.node", "logctl.cli.local.engine", "logctl.cli.local.apache_nodes",
-    "logctl.cli.local.local_cluster", "logctl.cli.local.foreground", "logctl.cli.node.join",
-    "logctl.cli.local.starting", "logctl.embedded", "logctl.cli.local.demo", "logctl.cli.local.demo_cluster",
-    "logctl.cli.local.rehearsal", "logctl.cli.local.metrics_option",
+    "logctl.cli.local.switched_nodes", "logctl.local.engine_choice", "logctl.local.tier_store",
+    "logctl.cli.local.up", "logctl.cli.node.node", "logctl.cli.local.engine", "logctl.local.apache.engine",
+    "logctl.local.bundled.engine", "logctl.cli.local.foreground", "logctl.cli.node.join",
+    "logctl.local.start_flags", "logctl.embedded", "logctl.local.demo.cluster", "logctl.local.demo.process",
+    "logctl.local.rehearsal.cluster", "logctl.local.metrics_ports",
 }  # fmt: skip
 
 # These packages receive time, randomness and the disk as arguments.

@@ -23,8 +23,9 @@ from logctl.admin.nodes.tiered_switch import ClusterTiering, cluster_tiering
 from logctl.admin.wording import ENGINE_NAMES
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.common import metrics_listener
 from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageError
-from logctl.local import local_nodes, metrics_listener, start_options
+from logctl.local import local_nodes, start_options
 from logctl.local.jvm.kafka_jars import VERSION
 from logctl.local.jvm.tier_plugin import fetch_plugin
 from logctl.local.node_engines import ENGINES, kafka_version_of, load_engines, save_engines

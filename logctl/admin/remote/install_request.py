@@ -46,7 +46,7 @@ from logctl.admin.remote.site_security import SiteSecurity
 from logctl.admin.remote.survey import MachineSurvey, SiteSurvey, refuse_other_service, survey
 from logctl.common.errors import LogctlError, UsageError
 from logctl.common.files.sizes import SETTINGS_MAX_BYTES
-from logctl.local.shorthands import with_synonyms
+from logctl.common.shorthands import with_synonyms
 from logctl.security.node_principal import NODE_PRINCIPAL
 
 if TYPE_CHECKING:

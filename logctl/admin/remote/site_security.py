@@ -102,7 +102,7 @@ class SiteSecurity(NamedTuple):
         return _authority(self.folder).keystore(node[:_LONGEST_COMMON_NAME], NODES, hosts, days)
 
     def password(self) -> Secret:
-        from logctl.admin.access.first_users import from_properties
+        from logctl.security.first_users import from_properties
 
         return from_properties(self.login)[ADMIN]
 

@@ -16,12 +16,12 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from logctl.cli.local.metrics_option import stored_metrics_address
-from logctl.cli.local.starting import FOREGROUND_PATIENCE_S, SERVICES_FILE
 from logctl.cli.shell.output import note, warn
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import LogctlError, UsageError
 from logctl.local import local_nodes
+from logctl.local.metrics_ports import stored_metrics_address
+from logctl.local.start_flags import FOREGROUND_PATIENCE_S, SERVICES_FILE
 
 if TYPE_CHECKING:
     from logctl.local.services import LocalService
@@ -279,7 +279,7 @@ def _processes(folder: Path) -> set[int]:
 
 
 def _stop_started(folder: Path, earlier: Collection[int]) -> None:
-    from logctl.cli.local.local_cluster import stop_all
+    from logctl.local.bundled.engine import stop_all
 
     try:
         stop_services_of(folder, _STOP_S, earlier)

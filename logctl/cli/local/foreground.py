@@ -12,7 +12,11 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from logctl.cli.local.starting import (
+from logctl.common.errors import LogctlError, UsageError
+from logctl.common.folders import NoHome
+from logctl.local import local_nodes
+from logctl.local.engine_choice import check_config_for_logctl
+from logctl.local.start_flags import (
     DEFAULT_PORT,
     SERVICES_FILE,
     TLS_FOLDER,
@@ -23,10 +27,6 @@ from logctl.cli.local.starting import (
     given_settings,
     refuse_other_port,
 )
-from logctl.cli.local.tiered_nodes import check_config_for_logctl
-from logctl.common.errors import LogctlError, UsageError
-from logctl.common.folders import NoHome
-from logctl.local import local_nodes
 from logctl.local.start_options import StartOptions, save
 
 if TYPE_CHECKING:
@@ -38,7 +38,7 @@ def run_up(folder: Path, asked: StartFlags) -> None:
 
     Where the folder is Apache Kafka's, its nodes."""
     if local_nodes.engine_of(folder) == "apache":
-        from logctl.cli.local.apache_nodes import ApacheFlags, engine_for, run_nodes
+        from logctl.local.apache.engine import ApacheFlags, engine_for, run_nodes
 
         engine_for(folder, None, ApacheFlags())
         run_nodes(folder, asked, ApacheFlags())
@@ -63,7 +63,7 @@ def run_up(folder: Path, asked: StartFlags) -> None:
 def _is_ready(folder: Path, chosen: StartChoice, addresses: Sequence[str]) -> None:
     remember_port(folder, chosen.options, addresses)
     if (folder / TLS_FOLDER).exists():
-        from logctl.cli.local.starting import next_steps
+        from logctl.local.start_flags import next_steps
 
         print(next_steps(folder, addresses), file=sys.stderr)
 
@@ -72,7 +72,7 @@ def prepare_secured(folder: Path, entries: Sequence[ConfigFileEntry]) -> None:
     """Format the directory of a node whose cluster begins with a user (`logctl up --secure`)."""
     if not (folder / TLS_FOLDER).exists():
         return
-    from logctl.cli.local.secure import first_users
+    from logctl.admin.nodes.local_start import first_users
     from logctl.engine.node import format_node
 
     format_node(entries, None, users=first_users(folder))
@@ -80,10 +80,10 @@ def prepare_secured(folder: Path, entries: Sequence[ConfigFileEntry]) -> None:
 
 def entries_of_one(folder: Path, asked: StartFlags, chosen: StartChoice) -> list[ConfigFileEntry]:
     """The settings of the one node of a folder, at the port that is asked for, else where it was. Raises UsageError."""
-    from logctl.engine.config.local_settings import with_client_listener
+    from logctl.common.ports import refuse_taken
     from logctl.engine.config.settings import Settings
-    from logctl.engine.network.port_owner import refuse_taken
-    from logctl.engine.process.lifecycle import local_entries
+    from logctl.local.bundled.process import local_entries
+    from logctl.local.bundled.settings import with_client_listener
 
     port = 0 if asked.port == 0 else chosen.options.port or DEFAULT_PORT
     entries = with_client_listener(local_entries(local_nodes.log_dir_of(folder, 1), port) + chosen.entries(1))
@@ -108,7 +108,7 @@ def run_ephemeral(port: int, settings: Sequence[str], log_format: str, until_eof
     """Run a node on loopback with temporary data; its address is the only line on stdout."""
     check_format(log_format)
     from logctl.engine.node import run
-    from logctl.engine.process import ephemeral
+    from logctl.local.bundled import ephemeral
 
     given = given_settings(settings)
     sweep()
@@ -134,7 +134,7 @@ def _print_addresses(addresses: list[str]) -> None:
 
 def sweep() -> None:
     """Remove the folders of ephemeral nodes that were killed, and report it."""
-    from logctl.engine.process import ephemeral
+    from logctl.local.bundled import ephemeral
 
     for path in ephemeral.sweep():
         print(f"removed {path}, left behind by an ephemeral node that was killed", file=sys.stderr)

@@ -6,14 +6,14 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from logctl.cli.local.apache_nodes import have_artifacts, log_to_files
-from logctl.cli.local.tiered_nodes import with_tier
 from logctl.local import local_nodes, start_options
+from logctl.local.apache.engine import have_artifacts, log_to_files
+from logctl.local.engine_choice import with_tier
 from logctl.local.node_engines import load_engines
 
 if TYPE_CHECKING:
-    from logctl.cli.local.local_cluster import NodeStart
     from logctl.local.apache.cluster import ApacheNodes
+    from logctl.local.bundled.engine import NodeStart
 
 
 def apache_nodes_of(folder: Path, starts: Sequence[NodeStart], log_format: str, *, detach: bool) -> ApacheNodes:

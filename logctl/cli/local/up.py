@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from logctl.admin.nodes.local_start import close_outer_folders, confirm_open_listeners, secured
 from logctl.cli.local.folder_services import stop_services_of, up_with_services
 from logctl.cli.local.foreground import (
     entries_of_one,
@@ -20,9 +21,12 @@ from logctl.cli.local.foreground import (
     runs_already,
     sweep,
 )
-from logctl.cli.local.metrics_option import with_metrics
-from logctl.cli.local.secure import close_outer_folders, confirm_open_listeners, secured
-from logctl.cli.local.starting import (
+from logctl.cli.shell.output import note, write
+from logctl.common.durations import parse_timeout_s
+from logctl.common.errors import Declined, OperationFailed, UsageError
+from logctl.local import local_nodes
+from logctl.local.metrics_ports import with_metrics
+from logctl.local.start_flags import (
     DEFAULT_PORT,
     StartFlags,
     StartProgress,
@@ -33,17 +37,13 @@ from logctl.cli.local.starting import (
     metrics_text,
     next_steps,
 )
-from logctl.cli.local.tier_option import prepare_store, warn_of_missing_folder, with_store
-from logctl.cli.shell.output import note, write
-from logctl.common.durations import parse_timeout_s
-from logctl.common.errors import Declined, OperationFailed, UsageError
-from logctl.local import local_nodes
 from logctl.local.start_options import remembered_if_started
+from logctl.local.tier_store import prepare_store, warn_of_missing_folder, with_store
 
 if TYPE_CHECKING:
-    from logctl.cli.local.apache_nodes import ApacheFlags
     from logctl.engine.config.config_file import ConfigFileEntry
-    from logctl.engine.process.ephemeral import Scratch
+    from logctl.local.apache.engine import ApacheFlags
+    from logctl.local.bundled.ephemeral import Scratch
 
 Data = Annotated[
     Path | None,
@@ -215,7 +215,7 @@ def up(
       logctl up --detach --tier 's3://archive/kafka?region=eu-west-1'
       logctl up --engine apache --nodes 3 --detach
     """
-    from logctl.cli.local.apache_nodes import ApacheFlags
+    from logctl.local.apache.engine import ApacheFlags
 
     wait_s = parse_timeout_s(timeout)
     _check_switches(engine, until_eof=until_eof, detach=detach, ephemeral=ephemeral, secure=secure)
@@ -263,8 +263,8 @@ def _up_in(
     secure: bool,
 ) -> None:
     """Start what the folder's engine has to run there."""
-    from logctl.cli.local import apache_nodes
-    from logctl.cli.local.tiered_nodes import checked_for_tier
+    from logctl.local.apache import engine as apache_nodes
+    from logctl.local.engine_choice import checked_for_tier
 
     check_format(asked.log_format)
     flags = checked_for_tier(folder, engine, flags, asked)
@@ -281,7 +281,7 @@ def _up_in(
         else:
             apache_nodes.run_nodes(folder, asked, flags)
     elif several(folder, flags.nodes):
-        from logctl.cli.local.local_cluster import start
+        from logctl.local.bundled.engine import start
 
         start(folder, flags.nodes, asked, wait_s, detach=detach)
     elif detach:
@@ -297,9 +297,9 @@ def several(folder: Path, count: int | None) -> bool:
 
 def start_one_detached(folder: Path, asked: StartFlags, wait_s: float) -> None:
     """Start the one node of a folder in the background, unless it runs, and return when it answers."""
-    from logctl.engine.config.local_settings import check_log_dirs
     from logctl.engine.config.settings import Settings
-    from logctl.engine.process import lifecycle
+    from logctl.local.bundled import process as lifecycle
+    from logctl.local.bundled.settings import check_log_dirs
 
     chosen = choose(folder, asked)
     if runs_already(folder, asked.port):
@@ -346,9 +346,9 @@ def _up_ephemeral(data: Path | None, asked: StartFlags, detach: bool, wait_s: fl
         run_ephemeral(port, settings, log_format, until_eof)
         return
     check_format(log_format)
-    from logctl.engine.config.local_settings import check_log_dirs
     from logctl.engine.config.settings import Settings
-    from logctl.engine.process.ephemeral import Scratch, entries
+    from logctl.local.bundled.ephemeral import Scratch, entries
+    from logctl.local.bundled.settings import check_log_dirs
 
     given = given_settings(settings)
     sweep()
@@ -365,7 +365,7 @@ def _up_ephemeral(data: Path | None, asked: StartFlags, detach: bool, wait_s: fl
 
 def _wait_for_ephemeral(scratch: Scratch, wanted: Sequence[ConfigFileEntry], log_format: str, wait_s: float) -> None:
     """Start it, and print its address when it is ready. A node that does not start in time is ended."""
-    from logctl.engine.process.lifecycle import start_detached
+    from logctl.local.bundled.process import start_detached
 
     started = start_detached(wanted, scratch.log_file, log_format, scratch=scratch)
     try:
@@ -406,6 +406,6 @@ def down(
                 "for example in another container",
                 f"stop node {node.node_id} from the container or machine that started it",
             )
-    from logctl.cli.local.local_cluster import stop_all
+    from logctl.local.bundled.engine import stop_all
 
     stop_all(running, wait_s)

@@ -26,8 +26,6 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, NamedTuple
 
 import typer
 
-from logctl.cli.local.local_cluster import NodeStart, bring_up, parent_pipe, prepare, start_of, stay
-from logctl.cli.local.starting import StartChoice, check_format, given_settings
 from logctl.cli.local.up import Data, LogFormat, Settings
 from logctl.cli.shell.command import cluster_command
 from logctl.cli.shell.output import note, warn
@@ -35,6 +33,8 @@ from logctl.common.errors import AccessDenied, Declined, OperationFailed, UsageE
 from logctl.common.files.properties import escaped
 from logctl.common.private_folders import close_if_unused
 from logctl.local import local_cluster, local_nodes, start_options
+from logctl.local.bundled.engine import NodeStart, bring_up, parent_pipe, prepare, start_of, stay
+from logctl.local.start_flags import StartChoice, check_format, given_settings
 from logctl.tier.names import SECRET_SETTINGS, URL_SETTING
 
 if TYPE_CHECKING:
@@ -146,7 +146,7 @@ class _Asked(NamedTuple):
 
 def _in_folder(folder: Path, asked: _Asked, welcome: JoinInfo) -> NodeStart:
     """A node of the folder: the one whose joining was interrupted, or a new one. Raises UsageError."""
-    from logctl.engine.config.local_settings import new_member
+    from logctl.local.bundled.settings import new_member
 
     layout = local_cluster.load_layout(folder)
     if layout is None:
@@ -300,7 +300,7 @@ def _defaults(session: Session, asked: _Asked, welcome: JoinInfo) -> list[str]:
     host = _own_address(address.host, address.port)
     outer, inner = _PORT, _PORT + _INNER_ABOVE
     if host in LOOPBACK:
-        from logctl.engine.network.port_owner import free_port
+        from logctl.common.ports import free_port
 
         outer = free_port(outer)
         inner = free_port(min(outer + _INNER_ABOVE, 65535))

@@ -13,7 +13,6 @@ from logctl.admin.listings.columns import DETAIL, USEFUL, Column, plain, size
 from logctl.admin.listings.listing import Listing, View
 from logctl.admin.listings.units import time_text
 from logctl.cli.local.foreground import run_config
-from logctl.cli.local.starting import DEFAULT_PORT, StartFlags, check_format, choose, given_settings, no_such_node
 from logctl.cli.local.up import (
     Controllers,
     Count,
@@ -36,10 +35,11 @@ from logctl.common.durations import parse_timeout_s
 from logctl.common.errors import Declined, UsageError
 from logctl.local import local_nodes
 from logctl.local.node_engines import is_switched, load_engines
+from logctl.local.start_flags import DEFAULT_PORT, StartFlags, check_format, choose, given_settings, no_such_node
 from logctl.local.start_options import StartOptions, load, save
 
 if TYPE_CHECKING:
-    from logctl.cli.local.apache_nodes import ApacheFlags
+    from logctl.local.apache.engine import ApacheFlags
 
 node_app = typer.Typer(
     name="node", help="Run, format and inspect nodes, on this machine and on others.", no_args_is_help=True
@@ -119,7 +119,7 @@ def start(
       logctl node start 2 --detach
       logctl node start --config server.properties
     """
-    from logctl.cli.local.apache_nodes import ApacheFlags, start_by_config
+    from logctl.local.apache.engine import ApacheFlags, start_by_config
 
     if (config is None) == (not nodes and options.plan_file is None):
         raise UsageError("give either --config FILE or the id of a node in the data folder")
@@ -204,7 +204,7 @@ def stop(
                 "for example in another container",
                 f"stop node {one.node_id} from the container or machine that started it",
             )
-    from logctl.cli.local.local_cluster import stop_all
+    from logctl.local.bundled.engine import stop_all
 
     stop_all(running, wait_s)
 
@@ -249,7 +249,7 @@ def format_(
       logctl node format --config server.properties
       logctl node format --config server.properties --user admin=file:/etc/logctl/admin.password
     """
-    from logctl.cli.local.apache_nodes import ApacheFlags, format_by_config, format_folder
+    from logctl.local.apache.engine import ApacheFlags, format_by_config, format_folder
 
     if (config is None) == (data is None):
         raise UsageError("select the log directories to format with either --config FILE or --data DIR")
@@ -274,9 +274,9 @@ def format_(
 
 def _storage_options(standalone: bool, first: str | None, joining: bool, users: Sequence[str]) -> list[str]:
     """The same options for Apache's kafka-storage."""
-    from logctl.admin.access.first_users import from_flags
     from logctl.cli.shell.prompts import ask_unseen
     from logctl.local.apache.scripts import scram_options
+    from logctl.security.first_users import from_flags
 
     options = ["--standalone"] if standalone else ["--no-initial-controllers"] if joining else []
     options += [] if first is None else ["--initial-controllers", first]
@@ -292,11 +292,11 @@ def _format_bundled(
     voters: str,
     users: Sequence[str],
 ) -> None:
-    from logctl.admin.access.first_users import from_flags
     from logctl.cli.shell.prompts import ask_unseen
     from logctl.engine.config.config_file import read_config
     from logctl.engine.node import format_node
-    from logctl.engine.process.lifecycle import local_entries
+    from logctl.local.bundled.process import local_entries
+    from logctl.security.first_users import from_flags
 
     if data is None:
         chosen = None
@@ -412,7 +412,7 @@ def _as_it_is(node: local_nodes.LocalNode) -> local_nodes.LocalNode:
     """A node of Apache Kafka whose starting process has ended counts as starting until it answers a request."""
     if node.engine != "apache" or node.state != "starting" or not node.addresses:
         return node
-    from logctl.engine.process.lifecycle import answers
+    from logctl.local.bundled.process import answers
 
     return replace(node, state="running") if answers(node.addresses[0], 1.0) else node
 

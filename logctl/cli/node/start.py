@@ -7,11 +7,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from logctl.cli.local.foreground import run_up
-from logctl.cli.local.starting import StartFlags, no_such_node
 from logctl.cli.local.up import several, start_one_detached
 from logctl.common.durations import parse_timeout_s
 from logctl.common.errors import UsageError
 from logctl.local import known_folders, local_nodes
+from logctl.local.start_flags import StartFlags, no_such_node
 
 if TYPE_CHECKING:
     from logctl.cli.shell.command import StartingOptions
@@ -68,8 +68,8 @@ def _start_as_change(
 
 def _start_one(folder: Path, node_id: int, asked: StartFlags, detach: bool, wait_s: float) -> None:
     """Start a node of the folder that is down, as it was started before."""
-    from logctl.cli.local import apache_nodes
-    from logctl.cli.local import local_cluster as several_nodes
+    from logctl.local.apache import engine as apache_nodes
+    from logctl.local.bundled import engine as several_nodes
 
     known = [node.node_id for node in local_nodes.nodes_in(folder)]
     if local_nodes.engine_of(folder) == "apache":

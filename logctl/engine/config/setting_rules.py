@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final, NamedTuple
 
+from logctl.common import metrics_listener
 from logctl.engine.config.catalogue import Value
 from logctl.engine.controller.topic_configs import broker_objections
 from logctl.engine.network.host_names import is_malformed
-from logctl.local import metrics_listener
 
 
 class Objection(NamedTuple):

@@ -13,7 +13,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final, NamedTuple
 
+from logctl.common import metrics_listener
 from logctl.common.errors import UsageError
+from logctl.common.shorthands import SHORTHANDS
 from logctl.engine.broker.configs.described import BrokerSettingDescription
 from logctl.engine.config import catalogue, config_providers, setting_rules
 from logctl.engine.config.authorizer_settings import (
@@ -28,8 +30,6 @@ from logctl.engine.config.protections import replacement_for
 from logctl.engine.listeners import between_nodes
 from logctl.engine.listeners import settings as listener_settings
 from logctl.engine.listeners.prefixes import LISTENER_PREFIX, PrefixedName, setting_behind
-from logctl.local import metrics_listener
-from logctl.local.shorthands import SHORTHANDS
 from logctl.security.acl_index import AclIndex
 from logctl.security.exposure import is_loopback
 from logctl.tier.names import SWITCH_SETTING, URL_SETTING

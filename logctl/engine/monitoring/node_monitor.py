@@ -23,14 +23,14 @@ from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed,
 from logctl.common.metrics.endpoint import MetricsEndpoint
 from logctl.common.metrics.exposition import Buckets, Family
 from logctl.common.metrics.process import process_families
+from logctl.common.metrics_listener import PORT_FILE, SETTING, last_port, parse_address
+from logctl.common.ports import port_owner
 from logctl.engine.broker.metadata.broker_lifecycle import Stage
 from logctl.engine.broker.partitions.traffic import TrafficByTopic
 from logctl.engine.monitoring import broker_metrics, partition_metrics, server_metrics
 from logctl.engine.monitoring.quorum_metrics import QuorumMetrics
 from logctl.engine.monitoring.request_times import RequestTimes
 from logctl.engine.monitoring.window import SAMPLE_S, RecentGrowth
-from logctl.engine.network.port_owner import port_owner
-from logctl.local.metrics_listener import PORT_FILE, SETTING, last_port, parse_address
 
 if TYPE_CHECKING:
     from logctl.engine.components import NodeComponents

@@ -37,9 +37,9 @@ from logctl.engine.network.connection import Connection
 from logctl.engine.network.event_loop import asyncio
 from logctl.engine.network.keepalive import KEEPALIVE
 from logctl.engine.network.limits import ConnectionQuotas, Limits
+from logctl.engine.network.log_rate_limit import LogRateLimit
 from logctl.engine.network.poller import TickLoop
 from logctl.engine.network.throttling import RefusedConnections, count_time
-from logctl.engine.process.log_rate_limit import LogRateLimit
 from logctl.engine.storage.flusher import Flushed, Flusher
 from logctl.wire.schema import Message
 

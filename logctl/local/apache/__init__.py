@@ -12,9 +12,9 @@ Each can be used without those below it. `logctl.local.jvm` finds the JDK and th
 
 from __future__ import annotations
 
-from logctl.engine.process.lifecycle import answers
 from logctl.local.apache.node import ApacheNode, NodeFiles, new_cluster_id
 from logctl.local.apache.scripts import ToolResult, run_tool
+from logctl.local.bundled.process import answers
 from logctl.local.jvm.jdk import JAVA_AT_LEAST, java, jdk
 from logctl.local.jvm.kafka_jars import (
     VERSION,

@@ -23,17 +23,17 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from logctl.common.errors import UsageError
+from logctl.common.shorthands import SHORTHANDS
 from logctl.engine.config import catalogue
 from logctl.engine.config.config_file import ConfigFileEntry
-from logctl.engine.config.local_settings import between_nodes
 from logctl.engine.config.settings import PLUGIN_PREFIXES
 from logctl.engine.listeners.prefixes import LISTENER_PREFIX
 from logctl.local import node_identity, start_options
 from logctl.local.apache.node import BOTH, ApacheNode, NodeFiles, flags_of_environment
 from logctl.local.apache.tiering import TierChoice, is_own_tier_setting
+from logctl.local.bundled.settings import between_nodes
 from logctl.local.jvm.kafka_jars import VERSION, check_version
 from logctl.local.local_nodes import APACHE_FOLDER, APACHE_MEMORY, apache_file, log_dir_of, write_private
-from logctl.local.shorthands import SHORTHANDS
 from logctl.security.node_principal import NODE_RULE
 from logctl.security.sasl.jaas import SCRAM_MODULE
 from logctl.tier.names import URL_SETTING

@@ -23,9 +23,9 @@ from typing import Final, NamedTuple
 
 from logctl.common.errors import DeadlineExceeded, OperationFailed
 from logctl.common.files.properties import escaped
-from logctl.engine.network.port_owner import refuse_taken
-from logctl.engine.process.lifecycle import answers
+from logctl.common.ports import refuse_taken
 from logctl.local.apache.scripts import run_tool
+from logctl.local.bundled.process import answers
 from logctl.local.jvm.jdk import java_command, java_environment, performance_flags
 from logctl.local.jvm.kafka_jars import VERSION, artifacts
 from logctl.local.jvm.reasons import decisive_line, failure_line

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Final
 
 from logctl.common.errors import UsageError
+from logctl.common.shorthands import SHORTHANDS
 from logctl.engine.config import catalogue
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.config.config_providers import resolved
@@ -18,7 +19,6 @@ from logctl.engine.config.settings import Settings
 from logctl.engine.listeners.prefixes import LISTENER_PREFIX
 from logctl.engine.listeners.settings import ListenerSettings
 from logctl.local.apache.tiering import is_own_tier_setting
-from logctl.local.shorthands import SHORTHANDS
 from logctl.security.sasl.jaas import SCRAM_MODULE
 
 _STORES: Final = ("ssl.keystore", "ssl.truststore")

@@ -18,14 +18,14 @@ from support.command_runner import run_command
 from support.dashboard import dashboard
 from support.waiting import wait_until
 
-from logctl.cli.local.demo import DemoCluster, demo_cluster, user_folders
-from logctl.cli.local.demo_features import DemoFeatures
 from logctl.common.errors import OperationFailed
 from logctl.local import local_nodes
+from logctl.local.demo.cluster import DemoCluster, demo_cluster, user_folders
+from logctl.local.demo.features import DemoFeatures
 
 PROGRAM = """
 import sys
-from logctl.cli.local.demo import demo_cluster
+from logctl.local.demo.cluster import demo_cluster
 with demo_cluster() as cluster:
     cluster.add_features()
     cluster.wait()
@@ -34,7 +34,7 @@ with demo_cluster() as cluster:
 """
 WHOLE_DEMO = """
 import json, sys
-from logctl.cli.local.demo import demo_cluster
+from logctl.local.demo.cluster import demo_cluster
 with demo_cluster() as cluster:
     cluster.add_features()
     cluster.wait_for_features()
@@ -173,6 +173,6 @@ def test_a_demo_that_does_not_start_reports_the_reason(wait, monkeypatch):
         taken.bind(("127.0.0.1", 0))
         taken.listen()
         port = taken.getsockname()[1]
-        monkeypatch.setattr("logctl.engine.network.port_owner.distinct_ports", lambda: lambda wanted: port)
+        monkeypatch.setattr("logctl.common.ports.distinct_ports", lambda: lambda wanted: port)
         with demo_cluster() as cluster, pytest.raises(OperationFailed, match=f"the demo did not start: .*{port}"):
             wait(cluster)

@@ -121,7 +121,7 @@ def test_a_node_that_joins_with_a_vote_can_replace_one_that_is_gone(folder: Path
 def test_a_join_that_was_cut_short_is_gone_on_with(folder: Path) -> None:
     layout = local_cluster.load_layout(folder)
     assert layout is not None
-    from logctl.engine.config.local_settings import new_member
+    from logctl.local.bundled.settings import new_member
 
     local_cluster.save_layout(folder, layout.with_member(new_member(layout)))  # as far as it came before it was killed
     logctl_in(folder, "node", "join", "--detach", "--data", str(folder))

@@ -34,11 +34,11 @@ main()
 """
 """A command that is killed when a function is called for the time after so many calls."""
 STEPS = (
-    ("logctl.cli.local.growth", "keep_settings_of_first", 0),
+    ("logctl.local.bundled.growth", "keep_settings_of_first", 0),
     ("logctl.local.local_cluster", "save_layout", 0),
-    ("logctl.cli.local.local_cluster", "prepare", 0),
-    ("logctl.cli.local.local_cluster", "prepare", 1),
-    ("logctl.cli.local.growth", "give_votes", 0),
+    ("logctl.local.bundled.engine", "prepare", 0),
+    ("logctl.local.bundled.engine", "prepare", 1),
+    ("logctl.local.bundled.growth", "give_votes", 0),
     ("logctl.admin.nodes.voters", "need", 0),
     ("logctl.admin.nodes.voters", "need", 1),
     ("logctl.local.local_cluster", "save_layout", 0),

@@ -19,8 +19,8 @@ from pathlib import Path
 from support.ports import free_port
 
 from logctl.engine.config.config_file import ConfigFileEntry
-from logctl.engine.process.lifecycle import Detached, answers, local_entries, start_detached
 from logctl.local import local_nodes
+from logctl.local.bundled.process import Detached, answers, local_entries, start_detached
 from logctl.local.local_nodes import stop
 
 START_TIMEOUT_S = 30.0

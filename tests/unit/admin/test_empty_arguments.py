@@ -9,12 +9,12 @@ import pytest
 from support.command_runner import run_command
 
 from logctl.admin.access.acl_rules import check_principal
-from logctl.admin.access.first_users import from_flags
 from logctl.admin.changes.registry import changes, find, written_operation
 from logctl.admin.configs.input import refer_secrets
 from logctl.admin.playbooks.parameters import TYPES
 from logctl.admin.state.files import KINDS, load_state
 from logctl.common.errors import UsageError
+from logctl.security.first_users import from_flags
 from logctl.services.connect.server.setting_sources import read_settings
 from logctl.tui.forms.generic_form import GenericForm
 from logctl.tui.forms.tasks import ChangeTask

@@ -3,7 +3,7 @@
 import json
 from concurrent.futures import ThreadPoolExecutor
 
-from logctl.engine.config.local_settings import new_layout
+from logctl.local.bundled.settings import new_layout
 from logctl.local.local_cluster import load_layout, save_layout
 from logctl.local.local_nodes import write_private
 

@@ -12,8 +12,9 @@ from typing import Final
 from logctl.admin.access.secured_folder import admin_properties, is_secured
 from logctl.admin.contexts import contexts
 from logctl.client.connections import parse_addresses
+from logctl.common import metrics_listener
 from logctl.common.errors import UsageError
-from logctl.local import known_folders, local_nodes, metrics_listener, start_options
+from logctl.local import known_folders, local_nodes, start_options
 from logctl.local.local_cluster import load_layout
 from logctl.local.services import LocalService, all_services
 from logctl.services.exporter.admin.prometheus import MonitoredCluster, ScrapeTarget, TargetRole

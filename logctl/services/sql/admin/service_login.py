@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from logctl.admin.access.access_settings import ALLOW_WITHOUT_ACL, AuthorizerSettings
 from logctl.admin.access.acl_rules import Filter
 from logctl.admin.access.acls import list_rules
-from logctl.admin.access.first_users import from_properties
 from logctl.admin.access.secured_folder import login_properties, new_password, write_login
 from logctl.admin.access.sql_service import SERVICE_USER, open_definitions_warnings
 from logctl.admin.access.users import AlterUser, CreateUser, Credential, list_users
@@ -18,6 +17,7 @@ from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.client.deadline import Backoff, Deadline
 from logctl.common.errors import AccessDenied
 from logctl.local import start_options
+from logctl.security.first_users import from_properties
 from logctl.security.secrets import Secret
 from logctl.services.sql.admin.definition_plans import PlannedStatement, sequence_of
 from logctl.services.sql.admin.definition_store import read_definitions

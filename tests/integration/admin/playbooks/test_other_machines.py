@@ -25,8 +25,8 @@ from logctl.admin.playbooks.reader import read_file
 from logctl.admin.playbooks.remote_access import machines
 from logctl.admin.playbooks.run import PlaybookFront, PlaybookRun
 from logctl.admin.remote.events import RemoteOutput
-from logctl.cli.local.rehearsal import RehearsedCluster, rehearse_steps, rehearsed
 from logctl.local import local_nodes
+from logctl.local.rehearsal.cluster import RehearsedCluster, rehearse_steps, rehearsed
 
 
 @pytest.fixture(scope="module")

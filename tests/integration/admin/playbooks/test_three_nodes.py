@@ -24,8 +24,8 @@ from logctl.admin.changes.journal import Journal
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.admin.playbooks.catalogue import open_playbook
 from logctl.admin.playbooks.parameters import values_of
-from logctl.cli.local.rehearsal import RehearsedCluster, RehearsedFault, rehearse_steps, rehearsed
 from logctl.local import local_nodes
+from logctl.local.rehearsal.cluster import RehearsedCluster, RehearsedFault, rehearse_steps, rehearsed
 
 pytestmark = [pytest.mark.timeout(300), pytest.mark.xdist_group("playbooks on three nodes")]
 

@@ -19,9 +19,9 @@ from support.waiting import wait_until
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.log.disk import RealDisk
 from logctl.engine.node import new_uuid, wall_ms
-from logctl.engine.process.lifecycle import Detached, local_entries, start_detached
 from logctl.engine.storage.meta_properties import format_directories
 from logctl.local import local_nodes
+from logctl.local.bundled.process import Detached, local_entries, start_detached
 from logctl.wire.messages.alter_partition import AlterPartitionRequest
 from logctl.wire.messages.broker_heartbeat import BrokerHeartbeatRequest
 from logctl.wire.messages.vote import VoteRequest

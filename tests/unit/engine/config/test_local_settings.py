@@ -9,10 +9,10 @@ from pathlib import Path
 
 import pytest
 
+from logctl.common import ports as port_owner
 from logctl.common.errors import OperationFailed, UsageError
-from logctl.engine.config.local_settings import at_port, entries, new_layout, new_member, with_free_ports
-from logctl.engine.network import port_owner
 from logctl.local import local_cluster
+from logctl.local.bundled.settings import at_port, entries, new_layout, new_member, with_free_ports
 
 
 def settings(folder: Path, layout: local_cluster.ClusterLayout, node_id: int) -> dict[str, str]:

@@ -4,13 +4,13 @@ import pytest
 from support.command_runner import run_command
 from support.ports import free_ports_in_a_row
 
-from logctl.cli.local.metrics_option import with_metrics, without_kept_metrics
-from logctl.cli.local.starting import StartChoice, StartFlags
 from logctl.common.errors import UsageError
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.config.settings import Settings
 from logctl.local import start_options
 from logctl.local.apache.translation import for_apache
+from logctl.local.metrics_ports import with_metrics, without_kept_metrics
+from logctl.local.start_flags import StartChoice, StartFlags
 from logctl.local.start_options import StartOptions
 
 SETTING = "metrics.listener"

@@ -22,13 +22,13 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import IO, TYPE_CHECKING, Final
 
-from logctl.cli.local import demo_records
-from logctl.cli.local.demo_consumer import DemoGroup
 from logctl.common.errors import Cancelled, LogctlError, OperationFailed
 from logctl.local import services
+from logctl.local.demo import records as demo_records
+from logctl.local.demo.consumer import DemoGroup
 
 if TYPE_CHECKING:
-    from logctl.cli.local.demo_workload import DemoWorkload
+    from logctl.local.demo.workload import DemoWorkload
 
 _POLL_S: Final = 0.2
 _PASSWORD_VARIABLE: Final = "DEMO_PASSWORD"
@@ -87,7 +87,7 @@ class DemoCommands:
             process.wait()
 
     def _spawn(self, command: str, output: int | IO[str]) -> subprocess.Popen[str]:
-        words = [sys.executable, "-P", "-m", "logctl.cli.local.demo_command", str(self._parent_pipe)]
+        words = [sys.executable, "-P", "-m", "logctl.local.demo.command", str(self._parent_pipe)]
         with self._lock:
             if self.closed.is_set():
                 raise Cancelled("the command was not run, because the demo cluster has been stopped")

@@ -19,9 +19,9 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from logctl.cli.local.starting import DEFAULT_PORT, StartChoice, StartFlags, refuse_other_port
 from logctl.common.errors import Declined, OperationFailed, UsageError
 from logctl.local import local_nodes
+from logctl.local.start_flags import DEFAULT_PORT, StartChoice, StartFlags, refuse_other_port
 from logctl.local.start_options import StartOptions, load, save
 
 if TYPE_CHECKING:

@@ -7,14 +7,14 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from logctl.cli.local.starting import StartFlags, choose
 from logctl.local import local_nodes, start_options
 from logctl.local.node_engines import kafka_version_of, load_engines
+from logctl.local.start_flags import StartFlags, choose
 
 if TYPE_CHECKING:
-    from logctl.cli.local.apache_nodes import ApacheFlags
     from logctl.engine.config.config_file import ConfigFileEntry
     from logctl.local.apache.by_config import ByConfig
+    from logctl.local.apache.engine import ApacheFlags
     from logctl.local.apache.tiering import TierChoice
 
 
@@ -24,9 +24,9 @@ def checked_for_tier(folder: Path, named: str | None, flags: ApacheFlags, asked:
     engines = load_engines(folder)
     if "apache" not in (named, engines.engine, *engines.exceptions.values()) or named not in (None, "apache", "logctl"):
         return flags
-    from logctl.cli.local.apache_nodes import wish
     from logctl.cli.shell.output import note
     from logctl.local.apache import VERSION, tiering
+    from logctl.local.apache.engine import wish
 
     chosen = choose(folder, asked)
     for node_id, log_dir in _nodes_to_start(folder, named).items():

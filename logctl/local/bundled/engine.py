@@ -14,11 +14,15 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from logctl.cli.local import growth
+from logctl.admin.nodes.local_start import first_users
 from logctl.cli.local.agreement import wait_until_listed
-from logctl.cli.local.metrics_option import refuse_taken_metrics_ports
-from logctl.cli.local.secure import first_users
-from logctl.cli.local.starting import (
+from logctl.cli.shell.output import note
+from logctl.common.errors import DeadlineExceeded, UsageError
+from logctl.local import local_nodes
+from logctl.local.bundled import growth
+from logctl.local.metrics_ports import refuse_taken_metrics_ports
+from logctl.local.node_engines import is_switched, load_engines
+from logctl.local.start_flags import (
     DEFAULT_PORT,
     FOREGROUND_PATIENCE_S,
     StartChoice,
@@ -31,10 +35,6 @@ from logctl.cli.local.starting import (
     no_such_node,
     refuse_other_port,
 )
-from logctl.cli.shell.output import note
-from logctl.common.errors import DeadlineExceeded, UsageError
-from logctl.local import local_nodes
-from logctl.local.node_engines import is_switched, load_engines
 from logctl.local.start_options import remembered_if_started
 
 if TYPE_CHECKING:
@@ -65,7 +65,7 @@ class NodeStart(NamedTuple):
 
 def start(folder: Path, count: int | None, asked: StartFlags, wait_s: float, *, detach: bool) -> None:
     """Start what does not run yet of the folder's nodes, and wait for them unless --detach is given."""
-    from logctl.engine.config.local_settings import at_port, with_free_ports
+    from logctl.local.bundled.settings import at_port, with_free_ports
     from logctl.local.local_cluster import load_layout
 
     chosen = choose(folder, asked)
@@ -101,7 +101,7 @@ def _start_beside(
     detach: bool,
 ) -> None:
     """Start more nodes beside the only one of a folder, which is started anew to be reached by them."""
-    from logctl.engine.config.local_settings import single_node_layout, with_free_ports
+    from logctl.local.bundled.settings import single_node_layout, with_free_ports
 
     port, chosen = growth.options_of_first(folder, single, asked, chosen)
     layout = _grown(single_node_layout(single.cluster_id, port), count)
@@ -119,7 +119,7 @@ def _start_beside(
 
 def start_member(folder: Path, node_id: int, asked: StartFlags, wait_s: float, *, detach: bool) -> None:
     """Start one node of a folder of several, as the others were started."""
-    from logctl.engine.config.local_settings import with_free_ports
+    from logctl.local.bundled.settings import with_free_ports
     from logctl.local.local_cluster import load_layout
 
     layout = load_layout(folder)
@@ -188,7 +188,7 @@ def _start_members(
 
 def start_of(folder: Path, layout: ClusterLayout, member: LayoutMember, given: Sequence[ConfigFileEntry]) -> NodeStart:
     """How a node of a folder is started. Raises UsageError for settings that cannot be."""
-    from logctl.engine.config.local_settings import check
+    from logctl.local.bundled.settings import check
 
     settings = check(folder, layout, member, given)
     log_dir = local_nodes.log_dir_of(folder, member.node_id)
@@ -198,7 +198,7 @@ def start_of(folder: Path, layout: ClusterLayout, member: LayoutMember, given: S
 
 def _layout(folder: Path, layout: ClusterLayout | None, count: int | None, port: int) -> ClusterLayout:
     """The nodes of the folder, laid for a new one, with more where more are asked for."""
-    from logctl.engine.config.local_settings import check_count, new_layout
+    from logctl.local.bundled.settings import check_count, new_layout
 
     if layout is None:
         from logctl.engine.node import new_cluster_id
@@ -217,7 +217,7 @@ def _layout(folder: Path, layout: ClusterLayout | None, count: int | None, port:
 
 def _grown(layout: ClusterLayout, count: int) -> ClusterLayout:
     """More nodes join without a vote. They get one while fewer than three nodes vote, or later when a voter leaves."""
-    from logctl.engine.config.local_settings import check_count, new_member
+    from logctl.local.bundled.settings import check_count, new_member
 
     check_count(count)
     if len(layout.members) < min(count, _VOTERS):
@@ -252,7 +252,7 @@ def prepare(starts: Sequence[NodeStart], cluster_id: str, users: Mapping[str, Se
 def bring_up(starts: Sequence[NodeStart], log_format: str, wait_s: float, reading: int | None) -> None:
     """Start these nodes at once; none is ready before a majority is there. `reading`: of a parent pipe. When one fails,
     all are stopped; when time runs out, those in the background go on."""
-    from logctl.engine.process.lifecycle import start_detached
+    from logctl.local.bundled.process import start_detached
 
     begun = time.monotonic()
     started: dict[int, Detached] = {}
@@ -326,7 +326,7 @@ def stop_all(running: Sequence[local_nodes.LocalNode], wait_s: float) -> None:
     """Stop these nodes in order, each by the rules of its engine, and report it."""
     apache = [node for node in running if node.engine == "apache"]
     if apache:
-        from logctl.cli.local.apache_nodes import stop_nodes
+        from logctl.local.apache.engine import stop_nodes
 
         stop_nodes(apache, wait_s)
     stop_together([node for node in running if node.engine != "apache"], wait_s)

@@ -46,7 +46,7 @@ class DemoCluster:
     incidents: Mapping[str, str] = INCIDENTS
 
     def __init__(self) -> None:
-        from logctl.engine.network.port_owner import distinct_ports
+        from logctl.common.ports import distinct_ports
 
         self.folder = Path(tempfile.mkdtemp(prefix="logctl-demo-"))
         self.on_progress: Callable[[str], object] = lambda sentence: None
@@ -57,7 +57,7 @@ class DemoCluster:
         self.notices = {view: text.format(address=f"127.0.0.1:{ports[0]}") for view, text in _NEEDS_JVM.items()}
         self._ready, self._complete = threading.Event(), threading.Event()
         self._failure = ""
-        command = [sys.executable, "-P", "-m", "logctl.cli.local.demo_cluster", str(self.folder), *ports]
+        command = [sys.executable, "-P", "-m", "logctl.local.demo.process", str(self.folder), *ports]
         with open(self.folder / "demo.log", "wb") as log:
             self._process = subprocess.Popen(
                 command,

@@ -11,8 +11,9 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from logctl.common import metrics_listener
 from logctl.common.errors import OperationFailed, UsageError
-from logctl.local import local_nodes, metrics_listener, start_options
+from logctl.local import local_nodes, start_options
 from logctl.local.start_options import StartOptions
 
 if TYPE_CHECKING:
@@ -105,7 +106,7 @@ def choose(folder: Path, asked: StartFlags) -> StartChoice:
             f"or stop all nodes first: `logctl down{local_nodes.data_flag(folder)}`",
         )
     if after != before and not asked.change_tier:
-        from logctl.cli.local.tier_option import refuse_other_store
+        from logctl.local.tier_store import refuse_other_store
 
         refuse_other_store(folder, before, after)
     if (folder / TLS_FOLDER).exists():
@@ -178,7 +179,7 @@ def next_steps(folder: Path, addresses: Sequence[str]) -> str:
     """What to do with nodes that are ready: lines that work wherever the folder is, and whatever else runs."""
     where = f"-b {addresses[0]}"
     if (folder / TLS_FOLDER).exists():
-        from logctl.cli.local.secure import way_in
+        from logctl.admin.nodes.local_start import way_in
 
         where = way_in(folder, addresses) or where
     return f"next: logctl topic create NAME {where}; stop the nodes with `logctl down{local_nodes.data_flag(folder)}`"

@@ -8,9 +8,9 @@ from pathlib import Path
 from typing import Final
 
 from logctl.common.errors import UsageError
+from logctl.common.ports import distinct_ports, free_port, refuse_taken
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.config.settings import Settings
-from logctl.engine.network.port_owner import distinct_ports, free_port, refuse_taken
 from logctl.local import local_nodes, node_identity
 from logctl.local.local_cluster import ClusterLayout, LayoutMember
 from logctl.local.node_identity import CONTROLLER, INTER_BROKER

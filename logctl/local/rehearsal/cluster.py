@@ -33,14 +33,14 @@ from logctl.admin.playbooks.runs import BEGUN
 from logctl.admin.runner import Answer, plan_change
 from logctl.admin.topics.changes import CombinedOperation, CreateTopic
 from logctl.admin.wording import counted
-from logctl.cli.local.demo import user_folders
-from logctl.cli.local.rehearsal_keeper import NODES
-from logctl.cli.local.rehearsed_machines import RehearsedMachines, known_hosts_of
 from logctl.cli.shell.output import Format, note
 from logctl.cli.shell.playbook_run import PlaybookAccount
 from logctl.client.deadline import Backoff, Deadline
 from logctl.common.errors import DeadlineExceeded, Declined, LogctlError, Unreachable, UsageError
 from logctl.local import local_nodes
+from logctl.local.demo.cluster import user_folders
+from logctl.local.rehearsal.keeper import NODES
+from logctl.local.rehearsal.machines import RehearsedMachines, known_hosts_of
 
 LARGEST: Final = 9
 _START_TIMEOUT_S: Final = 120.0
@@ -136,7 +136,7 @@ def rehearsed(session: Session) -> Iterator[RehearsedCluster]:
     with _passing_folder() as folder:
         data = folder / NODES
         os.environ.update({**user_folders(folder), "LOGCTL_DATA": str(data)})
-        from logctl.cli.local.local_cluster import parent_pipe
+        from logctl.local.bundled.engine import parent_pipe
 
         try:
             with parent_pipe(detach=False) as reading:
@@ -158,7 +158,7 @@ def rehearsed(session: Session) -> Iterator[RehearsedCluster]:
 def _passing_folder() -> Iterator[Path]:
     """A temporary folder. It goes, with the nodes in it, when this process ends, however that is."""
     folder = Path(tempfile.mkdtemp(prefix="logctl-rehearsal-"))
-    command = [sys.executable, "-P", "-m", "logctl.cli.local.rehearsal_keeper", str(folder)]
+    command = [sys.executable, "-P", "-m", "logctl.local.rehearsal.keeper", str(folder)]
     keeper = subprocess.Popen(command, stdin=subprocess.PIPE, start_new_session=True)
     try:
         yield folder
@@ -183,11 +183,11 @@ def _own_store(session: Session, seen: Snapshot, folder: Path) -> dict[str, str]
 
 def _start(folder: Path, brokers: Mapping[int, _CopiedBroker], reading: int | None, store: Mapping[str, str]) -> str:
     """Start a node for each broker; answers their addresses."""
-    from logctl.cli.local.local_cluster import bring_up, prepare, start_of
     from logctl.engine.config.config_file import ConfigFileEntry
-    from logctl.engine.config.local_settings import new_layout
     from logctl.engine.node import new_cluster_id
-    from logctl.engine.process.ephemeral import SETTINGS
+    from logctl.local.bundled.engine import bring_up, prepare, start_of
+    from logctl.local.bundled.ephemeral import SETTINGS
+    from logctl.local.bundled.settings import new_layout
     from logctl.local.local_cluster import save_layout
 
     ids = sorted(brokers)
@@ -213,7 +213,7 @@ def _start(folder: Path, brokers: Mapping[int, _CopiedBroker], reading: int | No
 def _first_port(count: int) -> int:
     """So many ports from this one on are free. They, and those of the quorum above them, are below the range that the
     kernel gives to connections, which would take one before its node has started."""
-    from logctl.engine.network.port_owner import free_port
+    from logctl.common.ports import free_port
 
     while True:
         first = randrange(*_PORTS)

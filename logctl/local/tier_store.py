@@ -6,9 +6,9 @@ import os
 from collections.abc import Mapping
 from pathlib import Path
 
-from logctl.cli.local.starting import StartFlags, choose, given_settings
 from logctl.common.errors import Declined, OperationFailed, UsageError
 from logctl.local import local_nodes, start_options
+from logctl.local.start_flags import StartFlags, choose, given_settings
 from logctl.local.start_options import StartOptions
 from logctl.tier.names import METADATA_TOPIC, SECRET_SETTINGS, SWITCH_SETTING, URL_SETTING
 

@@ -1,4 +1,4 @@
-"""Runs the cluster of `logctl dash --demo`: `python -m logctl.cli.local.demo_cluster FOLDER PORT...`.
+"""Runs the cluster of `logctl dash --demo`: `python -m logctl.local.demo.process FOLDER PORT...`.
 
 What is being done is written to stdout, a sentence a line, then 'ready'. Each line of stdin names an incident to
 stage, or is 'features', which adds the parts of `demo_features`. These write 'view NAME REASON' for views that are
@@ -19,14 +19,14 @@ from pathlib import Path
 from queue import SimpleQueue
 from typing import TYPE_CHECKING, Final
 
-from logctl.cli.local.demo import COMPLETE, FEATURES, READY, VIEW, WAREHOUSE, stop_nodes
 from logctl.common.errors import LogctlError
 from logctl.local import known_folders, local_nodes, start_options
+from logctl.local.demo.cluster import COMPLETE, FEATURES, READY, VIEW, WAREHOUSE, stop_nodes
 from logctl.tier.names import URL_SETTING
 
 if TYPE_CHECKING:
-    from logctl.cli.local.demo_workload import DemoWorkload
-    from logctl.cli.local.local_cluster import NodeStart
+    from logctl.local.bundled.engine import NodeStart
+    from logctl.local.demo.workload import DemoWorkload
 
 _START_TIMEOUT_S: Final = 120.0
 _VICTIM: Final = 2
@@ -53,7 +53,7 @@ def main(folder: Path, ports: Sequence[int]) -> None:
     stopped, incidents = threading.Event(), SimpleQueue[str | None]()
     signal.signal(signal.SIGTERM, lambda number, frame: incidents.put(None))
     threading.Thread(target=_read_incidents, args=(incidents, stopped), daemon=True).start()
-    from logctl.cli.local.local_cluster import parent_pipe
+    from logctl.local.bundled.engine import parent_pipe
 
     try:
         with parent_pipe(detach=False) as reading:
@@ -85,12 +85,12 @@ def _read_incidents(incidents: SimpleQueue[str | None], stopped: threading.Event
 
 def start_nodes(folder: Path, ports: Sequence[int], reading: int, more: Mapping[str, str]) -> list[NodeStart]:
     """Start a node at each port, and wait until all answer. `reading`: of a parent pipe. `more`: settings."""
-    from logctl.cli.local.local_cluster import bring_up, prepare, start_of
-    from logctl.cli.local.starting import StartChoice
-    from logctl.engine.config.local_settings import new_layout
     from logctl.engine.node import new_cluster_id
-    from logctl.engine.process.ephemeral import SETTINGS
+    from logctl.local.bundled.engine import bring_up, prepare, start_of
+    from logctl.local.bundled.ephemeral import SETTINGS
+    from logctl.local.bundled.settings import new_layout
     from logctl.local.local_cluster import save_layout
+    from logctl.local.start_flags import StartChoice
 
     layout = new_layout(folder, len(ports), 0, new_cluster_id())
     layout = layout._replace(
@@ -108,7 +108,7 @@ def start_nodes(folder: Path, ports: Sequence[int], reading: int, more: Mapping[
 
 
 def _workload_of(starts: Sequence[NodeStart], stopped: threading.Event) -> DemoWorkload:
-    from logctl.cli.local.demo_workload import DemoWorkload
+    from logctl.local.demo.workload import DemoWorkload
 
     return DemoWorkload([address for start in starts for address in start.node.addresses], stopped)
 
@@ -116,8 +116,8 @@ def _workload_of(starts: Sequence[NodeStart], stopped: threading.Event) -> DemoW
 def _work(
     folder: Path, starts: Sequence[NodeStart], reading: int, requests: SimpleQueue[str | None], stopped: threading.Event
 ) -> None:
-    from logctl.cli.local.demo_features import DemoCommands, DemoFeatures
-    from logctl.engine.network.port_owner import free_port
+    from logctl.common.ports import free_port
+    from logctl.local.demo.features import DemoCommands, DemoFeatures
 
     starting = threading.Lock()
 

@@ -25,7 +25,7 @@ from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.local.local_nodes import data_flag
 
 if TYPE_CHECKING:
-    from logctl.engine.process.ephemeral import Scratch
+    from logctl.local.bundled.ephemeral import Scratch
 
 _ANSWER_BYTES_MAX: Final = 65536
 

@@ -24,7 +24,7 @@ from typing import Final
 
 from logctl.common.errors import OperationFailed
 from logctl.engine.config.config_file import ConfigFileEntry
-from logctl.engine.process.lifecycle import local_entries
+from logctl.local.bundled.process import local_entries
 from logctl.local.local_nodes import lock_holder, log_dir_of
 
 PREFIX: Final = "logctl-ephemeral-"

@@ -11,10 +11,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.access.secured_folder import admin_properties, is_secured, make_files, save_context, secured_settings
-from logctl.cli.local.starting import StartFlags, given_settings
 from logctl.cli.shell.output import note, warn
 from logctl.common.errors import Declined, UsageError
 from logctl.local import local_nodes
+from logctl.local.start_flags import StartFlags, given_settings
 from logctl.local.start_options import load
 
 if TYPE_CHECKING:
@@ -92,7 +92,7 @@ def first_users(folder: Path) -> dict[str, Secret]:
     path = admin_properties(folder)
     if not path.exists():
         return {}
-    from logctl.admin.access.first_users import from_properties
+    from logctl.security.first_users import from_properties
 
     return from_properties(path)
 

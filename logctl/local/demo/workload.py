@@ -29,12 +29,12 @@ from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.moves.move_partitions import MovePartitions
 from logctl.admin.nodes.health import look, partition_counts
 from logctl.admin.runner import Answer, Origin, plan_change, run_health_checks
-from logctl.cli.local.demo_consumer import DemoConsumer, DemoGroup
-from logctl.cli.local.demo_records import ARCHIVE, PAYMENTS, TOPICS, DemoTopic, poison_payment
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.producer import ProduceOptions, Producer
 from logctl.client.transactions import TransactionalProducer
 from logctl.common.errors import LogctlError, OperationFailed
+from logctl.local.demo.consumer import DemoConsumer, DemoGroup
+from logctl.local.demo.records import ARCHIVE, PAYMENTS, TOPICS, DemoTopic, poison_payment
 
 _TIMEOUT_S: Final = 30.0
 _PRODUCE_TIMEOUT_S: Final = 10.0

@@ -10,7 +10,6 @@ from typing import Final, NamedTuple
 
 from logctl.admin.groups.changes import observe_groups
 from logctl.admin.groups.operations import positions
-from logctl.cli.local.demo_records import POISON_HEADER
 from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
@@ -18,6 +17,7 @@ from logctl.client.group_member import ConsumerMembership, GroupMember
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
+from logctl.local.demo.records import POISON_HEADER
 
 _TIMEOUT_S: Final = 10.0
 _COMMIT_EVERY_S: Final = 1.0

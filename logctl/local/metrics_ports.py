@@ -6,11 +6,11 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from logctl.cli.local.starting import StartChoice, StartFlags, given_settings
 from logctl.common.errors import UsageError
+from logctl.common.metrics_listener import SETTING, exposure_remarks, parse_address
 from logctl.local import start_options
-from logctl.local.metrics_listener import SETTING, exposure_remarks, parse_address
 from logctl.local.node_engines import load_engines
+from logctl.local.start_flags import StartChoice, StartFlags, given_settings
 
 if TYPE_CHECKING:
     from logctl.engine.config.config_file import ConfigFileEntry
@@ -69,7 +69,7 @@ def _runs_apache(folder: Path, engine: str | None) -> bool:
 def refuse_taken_metrics_ports(layout: ClusterLayout, node_ids: Sequence[int], chosen: StartChoice) -> None:
     """Raises UsageError before any of these nodes starts: the other nodes would wait for a quorum in vain. The settings
     must have been checked."""
-    from logctl.engine.network.port_owner import refuse_taken
+    from logctl.common.ports import refuse_taken
 
     planned = {port: member.node_id for member in layout.members for port in (member.port, member.inner_port)}
     hint = "free the metrics port, or choose other metrics ports with `logctl up --metrics-port PORT`"

@@ -18,8 +18,12 @@ from types import FrameType
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.wording import ENGINE_NAMES
-from logctl.cli.local.metrics_option import without_kept_metrics
-from logctl.cli.local.starting import (
+from logctl.common.errors import Declined, OperationFailed, UsageError
+from logctl.local import local_nodes
+from logctl.local.engine_choice import checked_for_tier, reported_choice, with_tier
+from logctl.local.metrics_ports import without_kept_metrics
+from logctl.local.node_engines import ENGINES, NodeEngines, is_switched, load_engines, save_engines
+from logctl.local.start_flags import (
     FOREGROUND_PATIENCE_S,
     StartChoice,
     StartFlags,
@@ -28,10 +32,6 @@ from logctl.cli.local.starting import (
     next_steps,
     no_such_node,
 )
-from logctl.cli.local.tiered_nodes import checked_for_tier, reported_choice, with_tier
-from logctl.common.errors import Declined, OperationFailed, UsageError
-from logctl.local import local_nodes
-from logctl.local.node_engines import ENGINES, NodeEngines, is_switched, load_engines, save_engines
 from logctl.local.start_options import StartOptions, remembered_if_started, save
 
 if TYPE_CHECKING:
@@ -243,10 +243,10 @@ def _has_bundled_nodes(folder: Path) -> bool:
 
 def _start_switched(folder: Path, wanted: _Wanted, wait_s: float, *, detach: bool) -> None:
     """Start nodes of Apache Kafka's layout, each with its own engine."""
-    from logctl.cli.local.local_cluster import NodeStart, bring_up, parent_pipe, stay
     from logctl.cli.shell.output import note
     from logctl.engine.config.config_file import ConfigFileEntry
     from logctl.local.apache.cluster import ApacheNodes, log_file_of
+    from logctl.local.bundled.engine import NodeStart, bring_up, parent_pipe, stay
 
     if wanted.taken_over:
         note(wanted.taken_over)
@@ -284,7 +284,7 @@ class _Wanted(NamedTuple):
 
 def _wanted(folder: Path, asked: StartFlags, flags: ApacheFlags, cluster_id: str | None = None) -> _Wanted:
     """The layout of the folder, and which of its nodes are to be started: those that do not run."""
-    from logctl.engine.network.port_owner import distinct_ports
+    from logctl.common.ports import distinct_ports
     from logctl.local.apache import layout
 
     chosen = choose(folder, asked)

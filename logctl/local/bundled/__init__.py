@@ -1,0 +1,1 @@
+"""logctl's own broker as an engine: the settings, the process and the temporary data of its nodes."""
