@@ -11,10 +11,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
+from logctl.admin.groups.committed import key, offsets_by_key, offsets_request
 from logctl.admin.groups.groups import describe
 from logctl.admin.groups.kinds import SHARE, Group
 from logctl.admin.groups.lag import positions_of
-from logctl.client.coordinators import Coordinators, GroupResult, commit_request, worst_code
+from logctl.client.coordinators import Coordinators, GroupResult, worst_code
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, refusal
@@ -23,17 +24,6 @@ from logctl.wire import errors
 
 Offsets = Mapping[TopicPartition, int | None]
 """TopicPartition -> offset, None for no position."""
-
-
-def key(place: TopicPartition) -> str:
-    """How a state names a partition: 'orders-0'."""
-    return f"{place[0]}-{place[1]}"
-
-
-def place(name: str) -> TopicPartition:
-    """The partition that a state names so."""
-    topic, _, number = name.rpartition("-")
-    return topic, int(number)
 
 
 def observe_groups(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
@@ -64,16 +54,6 @@ def _state(group: Group, topics: Mapping[str, Iterable[Any]]) -> dict[str, Any]:
     }
 
 
-def offsets_by_key(group: Group, topics: Mapping[str, Iterable[Any]]) -> dict[str, int]:
-    """`topics`: the group's part of `positions_of`."""
-    offsets = {
-        key((topic, entry.partition_index)): entry.start_offset if group.kind == SHARE else entry.committed_offset
-        for topic, entries in topics.items()
-        for entry in entries
-    }
-    return {name: offset for name, offset in sorted(offsets.items()) if offset >= 0}
-
-
 # -- the actions -------------------------------------------------------------------------------------------------------
 
 
@@ -99,11 +79,6 @@ def set_offsets(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadli
         drop = _forget_share if arguments.get("type") == SHARE else _forget
         error = drop(coordinators, group, forgotten, deadline)
     return {Resource("group", group): error}
-
-
-def offsets_request(cluster: Cluster, group: str, kind: str | None, offsets: Mapping[TopicPartition, int]) -> Any:
-    """Sets offsets without being a member, which the coordinator allows while the group is empty."""
-    return _alter_share_request(group, offsets) if kind == SHARE else commit_request(cluster, group, offsets)
 
 
 def delete(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> dict[Any, Any]:
@@ -169,22 +144,6 @@ def _forget(
         for topic, numbers in by_topic(places).items()
     ]
     return _ask(coordinators, group, OffsetDeleteRequest(group_id=group, topics=topics), deadline)
-
-
-def _alter_share_request(group: str, offsets: Mapping[TopicPartition, int]) -> Any:
-    from logctl.wire.messages.alter_share_group_offsets import (
-        AlterShareGroupOffsetsRequest,
-        AlterShareGroupOffsetsRequestPartition,
-        AlterShareGroupOffsetsRequestTopic,
-    )
-
-    topics = [
-        AlterShareGroupOffsetsRequestTopic(
-            topic, [AlterShareGroupOffsetsRequestPartition(number, offsets[topic, number]) for number in numbers]
-        )
-        for topic, numbers in by_topic(offsets).items()
-    ]
-    return AlterShareGroupOffsetsRequest(group_id=group, topics=topics)
 
 
 def _forget_share(

@@ -13,7 +13,7 @@ from typing import Final
 
 from logctl.admin.changes.executor import ExplainedOutcomes
 from logctl.admin.changes.snapshot import Resource
-from logctl.admin.groups.changes import key, offsets_by_key, offsets_request
+from logctl.admin.groups.committed import key, offsets_by_key, offsets_request
 from logctl.admin.groups.groups import describe, unknown_group
 from logctl.admin.groups.kinds import Group
 from logctl.admin.groups.lag import positions_of

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, State
-from logctl.admin.groups.changes import key, place
+from logctl.admin.groups.committed import key, place
 from logctl.admin.groups.groups import group_names, unknown_group
 from logctl.admin.groups.kinds import IDLE_STATES, SHARE
 from logctl.admin.wording import listed

@@ -21,7 +21,8 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, State
-from logctl.admin.groups.changes import key, observe_groups
+from logctl.admin.groups.changes import observe_groups
+from logctl.admin.groups.committed import key
 from logctl.admin.groups.groups import unknown_group
 from logctl.admin.groups.kinds import SHARE
 from logctl.admin.groups.operations import (

@@ -89,7 +89,7 @@ class ListedProgress(TypedDict):
 
 
 def _progress(item: Mapping[str, Any]) -> str:
-    from logctl.admin.moves.status import status_lines
+    from logctl.admin.moves.status_text import status_lines
 
     return "".join(f"{neutral(line)}\n" for line in status_lines(item))
 

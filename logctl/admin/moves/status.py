@@ -5,15 +5,12 @@ The cluster reports only the wave that is moving. Earlier and later waves are kn
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, Final
+from collections.abc import Iterator, Sequence
+from typing import Final
 
 from logctl.admin.balance.waves import ReplicaMove, busiest_bytes
-from logctl.admin.changes.executor import Progressed
 from logctl.admin.changes.history import INTERRUPTED, RUNNING, UNKNOWN
-from logctl.admin.changes.outcomes import progress_text
 from logctl.admin.moves import move_listing
-from logctl.admin.moves.held import listed
 from logctl.admin.moves.journalled import NamedReassignment, reassignments_of, targets_of
 from logctl.admin.moves.leftovers import open_claims
 from logctl.admin.moves.monitor import MoveMonitor, RunningMoves
@@ -144,25 +141,6 @@ def _state(seen: RunningMoves, waiting: Sequence[object], differing: Sequence[ob
     if seen.moves:
         return "stuck" if seen.stuck else "moving"
     return "differs" if differing else "unfinished" if waiting else "done"
-
-
-def status_lines(item: Mapping[str, Any]) -> Iterator[str]:
-    """A ListedProgress in words."""
-    progress = Progressed("partition", item["arrived"], item["partitions"], item["copied_bytes"], item["total_bytes"])
-    if item["left_ms"] is not None:
-        span_s = item["left_least_ms"] / 1000, item["left_most_ms"] / 1000
-        progress = progress._replace(left_s=item["left_ms"] / 1000, left_range_s=span_s)
-    yield f"{item['name']}: {item['state']}, {progress_text(progress)}" if progress.total else "no partition is moving"
-    if item["stuck"]:
-        yield f"the reassignment is stuck: {item['stuck']}"
-    if item["state"] == "unfinished":
-        resume = "run `logctl audit resume` if the reassignment was interrupted"
-        yield f"partition moves not started: {listed(item['waiting'])}; {resume}"
-    if item["differing"]:
-        differing = listed(item["differing"])
-        yield f"partitions that no longer exist, or whose replicas differ from the reassignment plan: {differing}"
-    if item["throttled_topics"]:
-        yield f"topics still throttled: {listed(item['throttled_topics'])}; see `logctl reassign throttle show`"
 
 
 def _is_moving(cluster: Cluster, deadline: Deadline) -> bool:

@@ -7,14 +7,15 @@ import sys
 from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Final
 
+from logctl.cli.apache import group_changes
 from logctl.cli.apache.failures import ScriptFailure, java_class, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
-from logctl.cli.apache.session import PATIENCE_S, connected
+from logctl.cli.apache.session import PATIENCE_S, connected, consumer_groups
+from logctl.cli.apache.tables import row
 from logctl.common.errors import LogctlError, OperationFailed
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.admin.groups.groups import GroupOverview
     from logctl.admin.groups.kinds import Assignment, Group
     from logctl.admin.groups.lag import GroupLag, PartitionLag
 
@@ -53,9 +54,6 @@ OPTIONS = """
 --version                    Show the version.
 """
 ACTIONS: Final = ("list", "describe", "delete", "reset-offsets", "delete-offsets", "validate-regex")
-RESET_TARGETS: Final = (
-    "shift-by", "to-offset", "to-earliest", "to-current", "to-latest", "by-duration", "to-datetime", "from-file"
-)  # fmt: skip
 STATES: Final = (
     "Reconciling", "Empty", "CompletingRebalance", "Stable", "Assigning", "PreparingRebalance", "Dead"
 )  # fmt: skip
@@ -76,8 +74,6 @@ def run(given: GivenOptions) -> int:
         elif "describe" in given:
             _describe(session, given)
         else:
-            from logctl.cli.apache import group_changes
-
             group_changes.run(session, given)
     return 0
 
@@ -108,7 +104,7 @@ def _check(given: GivenOptions) -> None:
 
 
 def _check_combinations(given: GivenOptions) -> None:
-    for name in RESET_TARGETS:
+    for name in group_changes.RESET_TARGETS:
         if len(given.texts(name)) > 1:
             raise Misused(f"Option --{name} can only be used with one value")
     for name in ("shift-by", "to-offset"):
@@ -127,7 +123,7 @@ def _check_combinations(given: GivenOptions) -> None:
     given.only_with(("type",), "list")
     if "reset-offsets" in given and "all-topics" in given and "topic" in given:
         raise Misused("Option --all-topics can only be used without --topic")
-    given.warn_without((*RESET_TARGETS, "dry-run", "execute", "export", "all-topics"), "reset-offsets")
+    given.warn_without((*group_changes.RESET_TARGETS, "dry-run", "execute", "export", "all-topics"), "reset-offsets")
     given.warn_without(("group",), "describe", "delete", "reset-offsets", "delete-offsets")
 
 
@@ -141,31 +137,11 @@ def _validate(expression: str) -> int:
     return 0
 
 
-def row(widths: Sequence[int], cells: Iterable[object]) -> str:
-    """Cells in columns of at least these widths; the last one as it is."""
-    texts = ["-" if cell is None else str(cell) for cell in cells]
-    padded = (text.ljust(width) for text, width in zip(texts, (*widths, 0), strict=False))
-    return " ".join(padded)
-
-
 def _wide(texts: Iterable[str | None], least: int = 15) -> int:
     return max([least, *(len(text or "") for text in texts)])
 
 
 # -- listing -----------------------------------------------------------------------------------------------------------
-
-
-def consumer_groups(session: Session) -> list[GroupOverview]:
-    """The groups of consumers, by name. Raises what keeps a broker from listing its groups."""
-    from logctl.admin.groups.groups import GroupSelection, served_groups
-
-    found = served_groups(session.cluster, GroupSelection(), session.deadline)
-    for failure in found.failures.values():
-        raise failure
-    return [
-        one for one in found.groups
-        if one.kind.lower() in ("", "classic", "consumer") and one.protocol_type in ("", "consumer")
-    ]  # fmt: skip
 
 
 def _list(session: Session, given: GivenOptions) -> None:

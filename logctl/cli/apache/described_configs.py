@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
-from logctl.cli.apache.configs import QUOTA_KINDS, ConfiguredEntity
+from logctl.cli.apache.configured_entities import QUOTA_KINDS, ConfiguredEntity
 from logctl.cli.apache.session import topic_exists
 from logctl.common.errors import LogctlError
 

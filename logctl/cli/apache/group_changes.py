@@ -6,10 +6,10 @@ import sys
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.cli.apache.consumer_groups import RESET_TARGETS, consumer_groups, row
 from logctl.cli.apache.failures import ScriptFailure, java_class, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
-from logctl.cli.apache.session import carry_out, change
+from logctl.cli.apache.session import carry_out, change, consumer_groups
+from logctl.cli.apache.tables import row
 from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
@@ -18,6 +18,9 @@ if TYPE_CHECKING:
     from logctl.admin.groups.reset import ResetGroups
     from logctl.client.positions import TopicPartition
 
+RESET_TARGETS: Final = (
+    "shift-by", "to-offset", "to-earliest", "to-current", "to-latest", "by-duration", "to-datetime", "from-file"
+)  # fmt: skip
 _NO_ACTION: Final = (
     "WARN: No action will be performed as the --execute option is missing. In version 5.0, this command will require "
     "either --dry-run or --execute to be specified. You should add the --dry-run option explicitly if you are "

@@ -17,6 +17,7 @@ from logctl.common.errors import Unreachable
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
+    from logctl.admin.groups.groups import GroupOverview
     from logctl.admin.runner import ChangeRun
 
 PATIENCE_S: Final = 60.0
@@ -99,3 +100,16 @@ def carry_out(session: Session, operation: Operation | Unresolved, command: str,
         for _ in run.events(Answer(yes=True)):
             pass
     return run
+
+
+def consumer_groups(session: Session) -> list[GroupOverview]:
+    """The groups of consumers, by name. Raises what keeps a broker from listing its groups."""
+    from logctl.admin.groups.groups import GroupSelection, served_groups
+
+    found = served_groups(session.cluster, GroupSelection(), session.deadline)
+    for failure in found.failures.values():
+        raise failure
+    return [
+        one for one in found.groups
+        if one.kind.lower() in ("", "classic", "consumer") and one.protocol_type in ("", "consumer")
+    ]  # fmt: skip

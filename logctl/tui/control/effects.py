@@ -142,7 +142,7 @@ def effect_of(session: Session, plan: Plan, resumed: Plan | None = None) -> Plan
 
 def _new_offsets(plan: Plan) -> dict[str, dict[TopicPartition, int]]:
     """Empty for a plan that also removes offsets."""
-    from logctl.admin.groups.changes import place
+    from logctl.admin.groups.committed import place
 
     offsets = {change.resource.name: (change.after or {}).get("offsets", {}) for change in plan.changes}
     if not all(isinstance(offset, int) for group in offsets.values() for offset in group.values()):

@@ -6,7 +6,8 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from logctl.admin.changes.snapshot import topics_of
-from logctl.admin.groups.changes import observe_groups, place
+from logctl.admin.groups.changes import observe_groups
+from logctl.admin.groups.committed import place
 from logctl.admin.groups.groups import GroupSelection
 from logctl.admin.groups.lag import lag_of_groups
 from logctl.client.deadline import Deadline

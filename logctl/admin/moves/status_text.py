@@ -1,0 +1,29 @@
+"""The progress of a reassignment in words."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from logctl.admin.changes.executor import Progressed
+from logctl.admin.changes.outcomes import progress_text
+from logctl.admin.moves.held import listed
+
+
+def status_lines(item: Mapping[str, Any]) -> Iterator[str]:
+    """A ListedProgress in words."""
+    progress = Progressed("partition", item["arrived"], item["partitions"], item["copied_bytes"], item["total_bytes"])
+    if item["left_ms"] is not None:
+        span_s = item["left_least_ms"] / 1000, item["left_most_ms"] / 1000
+        progress = progress._replace(left_s=item["left_ms"] / 1000, left_range_s=span_s)
+    yield f"{item['name']}: {item['state']}, {progress_text(progress)}" if progress.total else "no partition is moving"
+    if item["stuck"]:
+        yield f"the reassignment is stuck: {item['stuck']}"
+    if item["state"] == "unfinished":
+        resume = "run `logctl audit resume` if the reassignment was interrupted"
+        yield f"partition moves not started: {listed(item['waiting'])}; {resume}"
+    if item["differing"]:
+        differing = listed(item["differing"])
+        yield f"partitions that no longer exist, or whose replicas differ from the reassignment plan: {differing}"
+    if item["throttled_topics"]:
+        yield f"topics still throttled: {listed(item['throttled_topics'])}; see `logctl reassign throttle show`"
