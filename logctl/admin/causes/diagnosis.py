@@ -10,13 +10,13 @@ from logctl.admin.causes.brokers import broker_causes, down_brokers, quorum_caus
 from logctl.admin.causes.disks import disk_causes
 from logctl.admin.causes.evidence import Evidence, Unexplained, finding_text, severity_of
 from logctl.admin.causes.groups import group_causes
-from logctl.admin.causes.mirrors import mirror_causes
 from logctl.admin.causes.model import LEVELS, Cause, Kind
 from logctl.admin.causes.producer_quota import quota_causes
-from logctl.admin.causes.queries import query_causes
 from logctl.admin.causes.services import service_causes
 from logctl.admin.causes.tier import tier_causes
 from logctl.admin.causes.transactions import transaction_causes
+from logctl.services.mirror.admin.health import mirror_causes
+from logctl.services.sql.admin.health import query_causes
 
 
 def causes_of(evidence: Evidence) -> list[Cause]:

@@ -12,7 +12,6 @@ from logctl.admin.causes.brokers import down_brokers
 from logctl.admin.causes.diagnosis import causes_of
 from logctl.admin.causes.evidence import Backlog, Evidence, RetentionRules
 from logctl.admin.causes.growth import GrowthMeter
-from logctl.admin.causes.mirrors import without_mirrored_groups
 from logctl.admin.causes.model import Cause
 from logctl.admin.causes.producer_quota import QuotaReader
 from logctl.admin.causes.retention import read_retention, tiered_sizes, with_timing, with_uploads
@@ -27,6 +26,7 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 from logctl.local import known_folders, local_nodes
 from logctl.local.node_faults import faults_of
+from logctl.services.mirror.admin.health import without_mirrored_groups
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

@@ -12,9 +12,7 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.causes.evidence import Unexplained
-from logctl.admin.causes.mirrors import MIRROR_CHECK, mirror_findings
 from logctl.admin.causes.model import Cause, Level, cause, change_remedy, read_remedy
-from logctl.admin.causes.queries import SQL_CHECK, query_findings
 from logctl.admin.causes.tier import TIER_CHECK, has_tier, tier_findings
 from logctl.admin.changes.snapshot import topics_of
 from logctl.admin.contexts.service_kinds import CONNECT, REGISTRY, LocalServiceDown, ServiceKind
@@ -28,7 +26,9 @@ from logctl.admin.wording import NEEDS_RIGHT
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, UsageError
+from logctl.services.mirror.admin.health import MIRROR_CHECK, mirror_findings
 from logctl.services.mirror.model.names import mirror_names
+from logctl.services.sql.admin.health import SQL_CHECK, query_findings
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC
 
 if TYPE_CHECKING:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from logctl.admin.causes.evidence import Unexplained
-from logctl.admin.causes.mirrors import findings_of_mirror, mirror_causes
+from logctl.services.mirror.admin.health import findings_of_mirror, mirror_causes
 from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.instance_status import InstanceStatus, MirrorProblem, PartitionStatus, status_records
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause

@@ -10,9 +10,9 @@ from graphlib import CycleError, TopologicalSorter
 import pytest
 
 from logctl.admin.causes.evidence import Unexplained
-from logctl.admin.causes.queries import findings_of_queries, query_causes
 from logctl.common.errors import OperationFailed, StalePlan
 from logctl.services.sql.admin.definition_rules import DefinitionEdit, apply_edit, find_cycle
+from logctl.services.sql.admin.health import findings_of_queries, query_causes
 from logctl.services.sql.admin.new_queries import new_query_id
 from logctl.services.sql.admin.query_reads import service_condition
 from logctl.services.sql.model.continuous.plan import SqlColumn, SqlRelation
