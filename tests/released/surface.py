@@ -180,9 +180,19 @@ def _settings() -> dict[str, dict[str, str | None]]:
     return found
 
 
+def _resource_kinds() -> list[Any]:
+    """Returns no kinds for a release that has separate tables of observers and actions."""
+    try:
+        return list(_module("admin.changes.resource_kinds").resource_kinds().values())
+    except LookupError:
+        return []
+
+
 def _plan_actions() -> list[str]:
     """Names of the steps that plans and the journal may hold: 'topic.create'."""
-    modules = _module("admin.changes.executor", "admin.executor").MODULES
+    kinds = _resource_kinds()
+    modules = {kind.name: kind.actions for kind in kinds if kind.actions}
+    modules = modules or _module("admin.changes.executor", "admin.executor").MODULES
     return sorted(f"{noun}.{name}" for noun, module in modules.items() for name in import_module(module).ACTIONS)
 
 
@@ -192,12 +202,13 @@ def _plan_actions() -> list[str]:
 def _service_interfaces() -> dict[str, Any]:
     """Returns the registry's routes with their query parameters, metric names, and the resource kinds of plans."""
     routes = _module("services.registry.server.api", "services.registry.api").ROUTES
+    observed = [kind.name for kind in _resource_kinds() if kind.observe]
     return {
         "registry_routes": {
             f"{route.method} {route.path.replace(':[^/]+', '')}": sorted(route.parameters.split()) for route in routes
         },
         "metric_names": _metric_names(),
-        "plan_resources": sorted(_module("admin.changes.snapshot").OBSERVERS),
+        "plan_resources": sorted(observed or _module("admin.changes.snapshot").OBSERVERS),
     }
 
 

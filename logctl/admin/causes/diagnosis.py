@@ -13,10 +13,7 @@ from logctl.admin.causes.groups import group_causes
 from logctl.admin.causes.model import LEVELS, Cause, Kind
 from logctl.admin.causes.producer_quota import quota_causes
 from logctl.admin.causes.services import service_causes
-from logctl.admin.causes.tier import tier_causes
 from logctl.admin.causes.transactions import transaction_causes
-from logctl.services.mirror.admin.health import mirror_causes
-from logctl.services.sql.admin.health import query_causes
 
 
 def causes_of(evidence: Evidence) -> list[Cause]:
@@ -24,9 +21,6 @@ def causes_of(evidence: Evidence) -> list[Cause]:
     is an effect of a cause, or a cause of the kind 'other'. Pure."""
     unexplained, down = Unexplained(evidence.findings), down_brokers(evidence.view)
     causes = [
-        *query_causes(unexplained),
-        *mirror_causes(unexplained),
-        *tier_causes(unexplained),
         *service_causes(unexplained),
         *findings.permission_causes(unexplained),
         *broker_causes(evidence, down, unexplained),

@@ -11,8 +11,8 @@ from logctl.admin.causes.settings import duration_setting, size_setting
 from logctl.admin.groups.lag_verdict import PATIENCE_S
 from logctl.admin.listings.cells import counted
 from logctl.admin.listings.units import duration_text, rate_count_text, size_text
+from logctl.admin.plugins import hooks
 from logctl.admin.wording import listed
-from logctl.services.sql.model.status import query_of_group
 
 if TYPE_CHECKING:
     from logctl.admin.groups.lag import PartitionLag
@@ -38,23 +38,15 @@ def group_causes(evidence: Evidence) -> Iterator[Cause]:
         losing = _lost(backlog) or _about_to_lose(evidence, backlog)
         standing = _stalled(evidence, backlog) or (None if losing else _stopped(evidence, backlog))
         for found in filter(None, (standing, losing)):
-            by_kind.setdefault(found["kind"], []).append(_for_query(found, backlog.group))
+            for amend in hooks(lambda plugin: plugin.amend_group_cause):
+                amend(found, backlog.group)
+            by_kind.setdefault(found["kind"], []).append(found)
     for causes in by_kind.values():
         causes.sort(key=lambda found: LEVELS.index(found["severity"]))
         shown = len(causes) if len(causes) <= _SHOWN_GROUPS + 1 else _SHOWN_GROUPS
         yield from causes[:shown]
         if causes[shown:]:
             yield _merged(causes[shown:])
-
-
-def _for_query(found: Cause, group: str) -> Cause:
-    """The offsets of a continuous query must match its state: after a reset the query fails."""
-    if (query_id := query_of_group(group)) is None:
-        return found
-    kept = [remedy for remedy in found["remedies"] if remedy["change"] != "group reset"]
-    found["hint"] = f"group {group} holds the offsets of continuous query {query_id}; changing them breaks the query"
-    found["remedies"] = [read_remedy("describe the query", ["query", "describe", query_id]), *kept]
-    return found
 
 
 def _merged(causes: Sequence[Cause]) -> Cause:

@@ -21,12 +21,12 @@ from logctl.admin.nodes.health import ClusterView, log_dir_paths
 from logctl.admin.nodes.health_monitor import HealthReport
 from logctl.admin.nodes.local_node import emptied_beside
 from logctl.admin.nodes.reuse import Reuse
+from logctl.admin.plugins import hooks
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 from logctl.local import known_folders, local_nodes
 from logctl.local.node_faults import faults_of
-from logctl.services.mirror.admin.health import without_mirrored_groups
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -88,7 +88,9 @@ class CauseMonitor:
             return
         with suppress(LogctlError), self._reuse.reading("lag", view.taken_s, _LAG_REUSE):
             backlogs = self._reader.read(cluster, deadline)
-            self._backlogs = without_mirrored_groups(cluster, view.topics, backlogs, deadline)
+            for filter_backlogs in hooks(lambda plugin: plugin.filter_backlogs):
+                backlogs = filter_backlogs(cluster, view.topics, backlogs, deadline)
+            self._backlogs = backlogs
             topics = {entry.topic for backlog in self._backlogs for entry, _ in backlog.partitions}
             self._retention = read_retention(cluster, topics, deadline)
             self._tiered_sizes = tiered_sizes(cluster, self._retention, deadline)

@@ -1,55 +1,43 @@
-"""Health checks of the cluster's schema registry, Connect cluster, SQL service, mirrors and remote storage.
+"""Health checks of the cluster's services and of its remote storage, and the causes that all services share.
 
-These checks are not among `nodes.checks.CHECKS`, so no gate of a change or playbook depends on a service. A service is
-checked only if its address is known, or if it ran on this machine for the cluster and has died, has failed to
-start or reports a problem. Continuous queries are checked if the cluster lists the topic of their definitions,
-mirrors if it lists their state topics, and remote storage if it lists the metadata topic or a broker has a store.
+These checks are not among `nodes.checks.CHECKS`, so no gate of a change or playbook depends on a service. An HTTP
+service is checked if its address is known; the check of another service decides for itself, from the view of the
+cluster. A service that ran on this machine for the cluster is reported if it has died, has failed to start or has a
+problem.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING, Any, Final
+from collections.abc import Callable, Iterator, Sequence
+from typing import TYPE_CHECKING, Final
 
 from logctl.admin.causes.evidence import Unexplained
-from logctl.admin.causes.model import Cause, Level, cause, change_remedy, read_remedy
-from logctl.admin.causes.tier import TIER_CHECK, has_tier, tier_findings
-from logctl.admin.changes.snapshot import topics_of
-from logctl.admin.contexts.service_kinds import CONNECT, REGISTRY, LocalServiceDown, ServiceKind
+from logctl.admin.causes.model import Cause, Level, cause, read_remedy
+from logctl.admin.contexts.service_kinds import KINDS, LocalServiceDown, ServiceKind
 from logctl.admin.contexts.services import find_service, service_of
-from logctl.admin.listings.cells import counted
 from logctl.admin.nodes.checks import CHECKS, HealthFinding, HealthThresholds, Severity
-from logctl.admin.nodes.health import look
+from logctl.admin.nodes.health import ClusterView, look
 from logctl.admin.nodes.health_monitor import HealthMonitor, HealthReport
 from logctl.admin.nodes.reuse import Reuse
+from logctl.admin.plugins import ServiceCheck, load, plugins
 from logctl.admin.wording import NEEDS_RIGHT
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, UsageError
-from logctl.services.mirror.admin.health import MIRROR_CHECK, mirror_findings
-from logctl.services.mirror.model.names import mirror_names
-from logctl.services.sql.admin.health import SQL_CHECK, query_findings
-from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC
 
 if TYPE_CHECKING:
     from logctl.local.services import LocalService
-    from logctl.services.connect.admin.status import Connector
 
-_SQL: Final = ServiceKind(SQL_CHECK, "SQL service", prefix="", example_url="")
-"""The service has no address: it reports through a topic."""
-_MIRROR: Final = ServiceKind(MIRROR_CHECK, "mirror service", prefix="", example_url="")
-_TIER: Final = ServiceKind(TIER_CHECK, "remote storage", prefix="", example_url="")
-SERVICE_CHECKS: Final = {
-    "registry": REGISTRY, "connect": CONNECT, SQL_CHECK: _SQL, MIRROR_CHECK: _MIRROR, TIER_CHECK: _TIER,
-}  # fmt: skip
+_TIER: Final = ServiceCheck(
+    "tier", "remote storage", "logctl.admin.causes.tier:tier_findings", "logctl.admin.causes.tier:tier_causes"
+)
+SERVICE_CHECKS: Final = {check.name: check for check in (*(plugin.check for plugin in plugins()), _TIER) if check}
 _PATIENCE_S: Final = 5.0
 _LEAST_S: Final = 2.0
 """A service gets this long even if the brokers have used up the time."""
-_CONNECTOR: Final = "connector "
 _LOCAL: Final = "service "
 _HAS_PROBLEM: Final = " has a problem: "
-_NO_WRITES: Final = "writes fail: "
-_CONNECTORS_SHOWN: Final = 10
+NO_WRITES: Final = "writes fail: "
 
 
 class HealthWithServices:
@@ -75,77 +63,40 @@ class HealthWithServices:
         findings, ran = list(report.findings), []
         for name in (name for name in self._named or SERVICE_CHECKS if name in SERVICE_CHECKS):
             share = deadline.at_most(_PATIENCE_S) if deadline.left_s >= _LEAST_S else Deadline(_LEAST_S)
-            if name == SQL_CHECK:
-                found = _sql_findings(cluster, report, share, is_named=bool(self._named))
-            elif name == MIRROR_CHECK:
-                found = _mirror_findings(cluster, report, share, is_named=bool(self._named))
-            elif name == TIER_CHECK:
-                found = _tier_findings(cluster, report, share, is_named=bool(self._named))
-            else:
-                found = _findings(cluster, SERVICE_CHECKS[name], share)
+            found = _findings(SERVICE_CHECKS[name], cluster, report.view, share, is_named=bool(self._named))
             if found is not None:
                 findings += found
                 ran.append(name)
-            elif self._named:
-                service_of(cluster, SERVICE_CHECKS[name], share)
+            elif self._named and name in KINDS:
+                service_of(cluster, KINDS[name], share)
         self.checks = self._named or [*self.broker_checks, *ran]
         return report._replace(findings=sorted(findings, key=lambda finding: list(Severity).index(finding.severity)))
 
 
-def _findings(cluster: Cluster, kind: ServiceKind, deadline: Deadline) -> list[HealthFinding] | None:
-    """None: the cluster has no such service. The fault of a local service is reported even if another answers."""
-    local = _local_findings(cluster, kind)
+def _findings(
+    check: ServiceCheck, cluster: Cluster, view: ClusterView, deadline: Deadline, *, is_named: bool
+) -> list[HealthFinding] | None:
+    """Return the findings of the check, or None if the cluster has no such service. The fault of a local service is
+    reported even if another instance answers."""
+    local = _local_findings(cluster, check)
+
+    def read() -> list[HealthFinding] | None:
+        findings: list[HealthFinding] | None = load(check.findings)(cluster, view, deadline, is_named=is_named)
+        return findings
+
     try:
-        found = _check(cluster, kind, deadline)
+        findings = _http_findings(cluster, KINDS[check.name], deadline, read) if check.name in KINDS else read()
     except LocalServiceDown as error:
-        return local or [HealthFinding(kind.name, Severity.WARNING, kind.title, error.message, error.hint)]
-    return (local or None) if found is None else local + found
+        return local or [HealthFinding(check.name, Severity.WARNING, check.title, error.message, error.hint)]
+    return (local or None) if findings is None else local + findings
 
 
-def _sql_findings(
-    cluster: Cluster, report: HealthReport, deadline: Deadline, *, is_named: bool
+def _http_findings(
+    cluster: Cluster, kind: ServiceKind, deadline: Deadline, read: Callable[[], list[HealthFinding] | None]
 ) -> list[HealthFinding] | None:
-    """None: the cluster has no definitions that the user may read. Finding that out costs no request."""
-    has_definitions = is_named or DEFINITIONS_TOPIC in report.view.topics
-    local = _local_findings(cluster, _SQL)
-    found = query_findings(cluster, deadline, is_named=is_named) if has_definitions else None
-    return (local or None) if found is None else local + found
-
-
-def _mirror_findings(
-    cluster: Cluster, report: HealthReport, deadline: Deadline, *, is_named: bool
-) -> list[HealthFinding] | None:
-    """None: no mirror copies to the cluster. Finding that out costs no request, unless the check is named."""
-    topics = [topic.name for topic in cluster.refresh(deadline, None).topics] if is_named else report.view.topics
-    names, local = mirror_names(topics), _local_findings(cluster, _MIRROR)
-    if not (names or local or is_named):
-        return None
-    return local + mirror_findings(cluster, names, deadline, is_named=is_named)
-
-
-def _tier_findings(
-    cluster: Cluster, report: HealthReport, deadline: Deadline, *, is_named: bool
-) -> list[HealthFinding] | None:
-    """None: the cluster has no tiered storage. Finding that out costs no request, unless the check is named."""
-    if not is_named and not has_tier(report.view):
-        return None
-    topics = topics_of(cluster, cluster.refresh(deadline, None))[0] if is_named else report.view.topics
-    return tier_findings(cluster, topics, deadline, is_named=is_named)
-
-
-def _check(cluster: Cluster, kind: ServiceKind, deadline: Deadline) -> list[HealthFinding] | None:
+    """Call `read` if the service's address is known, and turn its errors into findings."""
     try:
-        if find_service(cluster, kind, deadline) is None:
-            return None
-        if kind is CONNECT:
-            return [_failure(connector) for connector in _failed_connectors(cluster, deadline)]
-        from logctl.services.registry.admin.client import registry_of
-
-        registry = registry_of(cluster, deadline)
-        registry.config(None)
-        if (problem := registry.write_problem()) is None:
-            return []
-        return [HealthFinding(kind.name, Severity.WARNING, kind.title, _NO_WRITES + problem.message, problem.hint)]
+        return None if find_service(cluster, kind, deadline) is None else read()
     except (Cancelled, LocalServiceDown):
         raise
     except AccessDenied as error:
@@ -158,13 +109,13 @@ def _check(cluster: Cluster, kind: ServiceKind, deadline: Deadline) -> list[Heal
         return [HealthFinding(kind.name, Severity.WARNING, kind.title, sentence, error.hint, obstacle=obstacle)]
 
 
-def _local_findings(cluster: Cluster, kind: ServiceKind) -> list[HealthFinding]:
+def _local_findings(cluster: Cluster, check: ServiceCheck) -> list[HealthFinding]:
     from logctl.local.services import all_services
 
     return [
-        HealthFinding(kind.name, Severity.WARNING, _LOCAL + service.name, *_local_fault(service))
+        HealthFinding(check.name, Severity.WARNING, _LOCAL + service.name, *_local_fault(service))
         for service in all_services()
-        if service.kind == kind.name
+        if service.kind == check.name
         and (service.problem or not service.is_running)
         and service.cluster_id is not None
         and service.cluster_id == cluster.cluster_id
@@ -185,37 +136,11 @@ def _local_fault(service: LocalService) -> tuple[str, str]:
     return f"{subject}{_HAS_PROBLEM}{service.problem}", service.advice or ""
 
 
-def _failed_connectors(cluster: Cluster, deadline: Deadline) -> list[Connector]:
-    """Settings are read only of failed connectors, to mask their secrets in the stack traces."""
-    from logctl.services.connect.admin.rest import ConnectApi
-    from logctl.services.connect.admin.status import read_connectors
-
-    api = ConnectApi(cluster, deadline)
-    expanded = api.get("/connectors?expand=status", object)
-    names = None  # workers before Apache Kafka 2.3 return only names
-    if isinstance(expanded, dict):
-        names = [name for name, entry in expanded.items() if _has_failed(entry)]
-    return [connector for connector in read_connectors(api, names).values() if connector.failures]
-
-
-def _has_failed(entry: Any) -> bool:
-    status = (entry.get("status") if isinstance(entry, dict) else None) or {}
-    instances = (status.get("connector") or {}, *(status.get("tasks") or ()))
-    return any(instance.get("state") == "FAILED" for instance in instances)
-
-
-def _failure(connector: Connector) -> HealthFinding:
-    hint = "Connect does not restart failed connectors or tasks: fix the cause, then restart the connector"
-    return HealthFinding(CONNECT.name, Severity.WARNING, _CONNECTOR + connector.name, connector.cause, hint)
-
-
 def service_causes(unexplained: Unexplained) -> Iterator[Cause]:
-    """Pure."""
-    failed = unexplained.take(lambda finding: finding.check == CONNECT.name and finding.subject.startswith(_CONNECTOR))
-    if len(failed) > _CONNECTORS_SHOWN:
-        yield _many_connectors(failed)
-    else:
-        yield from map(_connector_cause, failed)
+    """Yield the causes that the checks work out themselves, then a cause for each other finding of a service. Pure."""
+    for check in SERVICE_CHECKS.values():
+        if check.causes and any(finding.check == check.name for finding in unexplained.findings):
+            yield from load(check.causes)(unexplained)
     for finding in unexplained.take(_is_of_service):
         yield _service_cause(finding, SERVICE_CHECKS[finding.check])
 
@@ -225,39 +150,10 @@ def _is_of_service(finding: HealthFinding) -> bool:
     return finding.check in SERVICE_CHECKS and (finding.serious or finding.obstacle is not None)
 
 
-def _connector_cause(finding: HealthFinding) -> Cause:
-    name = finding.subject.removeprefix(_CONNECTOR)
-    remedies = [
-        change_remedy("restart the failed connectors and tasks", "connector restart", connectors=[name], failed=True),
-        read_remedy("describe the connector", ["connector", "describe", *(["--"] if name[0] == "-" else []), name]),
-    ]
-    title = f"Connector {name} has failed"
-    return cause(
-        "connector-failed", "warning", finding.subject, title, finding.sentence, hint=finding.hint, remedies=remedies
-    )
-
-
-def _many_connectors(failed: Sequence[HealthFinding]) -> Cause:
-    effects = [f"{finding.subject}: {finding.sentence}" for finding in failed]
-    return cause(
-        "connector-failed",
-        "warning",
-        CONNECT.title,
-        f"{counted(len(failed), 'connector')} have failed",
-        effects[0],
-        hint=failed[0].hint,
-        effects=effects[1:],
-        remedies=[
-            change_remedy("restart the failed connectors and tasks", "connector restart", failed=True),
-            read_remedy("list the connectors", ["connector", "list"]),
-        ],
-    )
-
-
-def _service_cause(finding: HealthFinding, kind: ServiceKind) -> Cause:
+def _service_cause(finding: HealthFinding, check: ServiceCheck) -> Cause:
     if finding.obstacle is not None:
         level: Level = "warning" if finding.serious else "info"
-        title, error = f"The {kind.title} was not checked", finding.obstacle
+        title, error = f"The {check.title} was not checked", finding.obstacle
         return cause("service-unchecked", level, finding.subject, title, error.message, hint=error.hint)
     remedy = read_remedy("list this machine's logctl services", ["service", "list"])
     if finding.subject.startswith(_LOCAL):
@@ -265,11 +161,11 @@ def _service_cause(finding: HealthFinding, kind: ServiceKind) -> Cause:
             f"show the log of {finding.subject}", ["service", "logs", finding.subject.removeprefix(_LOCAL)]
         )
     has_problem = finding.sentence.startswith(f"the local {finding.subject}{_HAS_PROBLEM}")
-    cannot_write = finding.sentence.startswith(_NO_WRITES)
+    cannot_write = finding.sentence.startswith(NO_WRITES)
     state = "refuses writes" if cannot_write else "has a problem" if has_problem else "does not answer"
-    title = f"The {kind.title} {state}"
-    if kind in (_SQL, _MIRROR) and finding.subject.startswith(_LOCAL):  # another instance may do the work
-        instance = f"{kind.title[0].upper()}{kind.title[1:]} instance {finding.subject.removeprefix(_LOCAL)}"
+    title = f"The {check.title} {state}"
+    if check.name not in KINDS and finding.subject.startswith(_LOCAL):  # another instance may do the work
+        instance = f"{check.title[0].upper()}{check.title[1:]} instance {finding.subject.removeprefix(_LOCAL)}"
         title = f"{instance} {state if has_problem else 'is down'}"
     return cause(
         "service-problem" if has_problem or cannot_write else "service-down",

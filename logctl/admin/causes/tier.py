@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.causes.evidence import Unexplained, finding_text, severity_of
 from logctl.admin.causes.model import Cause, Kind, Remedy, brokers_text, cause, change_remedy, read_remedy
+from logctl.admin.changes.snapshot import Topic, topics_of
 from logctl.admin.listings.cells import counted
 from logctl.admin.listings.units import duration_text, size_text
 from logctl.admin.nodes.checks import HealthFinding, Severity
@@ -22,7 +23,6 @@ from logctl.common.errors import AccessDenied, Cancelled, LogctlError
 from logctl.tier.names import METADATA_TOPIC, URL_SETTING, VERIFY_COMMAND
 
 if TYPE_CHECKING:
-    from logctl.admin.changes.snapshot import Topic
     from logctl.admin.topics.tier_status import BrokerTier, PartitionTier, TierProblem, TopicTier
 
 TIER_CHECK: Final = "tier"
@@ -90,16 +90,15 @@ _FEW_REPLICAS: Final = _TierEvent(
 _EVENTS: Final = (*_TASKS.values(), _STALLED, _BEHIND, _NO_STORE, _OTHER_URL, _FEW_REPLICAS)
 
 
-def has_tier(view: ClusterView) -> bool:
-    """The metadata topic may be hidden from the user, or its creation may be the fault."""
-    return METADATA_TOPIC in view.topics or view.has_remote_storage
-
-
 def tier_findings(
-    cluster: Cluster, topics: Mapping[str, Topic], deadline: Deadline, *, is_named: bool
-) -> list[HealthFinding]:
-    """`topics`: all of the cluster. A missing right is reported only if the check was asked for by name; a silent
-    broker is left to the other checks, if they run."""
+    cluster: Cluster, view: ClusterView, deadline: Deadline, *, is_named: bool
+) -> list[HealthFinding] | None:
+    """Return the findings, or None if the cluster has no tiered storage. A missing right is reported only if the check
+    was asked for by name; a silent broker is left to the other checks, if they run."""
+    # The metadata topic may be hidden from the user, or its creation may be the fault.
+    if not (is_named or METADATA_TOPIC in view.topics or view.has_remote_storage):
+        return None
+    topics = topics_of(cluster, cluster.refresh(deadline, None))[0] if is_named else view.topics
     try:
         status = _read_status(cluster, topics, deadline)
     except Cancelled:

@@ -25,12 +25,13 @@ the reason, so that every resource of the plan is accounted for.
 from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
-from importlib import import_module
 from typing import Any, Final, NamedTuple, Protocol
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, refuse_other_services
-from logctl.admin.changes.snapshot import BY_STEP, SHOWN_BY, Resource, Snapshot, State, observe
+from logctl.admin.changes.resource_kinds import resource_kind
+from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, State, observe
 from logctl.admin.changes.state_check import Remaining, about, agrees, ended_meanwhile, remaining, stale, state_of
+from logctl.admin.plugins import load
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import (
@@ -199,56 +200,11 @@ class NullRecorder:
     def ended(self, outcome: str, error: LogctlError | None) -> None: ...
 
 
-MODULES: Final = {
-    "topic": "logctl.admin.topics.changes",
-    "config": "logctl.admin.configs.changes",
-    "feature": "logctl.admin.nodes.features",
-    "partition": "logctl.admin.topics.elections",
-    "log": "logctl.admin.topics.delete_records",
-    "group": "logctl.admin.groups.changes",
-    "member": "logctl.admin.groups.members",
-    "user": "logctl.admin.access.users",
-    "security": "logctl.admin.access.securing",
-    "token": "logctl.admin.access.tokens",
-    "acl": "logctl.admin.access.acls",
-    "quota": "logctl.admin.access.quotas",
-    "transaction": "logctl.admin.transactions.transactions",
-    "voter": "logctl.admin.nodes.voters",
-    "replicas": "logctl.admin.moves.wave_run",
-    "replica-dir": "logctl.admin.moves.log_dir_moves",
-    "broker": "logctl.admin.nodes.decommission",
-    "node": "logctl.admin.nodes.decommission",
-    "restart": "logctl.admin.nodes.restart",
-    "service": "logctl.admin.remote.services",
-    "engine": "logctl.admin.nodes.engine_switch",
-    "program": "logctl.admin.remote.programs",
-    "process": "logctl.admin.nodes.start",
-    "throttles": "logctl.admin.moves.owned_throttles",
-    "move": "logctl.admin.moves.cancel",
-    "compaction": "logctl.admin.topics.compaction",
-    "tier": "logctl.admin.tier.settings",
-    "machine": "logctl.admin.remote.machines",
-    "connector": "logctl.services.connect.admin.actions",
-    "schema": "logctl.services.registry.admin.register",
-    "schema-import": "logctl.services.registry.admin.import_run",
-    "subject": "logctl.services.registry.admin.delete",
-    "registry": "logctl.services.registry.admin.settings",
-    "definition": "logctl.services.sql.admin.definition_actions",
-    "mirror": "logctl.services.mirror.admin.actions",
-    "restore": "logctl.admin.tier.restore_run",
-    "repair": "logctl.admin.tier.repair",
-    "rows": "logctl.services.sql.admin.insert_values",
-    "vote": "logctl.admin.remote.votes",
-    "certificate": "logctl.admin.remote.renewal",
-}
-"""The first half of an action's name -> the module whose ACTIONS hold the second: 'topic.create'."""
-
-
 def action_named(name: str) -> Action:
     """The action that a step names. Raises UsageError for a name that there is none for: the plan came from a file."""
     noun, _, verb = name.partition(".")
-    module = MODULES.get(noun)
-    known: Mapping[str, Action] = import_module(module).ACTIONS if module else {}
+    module = resource_kind(noun).actions
+    known: Mapping[str, Action] = load(module).ACTIONS if module else {}
     if verb not in known:
         raise UsageError(
             f"the plan has the unknown action {name!r}",
@@ -593,7 +549,7 @@ _UNSEEN: Final = OperationFailed("the cluster's state could not be read")
 
 def _not_seen(changes: Sequence[Change], deadline: Deadline) -> DeadlineExceeded:
     names = ", ".join(str(change.resource) for change in changes[:5])
-    look = SHOWN_BY.get(changes[0].resource.kind, "config list")
+    look = resource_kind(changes[0].resource.kind).shown_by
     return DeadlineExceeded(
         f"the change to {names} was accepted, but its result is not visible after {deadline.timeout_s:g} s",
         f"the change may still be in progress: check with `logctl {look}`, or raise --timeout",

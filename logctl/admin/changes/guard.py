@@ -13,11 +13,11 @@ LOGCTL_READ_ONLY=1, and on a cluster whose id is not the one that the context ex
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from enum import Enum
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.operation import Plan, Risk
+from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import Resource
 
 NONE: Final = "none"
@@ -84,23 +84,17 @@ def rule(plan: Plan, facts: Facts) -> Ruling:
 
 def name_of(plan: Plan, context: str | None) -> str:
     """What confirms the plan when it is typed: the name of its resource, or of the context when there are several."""
-    resources: Sequence[Resource] = [change.resource for change in plan.changes]
-    resources = [one for one in resources if one.kind == "mirror-failover"] or resources
-    if any(one.kind == "query" for one in resources):  # the ACLs of the SQL service follow the query
-        resources = [one for one in resources if one.kind != "acl"]
-    names = list(dict.fromkeys(_short(one) for one in resources))
+    resources = [change.resource for change in plan.changes]
+    resources = [resource for resource in resources if resource_kind(resource.kind).names_plan] or resources
+    implied = {kind for resource in resources for kind in resource_kind(resource.kind).implies}
+    names = list(dict.fromkeys(_short(resource) for resource in resources if resource.kind not in implied))
     return names[0] if len(names) == 1 else context or "yes"
 
 
 def _short(resource: Resource) -> str:
-    """Of a node that is started or restarted its id, without its log directory; of a part of a mirror, the mirror."""
-    if resource.kind.startswith("mirror-"):
-        return resource.name.partition("/")[0]
-    return (
-        resource.name.partition("@")[0]
-        if resource.kind in ("restart", "process", "service", "engine")
-        else resource.name
-    )
+    """Return the name without its details, such as the id of a node without its log directory."""
+    separator = resource_kind(resource.kind).name_ends_at
+    return resource.name.partition(separator)[0] if separator else resource.name
 
 
 def _forbidden(plan: Plan, facts: Facts) -> Ruling | None:

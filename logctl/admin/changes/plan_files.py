@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final, NoReturn
 
-from logctl.admin.changes.executor import MODULES
 from logctl.admin.changes.operation import PLAN_VERSION, Change, Plan, Risk, Step, Undo
-from logctl.admin.changes.snapshot import OBSERVERS, Resource, SnapshotRequest
+from logctl.admin.changes.resource_kinds import resource_kind
+from logctl.admin.changes.snapshot import Resource, SnapshotRequest
 from logctl.client.configs import Entity
 from logctl.common.errors import UsageError
 from logctl.common.files import json_text, yaml_text
@@ -181,7 +181,7 @@ def _with_settings(value: Any, fields: tuple[str, ...]) -> Any:
 
 def _action(node: _Node) -> str:
     name = node.text()
-    if name.partition(".")[0] not in MODULES:
+    if not resource_kind(name.partition(".")[0]).actions:
         node.refuse(f"the plan has the unknown action {_shown(name)}")
     return name
 
@@ -202,7 +202,7 @@ def _wants(node: _Node) -> SnapshotRequest:
     topics = None if "topics" in node.mapping() and node["topics"].value is None else node["topics"].texts()
     settings = [_known(one, _is_entity, "is not a kind of resource with settings") for one in node["settings"].each()]
     resources = [
-        _known(one, OBSERVERS.__contains__, "is not a kind of resource whose state a plan can check")
+        _known(one, _is_observed, "is not a kind of resource whose state a plan can check")
         for one in node["looks"].each()
     ]
     return SnapshotRequest(
@@ -215,6 +215,10 @@ def _known(node: _Node, is_known: Callable[[str], bool], sentence: str) -> Resou
     if not is_known(resource.kind):
         node["kind"].refuse(f"{_shown(resource.kind)} {sentence}")
     return resource
+
+
+def _is_observed(kind: str) -> bool:
+    return bool(resource_kind(kind).observe)
 
 
 def _is_entity(kind: str) -> bool:

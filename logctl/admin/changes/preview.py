@@ -10,12 +10,11 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
+from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import BY_STEP
 from logctl.admin.changes.state_check import flat
 from logctl.admin.listings.columns import Column
 from logctl.admin.listings.text import neutral
-
-_SHOWN_BY_STEPS: Final = ("connector", "mirror", "mirror-failover", "mirror-group", "mirror-stop")
 
 
 class _Table(NamedTuple):
@@ -46,7 +45,7 @@ def preview(plan: Plan) -> Preview:
     named = {word.rstrip(",:") for step in plan.steps for word in step.sentence.split()}
     for change in plan.changes:
         kind = change.resource.kind
-        if change.before == change.after or BY_STEP in (change.after or {}) or kind in _SHOWN_BY_STEPS:
+        if change.before == change.after or BY_STEP in (change.after or {}) or not resource_kind(kind).previews_states:
             continue  # only the steps show what happens to these
         tabled = _TABLES[kind].rows(change) if kind in _TABLES else []
         if tabled:

@@ -1,18 +1,18 @@
 """Looking at a cluster: what an operation needs to know, asked once, as an immutable snapshot.
 
-Topics and settings are looked at here. Everything else that can be changed has an observer of its own, found by the
-kind of the resource in `OBSERVERS`: a function (cluster, names, deadline) -> Seen in the file of its noun, imported
-when it is needed.
+Topics and settings are looked at here. Everything else that can be changed has an observer of its own, which its
+`ResourceKind` names: a function in the file of its noun, imported when it is needed.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from importlib import import_module
 from operator import attrgetter, is_
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+from logctl.admin.changes.resource_kinds import resource_kind
+from logctl.admin.plugins import load
 from logctl.client.deadline import Deadline
 from logctl.client.names import is_internal
 from logctl.client.routing import Cluster, ClusterBroker, Metadata, NeedsKRaft, refusal
@@ -51,109 +51,6 @@ class ObservedStates(NamedTuple):
 
 
 Observer = Callable[[Cluster, tuple[str, ...], Deadline], ObservedStates]
-
-OBSERVERS: Final = {
-    "broker": "logctl.admin.nodes.nodes:observe_brokers",
-    "feature": "logctl.admin.nodes.features:observe_features",
-    "partition": "logctl.admin.topics.elections:observe_partitions",
-    "hidden-topics": "logctl.admin.topics.hidden:observe_hidden_topics",
-    "log": "logctl.admin.topics.delete_records:observe_logs",
-    "group": "logctl.admin.groups.changes:observe_groups",
-    "member": "logctl.admin.groups.members:observe_members",
-    "user": "logctl.admin.access.users:observe_users",
-    "login-settings": "logctl.admin.access.users:observe_login_settings",
-    "security": "logctl.admin.access.securing:observe_stages",
-    "token": "logctl.admin.access.tokens:observe_tokens",
-    "token-file": "logctl.admin.access.tokens:observe_token_files",
-    "acl": "logctl.admin.access.acls:observe_acls",
-    "quota": "logctl.admin.access.quotas:observe_quotas",
-    "setting-names": "logctl.admin.configs.setting_names:observe_setting_names",
-    "transaction": "logctl.admin.transactions.transactions:observe_transactions",
-    "open-transaction": "logctl.admin.transactions.transactions:observe_open",
-    "quorum": "logctl.admin.nodes.voters:observe_quorum",
-    "voter": "logctl.admin.nodes.voters:observe_voters",
-    "replicas": "logctl.admin.moves.reassignments:observe_replicas",
-    "moves": "logctl.admin.moves.reassignments:observe_moves",
-    "move-facts": "logctl.admin.moves.facts:observe_facts",
-    "throttle-access": "logctl.admin.moves.throttle_access:observe_access",
-    "throttle-claims": "logctl.admin.moves.leftovers:observe_claims",
-    "replica-dir": "logctl.admin.moves.log_dir_moves:observe_replica_dirs",
-    "move": "logctl.admin.moves.cancel:observe_move",
-    "compaction": "logctl.admin.topics.compaction:observe_compaction",
-    "tier": "logctl.admin.tier.settings:observe_tiers",
-    "tier-stores": "logctl.admin.tier.settings:observe_stores",
-    "node": "logctl.admin.nodes.decommission:observe_directories",
-    "restart": "logctl.admin.nodes.restart:observe_restarts",
-    "service": "logctl.admin.remote.services:observe_services",
-    "engine": "logctl.admin.nodes.engine_switch:observe_engines",
-    "program": "logctl.admin.remote.programs:observe_programs",
-    "process": "logctl.admin.nodes.start:observe_processes",
-    "throttles": "logctl.admin.moves.owned_throttles:observe_throttles",
-    "machine": "logctl.admin.remote.machines:observe_machines",
-    "vote": "logctl.admin.remote.votes:observe_votes",
-    "certificate": "logctl.admin.remote.renewal:observe_certificates",
-    "subject": "logctl.services.registry.admin.subjects:observe_subjects",
-    "subject-settings": "logctl.services.registry.admin.settings:observe_settings",
-    "registry-settings": "logctl.services.registry.admin.settings:observe_global_settings",
-    "schema-verdict": "logctl.services.registry.admin.register:observe_verdicts",
-    "schema-usage": "logctl.services.registry.admin.delete:observe_usage",
-    "schema-import": "logctl.services.registry.admin.import_run:observe_imports",
-    "connector": "logctl.services.connect.admin.observers:observe_connectors",
-    "connector-names": "logctl.services.connect.admin.observers:observe_names",
-    "connector-plugin": "logctl.services.connect.admin.observers:observe_plugins",
-    "connector-offsets": "logctl.services.connect.admin.offsets:observe_offsets",
-    "connector-logger": "logctl.services.connect.admin.loggers:observe_loggers",
-    "stream": "logctl.services.sql.admin.definition_plans:observe_streams",
-    "table": "logctl.services.sql.admin.definition_plans:observe_tables",
-    "query": "logctl.services.sql.admin.definition_plans:observe_queries",
-    "flink-job": "logctl.services.sql.admin.definition_plans:observe_jobs",
-    "mirror": "logctl.services.mirror.admin.states:observe_mirrors",
-    "mirror-failover": "logctl.services.mirror.admin.states:observe_failovers",
-    "mirror-group": "logctl.services.mirror.admin.states:observe_groups",
-    "mirror-stop": "logctl.services.mirror.admin.states:observe_stops",
-}
-"""Kind of resource -> module:function that looks at resources of it."""
-
-SHOWN_BY: Final = {
-    "topic": "topic describe",
-    "partition": "partition list",
-    "log": "partition list",
-    "group": "group describe",
-    "member": "group members",
-    "user": "user list",
-    "token": "token list",
-    "token-file": "token list",
-    "acl": "acl list",
-    "quota": "quota list",
-    "transaction": "txn list",
-    "feature": "cluster features",
-    "voter": "cluster quorum",
-    "replicas": "partition list",
-    "broker": "node list",
-    "node": "node status",
-    "process": "node status",
-    "throttles": "reassign throttle show",
-    "replica-dir": "logdir describe",
-    "tier": "tier status",
-    "machine": "node logs",
-    "subject": "schema list",
-    "subject-settings": "schema settings",
-    "registry-settings": "schema settings",
-    "stream": "sql 'SHOW STREAMS'",
-    "table": "sql 'SHOW TABLES'",
-    "query": "query list",
-    "flink-job": "query list",
-    "mirror": "mirror list",
-    "mirror-failover": "mirror list",
-    "mirror-group": "mirror groups",
-    "mirror-stop": "mirror status",
-}
-"""Kind of resource -> the command that shows it; settings for every other kind."""
-
-_WITHOUT_BROKER: Final = frozenset(("machine", "certificate", "process"))
-"""Kinds that are looked at without a broker: there may be none yet."""
-_SERVICES: Final = {"schema": "registry", "subject": "registry", "registry": "registry", "connector": "connect"}
-"""The first word of a kind ('connector-offsets') -> the service that holds such resources; they need no broker."""
 
 
 class Partition(NamedTuple):
@@ -213,14 +110,14 @@ class SnapshotRequest(NamedTuple):
     def needs_no_broker(self) -> bool:
         """Are these machines, local processes and resources of services alone? Only a service gives the snapshot a
         cluster id then."""
-        kinds = {resource.kind for resource in self.resources if resource.kind.partition("-")[0] not in _SERVICES}
-        return bool(self.resources) and kinds <= _WITHOUT_BROKER and self == SnapshotRequest(resources=self.resources)
+        kinds = [resource_kind(resource.kind) for resource in self.resources]
+        without_broker = all(kind.service or not kind.needs_broker for kind in kinds)
+        return bool(kinds) and without_broker and self == SnapshotRequest(resources=self.resources)
 
     @property
     def services(self) -> list[str]:
-        """The services that hold the resources: 'connect', 'registry'."""
-        words = {resource.kind.partition("-")[0] for resource in self.resources}
-        return sorted({_SERVICES[word] for word in words & _SERVICES.keys()})
+        """The names of the HTTP services that hold the resources."""
+        return sorted({resource_kind(resource.kind).service for resource in self.resources} - {""})
 
 
 class Snapshot(NamedTuple):
@@ -331,8 +228,7 @@ def _look_at(
         by_kind.setdefault(resource.kind, []).append(resource.name)
     states: dict[Resource, State] = {}
     for kind, names in by_kind.items():
-        module, _, function = OBSERVERS[kind].partition(":")
-        observer: Observer = getattr(import_module(module), function)
+        observer: Observer = load(resource_kind(kind).observer)
         try:
             seen = observer(cluster, tuple(names), deadline)
         except NeedsKRaft as error:

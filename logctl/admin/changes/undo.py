@@ -13,6 +13,7 @@ from logctl.admin.changes.acl_ranges import with_range_warnings
 from logctl.admin.changes.history import FAILED, JournalledPlan, StepRecord
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, refuse_other_services
 from logctl.admin.changes.plan_files import secrets_missing
+from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import BY_STEP, IN_PROGRESS, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.changes.state_check import ChangeState, about, refuse_other_cluster, stale, standings, state_of
 from logctl.admin.changes.tier_undo import without_lower_retention
@@ -81,9 +82,9 @@ class TakeBack(NamedTuple):
 
 
 def _may_have_effect(step: Step, record: StepRecord) -> bool:
-    """The step of a connector also fails when the worker has stored the change, and a task fails because of it."""
+    """Whether the step may have changed something. The steps of some kinds can take effect and still fail."""
     if record.state == FAILED:
-        return step.action.startswith("connector.") and step.undo is not None
+        return resource_kind(step.action.partition(".")[0]).applies_despite_failure and step.undo is not None
     return record.state != "not begun"
 
 

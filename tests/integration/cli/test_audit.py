@@ -7,7 +7,6 @@ import os
 import pty
 import subprocess
 from collections.abc import Iterator, Mapping
-from importlib import import_module
 from pathlib import Path
 from typing import Any
 
@@ -18,7 +17,7 @@ from support.fixtures.cli import command, environment
 from support.generators import cli_page
 from support.killed_commands import CommandResult, Kill, KillableCommands
 
-from logctl.admin.changes.executor import MODULES
+from logctl.admin.changes.executor import action_named
 from logctl.cli.shell.plan_commands import ACTIONS
 
 
@@ -254,7 +253,7 @@ def test_every_command_with_a_plan_option_has_the_steps_actions() -> None:
     }
     known = {action for actions in ACTIONS.values() for action in actions.split()}
     assert with_plan == set(ACTIONS)
-    assert known <= {f"{noun}.{verb}" for noun, module in MODULES.items() for verb in import_module(module).ACTIONS}
+    assert all(map(action_named, known))
 
 
 def test_a_plan_in_yaml_is_understood(shell: Shell, name: str) -> None:

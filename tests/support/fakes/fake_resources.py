@@ -11,10 +11,10 @@ from typing import Any
 
 import pytest
 
-from logctl.admin.changes import executor
-from logctl.admin.changes import snapshot as observe
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
+from logctl.admin.changes.resource_kinds import resource_kinds
 from logctl.admin.changes.snapshot import ObservedStates, Resource, SnapshotRequest, State
+from logctl.admin.plugins import ResourceKind
 from logctl.client.deadline import Deadline
 from logctl.common.errors import LogctlError
 
@@ -28,8 +28,7 @@ def wall(monkeypatch: pytest.MonkeyPatch, *names: str) -> None:
     painted.clear()
     faults.clear()
     painted.update({name: {"colour": "white"} for name in names})
-    monkeypatch.setitem(executor.MODULES, "toy", __name__)  # type: ignore[arg-type]
-    monkeypatch.setitem(observe.OBSERVERS, "toy", f"{__name__}:look")  # type: ignore[arg-type]
+    monkeypatch.setitem(resource_kinds(), "toy", ResourceKind("toy", __name__, "look"))
 
 
 def look(cluster: Any, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:

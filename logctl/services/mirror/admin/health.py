@@ -15,6 +15,7 @@ from logctl.admin.causes.retention import read_retention
 from logctl.admin.listings.cells import counted
 from logctl.admin.listings.units import duration_text
 from logctl.admin.nodes.checks import HealthFinding, Severity
+from logctl.admin.nodes.health import ClusterView
 from logctl.admin.wording import NEEDS_RIGHT, listed
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.routing import Cluster
@@ -52,9 +53,13 @@ _TITLES: Final = {_AWAY: "cannot reach a cluster", _NEAR_RETENTION: "may lose un
 
 
 def mirror_findings(
-    cluster: Cluster, names: Iterable[str], deadline: Deadline, *, is_named: bool
-) -> list[HealthFinding]:
-    """A mirror that the user may not read is reported only if the check was asked for by name."""
+    cluster: Cluster, view: ClusterView, deadline: Deadline, *, is_named: bool
+) -> list[HealthFinding] | None:
+    """Return the findings, or None if no mirror copies to the cluster. A mirror that the user may not read is reported
+    only if the check was asked for by name."""
+    names = mirror_names([topic.name for topic in cluster.refresh(deadline, None).topics] if is_named else view.topics)
+    if not (names or is_named):
+        return None
     findings = []
     for name in names:
         try:

@@ -10,12 +10,13 @@ from logctl.admin.causes.evidence import Unexplained
 from logctl.admin.causes.model import Cause, cause, read_remedy
 from logctl.admin.listings.cells import counted
 from logctl.admin.nodes.checks import HealthFinding, Severity
+from logctl.admin.nodes.health import ClusterView
 from logctl.admin.wording import NEEDS_RIGHT
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition
-from logctl.services.sql.model.status import STALE_AFTER_MS, WATERMARK_AHEAD
+from logctl.services.sql.model.status import STALE_AFTER_MS, WATERMARK_AHEAD, query_of_group
 
 if TYPE_CHECKING:
     from logctl.services.sql.admin.query_reads import QueryCondition
@@ -27,8 +28,12 @@ _DEFINITIONS: Final = "SQL definitions"
 _QUERIES_SHOWN: Final = 10
 
 
-def query_findings(cluster: Cluster, deadline: Deadline, *, is_named: bool) -> list[HealthFinding] | None:
-    """None: the user may not read the definitions, and has not asked for this check by name."""
+def query_findings(
+    cluster: Cluster, view: ClusterView, deadline: Deadline, *, is_named: bool
+) -> list[HealthFinding] | None:
+    """Return the findings. None: the cluster has no definitions that the user may read, and the check is not named."""
+    if not (is_named or DEFINITIONS_TOPIC in view.topics):
+        return None
     from logctl.services.sql.admin.definition_rules import unreadable_hint
     from logctl.services.sql.admin.definition_store import read_definitions
     from logctl.services.sql.admin.query_reads import query_conditions
@@ -132,4 +137,14 @@ def _joined_cause(unexplained: Unexplained, subject: str, title: str) -> Iterato
             hint=found[0].hint,
             effects=[finding.sentence for finding in found[1:]],
             remedies=[read_remedy("list the queries", ["query", "list"])],
+        )
+
+
+def amend_group_cause(group_cause: Cause, group: str) -> None:
+    """Remove the remedy that resets the group of a continuous query: the offsets must match the query's state."""
+    if (query_id := query_of_group(group)) is not None:
+        kept = [remedy for remedy in group_cause["remedies"] if remedy["change"] != "group reset"]
+        group_cause["remedies"] = [read_remedy("describe the query", ["query", "describe", query_id]), *kept]
+        group_cause["hint"] = (
+            f"group {group} holds the offsets of continuous query {query_id}; changing them breaks the query"
         )

@@ -68,7 +68,7 @@ def test_only_tiered_topics_have_remote_sizes(logctl):
 
 def test_sizes_health_and_facts_read_no_tiers_of_a_cluster_without_a_store(tmp_path, monkeypatch):
     monkeypatch.delattr("logctl.admin.topics.sizes.tier_status")
-    monkeypatch.delattr("logctl.admin.causes.services.tier_findings")
+    monkeypatch.delattr("logctl.admin.causes.tier._read_status")
     monkeypatch.delattr("logctl.admin.nodes.health.tiered_topics")
     monkeypatch.delattr("logctl.admin.tier.status_view.tier_status")
     with running_node(tmp_path) as node:

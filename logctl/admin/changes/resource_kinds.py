@@ -1,0 +1,83 @@
+"""The kinds of resource that plans name: Kafka's own, and those that the services declare."""
+
+from __future__ import annotations
+
+from functools import cache
+from typing import Final
+
+from logctl.admin.plugins import ResourceKind, plugins
+
+_KAFKA: Final = (
+    ResourceKind("topic", "logctl.admin.topics.changes", shown_by="topic describe"),
+    ResourceKind("config", "logctl.admin.configs.changes"),
+    ResourceKind(
+        "broker", "logctl.admin.nodes.decommission", "logctl.admin.nodes.nodes:observe_brokers", shown_by="node list"
+    ),
+    ResourceKind("feature", "logctl.admin.nodes.features", "observe_features", shown_by="cluster features"),
+    ResourceKind("partition", "logctl.admin.topics.elections", "observe_partitions", shown_by="partition list"),
+    ResourceKind("hidden-topics", observe="logctl.admin.topics.hidden:observe_hidden_topics"),
+    ResourceKind("log", "logctl.admin.topics.delete_records", "observe_logs", shown_by="partition list"),
+    ResourceKind("group", "logctl.admin.groups.changes", "observe_groups", shown_by="group describe"),
+    ResourceKind("member", "logctl.admin.groups.members", "observe_members", shown_by="group members"),
+    ResourceKind("user", "logctl.admin.access.users", "observe_users", shown_by="user list"),
+    ResourceKind("login-settings", observe="logctl.admin.access.users:observe_login_settings"),
+    ResourceKind("security", "logctl.admin.access.securing", "observe_stages"),
+    ResourceKind("token", "logctl.admin.access.tokens", "observe_tokens", shown_by="token list"),
+    ResourceKind("token-file", observe="logctl.admin.access.tokens:observe_token_files", shown_by="token list"),
+    ResourceKind("acl", "logctl.admin.access.acls", "observe_acls", shown_by="acl list"),
+    ResourceKind("quota", "logctl.admin.access.quotas", "observe_quotas", shown_by="quota list"),
+    ResourceKind("setting-names", observe="logctl.admin.configs.setting_names:observe_setting_names"),
+    ResourceKind("transaction", "logctl.admin.transactions.transactions", "observe_transactions", shown_by="txn list"),
+    ResourceKind("open-transaction", observe="logctl.admin.transactions.transactions:observe_open"),
+    ResourceKind("quorum", observe="logctl.admin.nodes.voters:observe_quorum"),
+    ResourceKind("voter", "logctl.admin.nodes.voters", "observe_voters", shown_by="cluster quorum"),
+    ResourceKind(
+        "replicas",
+        "logctl.admin.moves.wave_run",
+        "logctl.admin.moves.reassignments:observe_replicas",
+        shown_by="partition list",
+    ),
+    ResourceKind("moves", observe="logctl.admin.moves.reassignments:observe_moves"),
+    ResourceKind("move-facts", observe="logctl.admin.moves.facts:observe_facts"),
+    ResourceKind("throttle-access", observe="logctl.admin.moves.throttle_access:observe_access"),
+    ResourceKind("throttle-claims", observe="logctl.admin.moves.leftovers:observe_claims"),
+    ResourceKind("replica-dir", "logctl.admin.moves.log_dir_moves", "observe_replica_dirs", shown_by="logdir describe"),
+    ResourceKind("move", "logctl.admin.moves.cancel", "observe_move"),
+    ResourceKind("compaction", "logctl.admin.topics.compaction", "observe_compaction"),
+    ResourceKind("tier", "logctl.admin.tier.settings", "observe_tiers", shown_by="tier status"),
+    ResourceKind("tier-stores", observe="logctl.admin.tier.settings:observe_stores"),
+    ResourceKind("node", "logctl.admin.nodes.decommission", "observe_directories", shown_by="node status"),
+    ResourceKind("restart", "logctl.admin.nodes.restart", "observe_restarts", name_ends_at="@"),
+    ResourceKind("service", "logctl.admin.remote.services", "observe_services", name_ends_at="@"),
+    ResourceKind("engine", "logctl.admin.nodes.engine_switch", "observe_engines", name_ends_at="@"),
+    ResourceKind("program", "logctl.admin.remote.programs", "observe_programs"),
+    ResourceKind(
+        "process",
+        "logctl.admin.nodes.start",
+        "observe_processes",
+        shown_by="node status",
+        needs_broker=False,
+        name_ends_at="@",
+    ),
+    ResourceKind(
+        "throttles", "logctl.admin.moves.owned_throttles", "observe_throttles", shown_by="reassign throttle show"
+    ),
+    ResourceKind(
+        "machine", "logctl.admin.remote.machines", "observe_machines", shown_by="node logs", needs_broker=False
+    ),
+    ResourceKind("vote", "logctl.admin.remote.votes", "observe_votes"),
+    ResourceKind("certificate", "logctl.admin.remote.renewal", "observe_certificates", needs_broker=False),
+    ResourceKind("restore", "logctl.admin.tier.restore_run"),
+    ResourceKind("repair", "logctl.admin.tier.repair"),
+)
+
+
+@cache
+def resource_kinds() -> dict[str, ResourceKind]:
+    """Return all kinds by name."""
+    return {kind.name: kind for kind in (*_KAFKA, *(kind for plugin in plugins() for kind in plugin.resources))}
+
+
+def resource_kind(name: str) -> ResourceKind:
+    """Return the kind of this name. A kind that is not declared has neither actions nor an observer."""
+    return resource_kinds().get(name) or ResourceKind(name)

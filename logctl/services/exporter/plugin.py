@@ -1,0 +1,5 @@
+"""What the exporter adds to the suite."""
+
+from logctl.admin.plugins import Plugin
+
+PLUGIN = Plugin()

@@ -1,0 +1,22 @@
+"""The health check `registry`: whether the schema registry answers, and accepts writes."""
+
+from __future__ import annotations
+
+from logctl.admin.causes.services import NO_WRITES
+from logctl.admin.contexts.service_kinds import REGISTRY
+from logctl.admin.nodes.checks import HealthFinding, Severity
+from logctl.admin.nodes.health import ClusterView
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.services.registry.admin.client import registry_of
+
+
+def registry_findings(
+    cluster: Cluster, view: ClusterView, deadline: Deadline, *, is_named: bool
+) -> list[HealthFinding]:
+    """Return a finding if writes fail. Raises the client's error if the registry does not answer."""
+    registry = registry_of(cluster, deadline)
+    registry.config(None)
+    if (problem := registry.write_problem()) is None:
+        return []
+    return [HealthFinding(REGISTRY.name, Severity.WARNING, REGISTRY.title, NO_WRITES + problem.message, problem.hint)]

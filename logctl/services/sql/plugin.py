@@ -1,0 +1,34 @@
+"""What SQL adds to the suite."""
+
+from logctl.admin.plugins import Plugin, ResourceKind, ServiceCheck
+
+PLUGIN = Plugin(
+    resources=(
+        ResourceKind(
+            "stream",
+            observe="logctl.services.sql.admin.definition_plans:observe_streams",
+            shown_by="sql 'SHOW STREAMS'",
+        ),
+        ResourceKind(
+            "table", observe="logctl.services.sql.admin.definition_plans:observe_tables", shown_by="sql 'SHOW TABLES'"
+        ),
+        ResourceKind(
+            "query",
+            observe="logctl.services.sql.admin.definition_plans:observe_queries",
+            shown_by="query list",
+            implies=("acl",),  # the ACLs of the SQL service follow the query
+        ),
+        ResourceKind(
+            "flink-job", observe="logctl.services.sql.admin.definition_plans:observe_jobs", shown_by="query list"
+        ),
+        ResourceKind("definition", "logctl.services.sql.admin.definition_actions"),
+        ResourceKind("rows", "logctl.services.sql.admin.insert_values"),
+    ),
+    check=ServiceCheck(
+        "sql",
+        "SQL service",
+        "logctl.services.sql.admin.health:query_findings",
+        "logctl.services.sql.admin.health:query_causes",
+    ),
+    amend_group_cause="logctl.services.sql.admin.health:amend_group_cause",
+)
