@@ -11,12 +11,11 @@ from typing import Final
 
 from logctl.admin.changes.operation import Plan
 from logctl.admin.groups.topic_readers import TopicReader, topic_readers
-from logctl.admin.listings.cells import counted
 from logctl.admin.listings.units import size_text
 from logctl.admin.retention_impact import remote_loss_impact, remote_only_text, retention_impact
 from logctl.admin.topics.sizes import topic_sizes
 from logctl.admin.topics.topics import TopicSelection
-from logctl.admin.wording import listed
+from logctl.admin.wording import counted, listed
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError

@@ -14,10 +14,9 @@ from typing import Final, NamedTuple
 
 from logctl.admin.changes.operation import Plan
 from logctl.admin.configs.losses import deleted_bytes
-from logctl.admin.listings.cells import counted
 from logctl.admin.listings.units import size_text
 from logctl.admin.topics.tier_status import PartitionTier, TopicTier, is_true, remote_parts, tier_status
-from logctl.admin.wording import listed
+from logctl.admin.wording import counted, listed
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, list_offsets, ranges
 from logctl.client.routing import Cluster

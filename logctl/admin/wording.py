@@ -11,8 +11,8 @@ NEEDS_RIGHT: Final = "the health check needs "
 
 
 def counted(number: int, noun: str) -> str:
-    """(1, 'topic') -> '1 topic', (2, 'topic') -> '2 topics'."""
-    return f"{number} {noun}" if number == 1 else f"{number} {noun}s"
+    """(1, 'topic') -> '1 topic', (1200, 'topic') -> '1,200 topics'."""
+    return f"{number:,} {noun}" if number == 1 else f"{number:,} {noun}s"
 
 
 def listed(names: Iterable[object], shown: int = 3) -> str:

@@ -18,7 +18,7 @@ from textual.app import App, ComposeResult
 from textual.binding import Binding, BindingType
 from textual.message import Message
 
-from logctl.admin.listings.cells import counted
+from logctl.admin.wording import counted
 from logctl.common.errors import LogctlError, UsageError
 from logctl.tui.control.actions import NOTHING, Action
 from logctl.tui.control.commands import NameCompletion, completions, parsed

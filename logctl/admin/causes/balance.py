@@ -8,9 +8,9 @@ from typing import Final
 
 from logctl.admin.causes.evidence import Evidence, Unexplained, effects_of
 from logctl.admin.causes.model import Cause, cause, change_remedy
-from logctl.admin.listings.cells import counted
 from logctl.admin.listings.units import size_text
 from logctl.admin.nodes.health import ClusterView
+from logctl.admin.wording import counted
 
 _MIN_GAP_BYTES: Final = 8 << 20
 _MIN_GAP_LEADERS: Final = 4

@@ -7,10 +7,9 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.causes.model import LEVELS, Level
-from logctl.admin.listings.cells import counted
 from logctl.admin.nodes.checks import HealthFinding, HealthThresholds
 from logctl.admin.nodes.health import ClusterView
-from logctl.admin.wording import listed
+from logctl.admin.wording import counted, listed
 
 if TYPE_CHECKING:
     from logctl.admin.causes.growth import Growth

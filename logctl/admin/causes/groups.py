@@ -9,10 +9,9 @@ from logctl.admin.causes.evidence import Backlog, Evidence, RetentionRules
 from logctl.admin.causes.model import LEVELS, Cause, Remedy, cause, change_remedy, read_remedy
 from logctl.admin.causes.settings import duration_setting, size_setting
 from logctl.admin.groups.lag_verdict import PATIENCE_S
-from logctl.admin.listings.cells import counted
 from logctl.admin.listings.units import duration_text, rate_count_text, size_text
 from logctl.admin.plugins import hooks
-from logctl.admin.wording import listed
+from logctl.admin.wording import counted, listed
 
 if TYPE_CHECKING:
     from logctl.admin.groups.lag import PartitionLag

@@ -6,11 +6,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, TypedDict
 
 from logctl.admin.causes.model import Cause
-from logctl.admin.listings.cells import counted
 from logctl.admin.listings.columns import USEFUL, plain
 from logctl.admin.listings.listing import Listing, Nested, OfCluster, View
 from logctl.admin.listings.text import neutral
-from logctl.admin.wording import NEEDS_RIGHT
+from logctl.admin.wording import NEEDS_RIGHT, counted
 
 if TYPE_CHECKING:
     from logctl.admin.nodes.health_monitor import HealthReport

@@ -11,12 +11,11 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from logctl.admin.causes.evidence import Unexplained, finding_text, severity_of
 from logctl.admin.causes.model import Cause, Kind, Remedy, brokers_text, cause, change_remedy, read_remedy
 from logctl.admin.changes.snapshot import Topic, topics_of
-from logctl.admin.listings.cells import counted
 from logctl.admin.listings.units import duration_text, size_text
 from logctl.admin.nodes.checks import HealthFinding, Severity
 from logctl.admin.nodes.health import ClusterView, unanswered
 from logctl.admin.topics.tier_status import TierStatus, tier_status, tiered_topics
-from logctl.admin.wording import NEEDS_RIGHT
+from logctl.admin.wording import NEEDS_RIGHT, counted
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError

@@ -7,10 +7,9 @@ from typing import Final
 
 from logctl.admin.causes.evidence import Evidence, Unexplained
 from logctl.admin.causes.model import Cause, Level, Remedy, cause, change_remedy, read_remedy
-from logctl.admin.listings.cells import counted
 from logctl.admin.nodes.checks import transaction_severity
 from logctl.admin.transactions.blocking import BlockingTransaction
-from logctl.admin.wording import listed
+from logctl.admin.wording import counted, listed
 
 _SHOWN: Final = 5
 

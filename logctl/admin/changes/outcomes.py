@@ -9,9 +9,8 @@ from typing import Any, Final
 
 from logctl.admin.changes.config_values import unset_value_term
 from logctl.admin.changes.executor import Progressed, Verified
-from logctl.admin.listings.cells import counted
 from logctl.admin.listings.units import duration_text, rate_text, size_text, time_text
-from logctl.admin.wording import ENGINE_NAMES
+from logctl.admin.wording import ENGINE_NAMES, counted
 
 _FEW: Final = 6
 

@@ -35,7 +35,7 @@ from logctl.admin.groups.operations import (
     state_of_group,
 )
 from logctl.admin.groups.pending import pending_offsets
-from logctl.admin.listings.cells import counted
+from logctl.admin.wording import counted
 from logctl.client.deadline import Deadline
 from logctl.client.names import near_names, unknown_topics
 from logctl.client.positions import Range, TopicPartition, list_offsets, ranges

@@ -50,11 +50,6 @@ def leader_text(partition: Mapping[str, Any]) -> object:
     return "none" if partition["leader"] is None else partition["leader"]
 
 
-def counted(number: int, noun: str) -> str:
-    """(1, 'topic') -> '1 topic', (1200, 'topic') -> '1,200 topics'."""
-    return f"{number:,} {noun}" if number == 1 else f"{number:,} {noun}s"
-
-
 def places_text(assignment: Mapping[str, Sequence[int]] | None) -> str | None:
     """'orders(0,1) payments(2)', as kafka-consumer-groups writes it."""
     held = (f"{topic}({','.join(map(str, numbers))})" for topic, numbers in sorted((assignment or {}).items()))

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Annotated, Any, Final, TypedDict
 
-from logctl.admin.listings.cells import counted
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, count, plain, size
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral
+from logctl.admin.wording import counted
 
 
 class ApplicationThread(TypedDict):

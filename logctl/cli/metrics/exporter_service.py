@@ -7,7 +7,7 @@ import math
 from contextlib import closing, suppress
 from typing import Final
 
-from logctl.admin.listings.cells import counted
+from logctl.admin.wording import counted
 from logctl.cli.service.run_command import ServiceCall
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, Declined, LogctlError, UsageError

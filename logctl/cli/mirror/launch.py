@@ -14,10 +14,9 @@ from logctl.admin.contexts.service_kinds import REGISTRY
 from logctl.admin.contexts.services import service_settings
 from logctl.admin.contexts.session import session_with
 from logctl.admin.contexts.target import mirror_side
-from logctl.admin.listings.cells import counted
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import size_text
-from logctl.admin.wording import listed
+from logctl.admin.wording import counted, listed
 from logctl.cli.mirror.run_options import durations_s, rate_bytes_per_s, requested_definition
 from logctl.cli.service.run_command import PreparedService, ServiceCall, ServiceLaunch
 from logctl.cli.shell import output

@@ -12,11 +12,11 @@ from typing import TYPE_CHECKING, Any
 from logctl.admin.contexts.record_settings import record_settings
 from logctl.admin.contexts.service_kinds import REGISTRY
 from logctl.admin.contexts.services import service_of
-from logctl.admin.listings.cells import counted
 from logctl.admin.records.masks import MASK
 from logctl.admin.records.record_view import record_view
 from logctl.admin.records.schemas import SchemaUnavailable
 from logctl.admin.records.text import DecodedJson, Undecodable
+from logctl.admin.wording import counted
 from logctl.common.errors import PartialFailure
 
 if TYPE_CHECKING:

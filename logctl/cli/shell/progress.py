@@ -26,9 +26,9 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.outcomes import outcome, progress_text
 from logctl.admin.changes.preview import service_lines
 from logctl.admin.changes.snapshot import Resource
-from logctl.admin.listings.cells import counted
 from logctl.admin.listings.columns import Column, plain
 from logctl.admin.listings.text import neutral, neutral_text
+from logctl.admin.wording import counted
 from logctl.cli.shell import output
 from logctl.cli.shell.output import Format, Progress
 from logctl.common.errors import DeadlineExceeded, LogctlError

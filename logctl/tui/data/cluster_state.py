@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from logctl.admin.listings.cells import counted
+from logctl.admin.wording import counted
 from logctl.common.errors import AccessDenied
 from logctl.tui.data.collect import Item
 from logctl.tui.data.sources import HEALTH

@@ -13,7 +13,7 @@ from textual.message import Message
 from textual.scroll_view import ScrollView
 from textual.strip import Strip
 
-from logctl.admin.listings.cells import counted
+from logctl.admin.wording import counted
 from logctl.tui.records.record_document import MATCHES_MAX, Rows, message_document, wrapped_rows
 from logctl.tui.widgets.columns import MUTED
 from logctl.tui.widgets.lines_view import RoleStyles

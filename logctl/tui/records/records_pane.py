@@ -11,9 +11,9 @@ from textual.message import Message
 from textual.timer import Timer
 from textual.widgets import Static
 
-from logctl.admin.listings.cells import counted
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import rate_count_text
+from logctl.admin.wording import counted
 from logctl.common.errors import LogctlError
 from logctl.tui.records.browsing import TopicBrowsing
 from logctl.tui.widgets.table import ItemTable, PaintedLine

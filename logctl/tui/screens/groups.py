@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.groups.lag_listing import SUMMARY, catch_up_text
 from logctl.admin.groups.listing import LISTED
-from logctl.admin.listings.cells import counted
 from logctl.admin.listings.columns import Column, count, plain
 from logctl.admin.listings.units import duration_text, rate_count_text
+from logctl.admin.wording import counted
 from logctl.common.errors import UsageError
 from logctl.tui.control.actions import ONE, Action, Dashboard, changes, names, opens
 from logctl.tui.data.collect import Item, PolledSource, ReadItems

@@ -6,7 +6,7 @@ import threading
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final, cast
 
-from logctl.admin.listings.cells import counted
+from logctl.admin.wording import counted
 from logctl.client.positions import parse_position
 from logctl.common.errors import LogctlError, UsageError
 from logctl.tui.control.actions import NOTHING, ONE, SOME, Action, Dashboard

@@ -8,10 +8,10 @@ from heapq import nlargest
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.groups.lag_verdict import SEVERITY
-from logctl.admin.listings.cells import counted
 from logctl.admin.listings.columns import Column, count, duration, frequency, plain, size
 from logctl.admin.listings.units import count_text, rate_count_text
 from logctl.admin.topics.listing import SIZED
+from logctl.admin.wording import counted
 from logctl.common.errors import AccessDenied
 from logctl.tui.control.actions import ONE, Action, opens_row
 from logctl.tui.data.cluster_state import INFO, plain_cause, shown_causes

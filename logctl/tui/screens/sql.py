@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, cast
 
 from logctl.admin.listings import shell_words
-from logctl.admin.listings.cells import counted
 from logctl.admin.listings.units import time_text
+from logctl.admin.wording import counted
 from logctl.common.errors import Declined, LogctlError, UsageError
 from logctl.tui.control.actions import SOME, Action, Dashboard
 from logctl.tui.data.collect import Item, Reading, ReadItems

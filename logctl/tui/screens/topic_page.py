@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.listings.cells import counted
 from logctl.admin.listings.units import count_text, rate_count_text, size_text
+from logctl.admin.wording import counted
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import HEALTH, kept
 from logctl.tui.view import Page

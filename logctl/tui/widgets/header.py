@@ -6,9 +6,9 @@ import re
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
-from logctl.admin.listings.cells import counted
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import duration_text
+from logctl.admin.wording import counted
 from logctl.tui.data.cluster import ShownCluster
 from logctl.tui.data.cluster_state import CRITICAL, INFO, NO_ANSWER, REFUSED_LOGIN, shown_causes
 from logctl.tui.data.collect import Item, PolledSource

@@ -8,9 +8,9 @@ from typing import Any, Final
 from logctl.admin.causes.evidence import Unexplained
 from logctl.admin.causes.model import Cause, cause, change_remedy, read_remedy
 from logctl.admin.contexts.service_kinds import CONNECT
-from logctl.admin.listings.cells import counted
 from logctl.admin.nodes.checks import HealthFinding, Severity
 from logctl.admin.nodes.health import ClusterView
+from logctl.admin.wording import counted
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 

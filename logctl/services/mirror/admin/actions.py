@@ -6,7 +6,7 @@ from collections.abc import Generator, Mapping, Sequence
 from typing import Any, Final
 
 from logctl.admin.changes.executor import Event, ExplainedOutcomes, Outcomes
-from logctl.admin.listings.cells import counted
+from logctl.admin.wording import counted
 from logctl.client.deadline import Backoff, Deadline, now_ms
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster

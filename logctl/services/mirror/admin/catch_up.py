@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.executor import Progressed
-from logctl.admin.listings.cells import counted
+from logctl.admin.wording import counted
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster

@@ -12,10 +12,9 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import SnapshotRequest
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.cells import counted
 from logctl.admin.listings.units import time_text
 from logctl.admin.topics.changes import merged
-from logctl.admin.wording import listed
+from logctl.admin.wording import counted, listed
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.durations import parse_duration_s

@@ -8,10 +8,9 @@ from typing import Final, NamedTuple
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.pending import pending_offsets
-from logctl.admin.listings.cells import counted
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import duration_text
-from logctl.admin.wording import listed
+from logctl.admin.wording import counted, listed
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster

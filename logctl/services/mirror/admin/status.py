@@ -7,10 +7,9 @@ from itertools import groupby
 from typing import Final, cast
 
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.cells import counted
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import duration_text, time_text
-from logctl.admin.wording import listed
+from logctl.admin.wording import counted, listed
 from logctl.client.deadline import now_ms
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster

@@ -10,8 +10,8 @@ from collections.abc import Callable, Sequence
 from typing import Final, NamedTuple, get_args
 
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.cells import counted
 from logctl.admin.listings.listing import ReadOutcome, View
+from logctl.admin.wording import counted
 from logctl.client.deadline import Deadline
 from logctl.client.positions import Range, TopicPartition, by_topic, ranges
 from logctl.client.routing import Cluster, refusal

@@ -13,8 +13,7 @@ from logctl.admin.changes.history import INTERRUPTED, PARTLY, UNKNOWN, Journalle
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, SnapshotRequest
-from logctl.admin.listings.cells import counted
-from logctl.admin.wording import listed
+from logctl.admin.wording import counted, listed
 from logctl.common.errors import OperationFailed
 from logctl.schemas.formats import InvalidSchema, MissingLibrary
 from logctl.services.registry.admin.client import (

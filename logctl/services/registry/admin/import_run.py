@@ -14,7 +14,7 @@ from typing import Any, Final
 
 from logctl.admin.changes.executor import Event, ExplainedOutcomes, Outcomes, Progressed
 from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Resource
-from logctl.admin.listings.cells import counted
+from logctl.admin.wording import counted
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, PartialFailure, StalePlan

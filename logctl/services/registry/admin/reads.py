@@ -6,8 +6,8 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from logctl.admin.listings.cells import counted
 from logctl.admin.listings.listing import View
+from logctl.admin.wording import counted
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files.text import source_name
 from logctl.schemas.compatibility import Incompatibility

@@ -8,9 +8,8 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot, Topic
-from logctl.admin.listings.cells import counted
 from logctl.admin.topics.changes import DeleteTopics
-from logctl.admin.wording import listed
+from logctl.admin.wording import counted, listed
 from logctl.client.deadline import now_ms
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.services.sql.admin import new_queries

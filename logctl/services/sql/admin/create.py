@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, cast
 
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic, observe
-from logctl.admin.listings.cells import counted
 from logctl.admin.topics.changes import CreateTopic
+from logctl.admin.wording import counted
 from logctl.client.deadline import now_ms
 from logctl.client.names import check_name
 from logctl.client.positions import ranges

@@ -20,8 +20,8 @@ from typing import TYPE_CHECKING, Final
 
 import duckdb
 
-from logctl.admin.listings.cells import counted
 from logctl.admin.records.masks import MASK
+from logctl.admin.wording import counted
 from logctl.client.chunk_reader import ChunkReader
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, ranges
