@@ -18,16 +18,8 @@ from collections.abc import Generator, Iterable, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from logctl.admin.changes.executor import (
-    Event,
-    HandedOver,
-    ItemFailed,
-    Progressed,
-    Recorder,
-    Unjournalled,
-    execute,
-    raise_refusal,
-)
+from logctl.admin.changes.events import Event, HandedOver, ItemFailed, Progressed, Unjournalled
+from logctl.admin.changes.executor import Recorder, execute, raise_refusal
 from logctl.admin.changes.guard import Facts, GuardVerdict, Ruling, rule
 from logctl.admin.changes.operation import Operation, Plan, Risk, Unresolved, refuse_other_services
 from logctl.admin.changes.snapshot import Resource, observe

@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.access.secured_folder import ADMIN, admin_properties, is_secured, make_files, secured_settings
 from logctl.admin.access.users import Credential, list_users, set_password
-from logctl.admin.changes.executor import Outcomes
+from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.nodes.restart import RestartNodes, RestartRequest

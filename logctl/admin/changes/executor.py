@@ -24,9 +24,27 @@ the reason, so that every resource of the plan is accounted for.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
-from typing import Any, Final, NamedTuple, Protocol
+from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
+from typing import Any, Final, Protocol
 
+from logctl.admin.changes.events import (
+    NOT_STARTED,
+    Action,
+    Event,
+    ExplainedOutcomes,
+    GateClosed,
+    HandedOver,
+    ItemDone,
+    ItemFailed,
+    Outcomes,
+    PlanBegun,
+    Progressed,  # noqa: F401
+    StepStarted,
+    Unjournalled,  # noqa: F401
+    Unwritten,
+    Verified,
+    Waiting,
+)
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, refuse_other_services
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, State, observe
@@ -45,118 +63,6 @@ from logctl.common.errors import (
     Unreachable,
     UsageError,
 )
-
-Outcomes = Mapping[Resource, LogctlError | None]
-"""What became of each resource of a step: None where it was done."""
-NOT_STARTED: Final = "the plan step was not started"
-
-
-class ExplainedOutcomes(dict[Resource, LogctlError | None]):
-    """Outcomes with `sentences` for resources whose state does not show the step's effect. `seen`: the states that the
-    action itself has verified, because other clients change them again at once."""
-
-    def __init__(self, done: Iterable[Resource] = ()) -> None:
-        super().__init__(dict.fromkeys(done))
-        self.sentences: dict[Resource, str] = {}
-        self.seen: dict[Resource, State] = {}
-
-
-class HandedOver(Exception):
-    """Thrown into the events of a run whose rest the cluster does by itself: nothing waits for it any more."""
-
-
-class PlanBegun(NamedTuple):
-    """The first step is about to begin. `plan_id`: under which the journal keeps the plan; None without a journal."""
-
-    plan_id: str | None
-    steps: int
-
-
-class StepStarted(NamedTuple):
-    """`number` counts from 1, among the `total` steps of this run."""
-
-    step: Step
-    number: int
-    total: int
-
-
-class GateClosed(NamedTuple):
-    """The step waits for a check that found something; reported once for each step."""
-
-    step: Step
-    sentences: tuple[str, ...]
-
-
-class ItemDone(NamedTuple):
-    """The cluster accepted the change of one resource."""
-
-    resource: Resource
-
-
-class ItemFailed(NamedTuple):
-    resource: Resource
-    error: LogctlError
-
-
-class Progressed(NamedTuple):
-    """A step that takes long has got on: `done` of `total` things of a kind ('partition'). Bytes where they are known,
-    and the time that is left where it can be estimated. `throttle_bytes_per_s`: the lowest rate that holds it back."""
-
-    noun: str
-    done: int
-    total: int
-    done_bytes: int = 0
-    total_bytes: int = 0
-    left_s: float | None = None
-    throttle_bytes_per_s: int | None = None
-    left_range_s: tuple[float, float] | None = None
-    stuck: str = ""
-    """Why it cannot end as things are."""
-
-
-class Waiting(NamedTuple):
-    """Not all accepted changes are visible yet; reported once a round."""
-
-    unseen: int
-    total: int
-
-
-class Verified(NamedTuple):
-    """The resource was seen in the state that was wanted; `seen` is that state. `sentence`: of its action."""
-
-    change: Change
-    seen: State
-    sentence: str = ""
-
-
-class Unjournalled(NamedTuple):
-    """The journal is switched off."""
-
-    sentence: str
-
-
-class Unwritten(NamedTuple):
-    """All is done, but the journal could not be written to its end."""
-
-    error: LogctlError
-
-
-Event = (
-    PlanBegun
-    | StepStarted
-    | GateClosed
-    | Progressed
-    | ItemDone
-    | ItemFailed
-    | Waiting
-    | Verified
-    | Unjournalled
-    | Unwritten
-)
-
-Action = Callable[[Cluster, Mapping[str, Any], Deadline, bool], Outcomes | Generator[Event, None, Outcomes]]
-"""(cluster, arguments of the step, deadline, dry): does the step, or with `dry` has the cluster check it only. A long
-action is a generator, which yields its progress and returns the outcomes; it may renew the deadline meanwhile."""
 
 HealthChecks = Callable[[Cluster, Sequence[str], Deadline], tuple[str, ...]]
 """(cluster, names of checks, deadline): runs the checks, and returns a message for each serious finding."""

@@ -35,7 +35,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.changes.executor import Outcomes
+from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Resource, State
 from logctl.common.errors import Declined, LogctlError, UsageError

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from logctl.admin.changes.config_values import unset_value_term
-from logctl.admin.changes.executor import Progressed, Verified
+from logctl.admin.changes.events import Progressed, Verified
 from logctl.admin.listings.units import duration_text, rate_text, size_text, time_text
 from logctl.admin.wording import ENGINE_NAMES, counted
 

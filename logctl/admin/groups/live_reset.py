@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
-from logctl.admin.changes.executor import ExplainedOutcomes
+from logctl.admin.changes.events import ExplainedOutcomes
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.groups.committed import key, offsets_by_key, offsets_request
 from logctl.admin.groups.groups import describe, unknown_group

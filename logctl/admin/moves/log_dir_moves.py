@@ -13,7 +13,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.balance.layout import BalanceGoal, PlacedPartition
 from logctl.admin.balance.planner import balance
-from logctl.admin.changes.executor import Event, ItemFailed, Outcomes, Progressed
+from logctl.admin.changes.events import Event, ItemFailed, Outcomes, Progressed
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, joined_plans
 from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.listings.units import size_text

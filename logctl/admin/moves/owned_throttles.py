@@ -18,7 +18,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.balance.waves import Wave
-from logctl.admin.changes.executor import Outcomes
+from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import IMPLIED, RESTORE_THROTTLES, Change, Plan, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource
 from logctl.admin.configs.changes import change_settings

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from logctl.admin.changes.executor import Progressed
+from logctl.admin.changes.events import Progressed
 from logctl.admin.changes.outcomes import progress_text
 from logctl.admin.moves.held import listed
 

@@ -23,7 +23,7 @@ from contextlib import suppress
 from typing import Any, Final
 
 from logctl.admin.balance.waves import ReplicaMove, Wave, busiest_bytes, ingress_bytes_per_s, stages
-from logctl.admin.changes.executor import Event, ItemFailed, Outcomes, Progressed
+from logctl.admin.changes.events import Event, ItemFailed, Outcomes, Progressed
 from logctl.admin.moves.auto_throttle import ADJUST_EVERY_S, ClusterStrain, measure_strain, next_rate
 from logctl.admin.moves.estimate import STUCK_AFTER_S
 from logctl.admin.moves.facts import present_room_bytes

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.cluster_lock import only_restart_on
-from logctl.admin.changes.executor import Event, ExplainedOutcomes, Outcomes
+from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest

@@ -21,7 +21,7 @@ from collections.abc import Collection, Generator, Mapping
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple, Protocol
 
-from logctl.admin.changes.executor import Event, Progressed
+from logctl.admin.changes.events import Event, Progressed
 from logctl.admin.changes.snapshot import Topic, topic_from
 from logctl.admin.nodes.health import look
 from logctl.admin.nodes.quorum import Quorum, describe_quorum

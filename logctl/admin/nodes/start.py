@@ -16,7 +16,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from logctl.admin.changes.executor import Event, Outcomes, Progressed
+from logctl.admin.changes.events import Event, Outcomes, Progressed
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.nodes.local_node import EMPTIED, emptied_nodes, local_nodes_of

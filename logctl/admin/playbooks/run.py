@@ -22,7 +22,7 @@ from contextlib import contextmanager, nullcontext
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.cluster_lock import only_run_on
-from logctl.admin.changes.executor import Event, StepStarted
+from logctl.admin.changes.events import Event, StepStarted
 from logctl.admin.changes.guard import name_of
 from logctl.admin.changes.history import DONE, read_history
 from logctl.admin.changes.journal import Journal

@@ -7,7 +7,7 @@ from collections.abc import Callable, Generator, Mapping, Sequence
 from typing import Any, Final
 
 from logctl.admin.access.secured_folder import ADMIN
-from logctl.admin.changes.executor import Event, ExplainedOutcomes, Outcomes, Progressed
+from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.contexts.inventory import RemoteHost, inventory
 from logctl.admin.remote.events import RemoteDone, RemoteEvent, RemoteFailed, RemoteProgress

@@ -10,7 +10,7 @@ import shlex
 from collections.abc import Generator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from logctl.admin.changes.executor import Event, Outcomes
+from logctl.admin.changes.events import Event, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.inventory import RemoteHost, inventory, select

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-from logctl.admin.changes.executor import Outcomes
+from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.contexts.inventory import RemoteHost

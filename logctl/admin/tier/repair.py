@@ -10,7 +10,7 @@ import os
 from collections.abc import Generator, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from logctl.admin.changes.executor import Action, Event, ExplainedOutcomes, Outcomes, Progressed
+from logctl.admin.changes.events import Action, Event, ExplainedOutcomes, Outcomes, Progressed
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, SnapshotRequest, observe
 from logctl.admin.listings.units import size_text

@@ -6,7 +6,7 @@ import time
 from collections.abc import Generator, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.changes.executor import Event, ExplainedOutcomes, Outcomes, Progressed
+from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed
 from logctl.admin.changes.snapshot import BY_STEP, Resource, SnapshotRequest, Topic, observe
 from logctl.admin.tier.restore_batches import SKIP_HINT, PlainBatch, RestoredBatches
 from logctl.admin.tier.restore_selection import PartitionSelection, select_records

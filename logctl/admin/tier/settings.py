@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-from logctl.admin.changes.executor import Outcomes
+from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.changes.tier_undo import TOTAL_LIMITS
 from logctl.admin.configs.changes import change_settings

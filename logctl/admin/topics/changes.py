@@ -7,7 +7,7 @@ from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.config_values import same_value
-from logctl.admin.changes.executor import ExplainedOutcomes
+from logctl.admin.changes.events import ExplainedOutcomes
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, Topic
 from logctl.admin.configs.local_size import local_size_warnings

@@ -19,7 +19,7 @@ from __future__ import annotations
 from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from logctl.admin.changes.executor import Event, ExplainedOutcomes, Outcomes, Progressed
+from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed
 from logctl.admin.changes.history import DONE, read_history
 from logctl.admin.changes.journal import Journal, entry_time
 from logctl.admin.changes.operation import Change, Plan, Step, Undo

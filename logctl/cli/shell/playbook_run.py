@@ -6,7 +6,7 @@ import sys
 from collections.abc import Callable
 from typing import Final, TypeVar
 
-from logctl.admin.changes.executor import GateClosed, Progressed, StepStarted, Verified, Waiting
+from logctl.admin.changes.events import GateClosed, Progressed, StepStarted, Verified, Waiting
 from logctl.admin.changes.outcomes import outcome, progress_text
 from logctl.admin.listings.text import neutral, neutral_text
 from logctl.admin.playbooks.listings import PlaybookRunItem, run_item

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, Final
 
-from logctl.admin.changes.executor import (
+from logctl.admin.changes.events import (
     Event,
     GateClosed,
     ItemDone,

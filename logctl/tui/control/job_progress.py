@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
-from logctl.admin.changes.executor import Event, PlanBegun, Progressed, StepStarted, Waiting
+from logctl.admin.changes.events import Event, PlanBegun, Progressed, StepStarted, Waiting
 from logctl.admin.changes.outcomes import progress_text
 
 if TYPE_CHECKING:

@@ -17,7 +17,7 @@ from enum import Enum
 from itertools import count
 from typing import TYPE_CHECKING, Final, Protocol
 
-from logctl.admin.changes.executor import (
+from logctl.admin.changes.events import (
     Event,
     GateClosed,
     ItemDone,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Generator
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.changes.executor import Event, PlanBegun
+from logctl.admin.changes.events import Event, PlanBegun
 from logctl.admin.changes.guard import GuardVerdict, Ruling
 from logctl.admin.changes.history import DONE
 from logctl.admin.listings.units import duration_text

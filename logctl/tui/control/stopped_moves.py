@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING
 
-from logctl.admin.changes.executor import NOT_STARTED, ItemFailed
+from logctl.admin.changes.events import NOT_STARTED, ItemFailed
 from logctl.admin.listings.units import rate_text
 from logctl.tui.control.effects import amount
 

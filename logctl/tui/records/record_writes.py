@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Generator, Sequence
 from typing import TYPE_CHECKING, Final
 
-from logctl.admin.changes.executor import Event, Verified
+from logctl.admin.changes.events import Event, Verified
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.listings.units import size_text

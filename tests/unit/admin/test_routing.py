@@ -9,7 +9,8 @@ from typing import Any
 import pytest
 from support.fakes.scripted import SILENCE, ScriptedCluster
 
-from logctl.admin.changes.executor import ItemDone, PlanBegun, StepStarted, Verified, execute
+from logctl.admin.changes.events import ItemDone, PlanBegun, StepStarted, Verified
+from logctl.admin.changes.executor import execute
 from logctl.admin.changes.snapshot import observe
 from logctl.admin.runner import run_health_checks
 from logctl.admin.topics.changes import CreateTopic, DeleteTopics

@@ -9,7 +9,7 @@ import pytest
 from support.fakes import fake_resources
 from support.fakes.scripted import SILENCE, ScriptedCluster
 
-from logctl.admin.changes.executor import ItemDone, StepStarted, Unjournalled, Verified
+from logctl.admin.changes.events import ItemDone, StepStarted, Unjournalled, Verified
 from logctl.admin.changes.guard import GuardVerdict
 from logctl.admin.changes.history import JournalledPlan, read_history
 from logctl.admin.changes.journal import Journal

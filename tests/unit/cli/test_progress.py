@@ -10,7 +10,7 @@ import pytest
 from support.fakes import fake_resources
 from support.fakes.scripted import ScriptedCluster
 
-from logctl.admin.changes.executor import GateClosed, ItemDone, PlanBegun, Progressed, StepStarted, Waiting
+from logctl.admin.changes.events import GateClosed, ItemDone, PlanBegun, Progressed, StepStarted, Waiting
 from logctl.admin.contexts.session import Session
 from logctl.admin.runner import ChangeRun
 from logctl.cli.shell import progress as account

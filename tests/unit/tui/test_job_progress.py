@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from logctl.admin.changes.executor import Progressed, StepStarted
+from logctl.admin.changes.events import Progressed, StepStarted
 from logctl.admin.changes.operation import Step
 from logctl.tui.control.checklist import Checklist, ChecklistStep, StepState
 from logctl.tui.control.job_progress import JobProgress

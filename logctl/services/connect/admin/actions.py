@@ -7,7 +7,7 @@ from contextlib import suppress
 from functools import partial
 from typing import Any, Final
 
-from logctl.admin.changes.executor import Action, ExplainedOutcomes, Outcomes
+from logctl.admin.changes.events import Action, ExplainedOutcomes, Outcomes
 from logctl.admin.changes.snapshot import Resource, State
 from logctl.admin.listings import shell_words
 from logctl.client.deadline import Backoff, Deadline

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Generator, Mapping, Sequence
 from typing import Any, Final
 
-from logctl.admin.changes.executor import Event, ExplainedOutcomes, Outcomes
+from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes
 from logctl.admin.wording import counted
 from logctl.client.deadline import Backoff, Deadline, now_ms
 from logctl.client.positions import TopicPartition

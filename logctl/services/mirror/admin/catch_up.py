@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
-from logctl.admin.changes.executor import Progressed
+from logctl.admin.changes.events import Progressed
 from logctl.admin.wording import counted
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition

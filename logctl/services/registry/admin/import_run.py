@@ -12,7 +12,7 @@ from itertools import groupby
 from pathlib import Path
 from typing import Any, Final
 
-from logctl.admin.changes.executor import Event, ExplainedOutcomes, Outcomes, Progressed
+from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed
 from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Resource
 from logctl.admin.wording import counted
 from logctl.client.deadline import Deadline

@@ -26,7 +26,7 @@ from logctl.admin.access.sql_service import (
     open_definitions_warnings,
 )
 from logctl.admin.access.users import list_users
-from logctl.admin.changes.executor import ExplainedOutcomes, Outcomes
+from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Undo
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest
 from logctl.admin.wording import listed

@@ -10,7 +10,7 @@ import pytest
 from support.fakes import fake_resources
 from support.fakes.scripted import ScriptedCluster
 
-from logctl.admin.changes.executor import (
+from logctl.admin.changes.events import (
     GateClosed,
     HandedOver,
     ItemDone,
@@ -19,9 +19,8 @@ from logctl.admin.changes.executor import (
     StepStarted,
     Unwritten,
     Verified,
-    execute,
-    rehearse,
 )
+from logctl.admin.changes.executor import execute, rehearse
 from logctl.admin.changes.history import read_history
 from logctl.admin.changes.journal import Invocation, Journal
 from logctl.admin.changes.operation import Plan, Risk

@@ -8,7 +8,8 @@ from typing import Any
 import pytest
 from support.fakes.scripted import ScriptedBroker
 
-from logctl.admin.changes.executor import Progressed, Verified, execute
+from logctl.admin.changes.events import Progressed, Verified
+from logctl.admin.changes.executor import execute
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest
 from logctl.admin.moves.owned_throttles import ThrottleClaim, restore_throttles

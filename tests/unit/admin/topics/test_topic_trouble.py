@@ -10,7 +10,8 @@ from typing import Any
 import pytest
 from support.fakes.scripted import SILENCE, ScriptedCluster
 
-from logctl.admin.changes.executor import ItemDone, ItemFailed, Verified, execute
+from logctl.admin.changes.events import ItemDone, ItemFailed, Verified
+from logctl.admin.changes.executor import execute
 from logctl.admin.changes.snapshot import Resource, observe
 from logctl.admin.runner import run_health_checks
 from logctl.admin.topics.changes import CombinedOperation, CreateTopic, DeleteTopics
