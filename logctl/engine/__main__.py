@@ -1,4 +1,4 @@
-"""A node in the background: what `lifecycle.start_detached` runs.
+"""A node in the background: what `local/bundled/process.py` runs.
 
     python -m logctl.engine --announce=FD --settings=FD --node-log=FILE --log-format=text
         [--scratch=FD:DIR] [--parent-pipe=FD]
@@ -15,23 +15,11 @@ import gc
 import json
 import os
 import sys
-from typing import TYPE_CHECKING
 
 from logctl.common.detached import Announcer
 from logctl.common.errors import LogctlError
 from logctl.common.process_log import ProcessLog
 from logctl.engine.config.config_file import ConfigFileEntry
-
-if TYPE_CHECKING:
-    from logctl.local.bundled.ephemeral import Scratch
-
-
-def _scratch(argument: str | None) -> Scratch | None:
-    if argument is None:
-        return None
-    from logctl.local.bundled.ephemeral import Scratch
-
-    return Scratch.inherited(argument)
 
 
 def main(arguments: list[str]) -> int:
@@ -41,14 +29,18 @@ def main(arguments: list[str]) -> int:
     announcer = Announcer(int(flags["announce"]))
     node_log = ProcessLog(sys.stderr, flags["log-format"])
     node_log.listeners.append(announcer.entry)
-    scratch = _scratch(flags.get("scratch"))
+    scratch_lock, _, scratch = flags.get("scratch", "").partition(":")
+    if scratch:
+        os.set_inheritable(int(scratch_lock), False)
     try:
         from logctl.engine.node import run
 
         parent_pipe = int(flags["parent-pipe"]) if "parent-pipe" in flags else None
         run(entries, node_log=node_log, node_log_path=flags["node-log"], format_if_new=True, parent_pipe=parent_pipe)
-        if scratch is not None:
-            scratch.remove()
+        if scratch:
+            import shutil
+
+            shutil.rmtree(scratch, ignore_errors=True)
     except LogctlError as error:
         announcer.fail(error)
         node_log.log_event("failed", f"{error.message}. {error.hint}".strip())

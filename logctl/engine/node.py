@@ -28,6 +28,7 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.common import metrics_listener
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
+from logctl.common.node_description import LocalNode, publish, withdraw
 from logctl.common.process_log import ProcessLog
 from logctl.engine.broker.partitions.directory_watch import Reopenings, is_worth_waiting
 from logctl.engine.config.config_file import ConfigFileEntry
@@ -39,8 +40,6 @@ from logctl.engine.network.poller import TickLoop
 from logctl.engine.running_node import RunningNode
 from logctl.engine.storage.log_dir_setup import LogDirSetup
 from logctl.engine.storage.node_disk import NodeDisk
-from logctl.local import local_nodes
-from logctl.local.local_nodes import LocalNode
 from logctl.security.secrets import Secret
 from logctl.wire.errors import WireError
 from logctl.wire.primitives import uuid_text
@@ -238,7 +237,7 @@ class NodeProcess:
             diary=self._node_log_path,
             metrics_address=self._monitor.address if self._monitor else None,
         )
-        local_nodes.publish(self._description)
+        publish(self._description)
 
     def serve(self, on_reopened: Callable[[], None] = lambda: None) -> None:
         """Serve until the node is stopped, in order. Raises LogctlError when it could not go on."""
@@ -305,7 +304,7 @@ class NodeProcess:
             if self._description is not None:
                 self._description = replace(self._description, state="stopping")
                 with suppress(OSError):  # on a full disk it stops all the same
-                    local_nodes.publish(self._description)
+                    publish(self._description)
             self._log_event("stop", f"Stopping cleanly ({reason})")
             self._stopping = self._stopping or self._loop.create_task(self._stop())
 
@@ -323,7 +322,7 @@ class NodeProcess:
         """Release locks and threads, and remove the description of this node from the list of local nodes."""
         if self._description is not None:
             with suppress(OSError):  # the disk may be read-only
-                local_nodes.withdraw(self._description)
+                withdraw(self._description)
         if self._monitor is not None:
             self._monitor.close()
         if self._running is not None:

@@ -15,8 +15,9 @@ from pathlib import Path
 from typing import Any, Final
 
 from logctl.common import folders
+from logctl.common.node_description import DESCRIPTION, LocalNode
 from logctl.local import local_nodes
-from logctl.local.local_nodes import APACHE_FOLDER, APACHE_MEMORY, DESCRIPTION, LocalNode
+from logctl.local.node_engines import APACHE_FOLDER, APACHE_MEMORY
 
 _DEFAULT_PORT: Final = 9092
 _LAYOUTS: Final = (("nodes.json", "nodes"), (f"{APACHE_FOLDER}/{APACHE_MEMORY}", "members"))

@@ -9,8 +9,6 @@
 Written before the first node starts. A joining node is added before it starts, a leaving one is removed after it has
 stopped. A folder without the file holds one node, or none, or nodes of Apache Kafka (`apache/cluster.json`). The nodes'
 start options are in `options.json` (`start_options`).
-
-Uses the standard library only, because the engine, the administration suite and the shell commands share it.
 """
 
 from __future__ import annotations
@@ -22,7 +20,8 @@ from typing import Any, Final, NamedTuple
 
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import OperationFailed
-from logctl.local.local_nodes import APACHE_FOLDER, APACHE_MEMORY, read_properties
+from logctl.local.local_nodes import read_properties
+from logctl.local.node_engines import APACHE_FOLDER, APACHE_MEMORY
 from logctl.local.start_options import forget_node
 
 FILE: Final = "nodes.json"

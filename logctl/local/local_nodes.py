@@ -9,68 +9,33 @@ Where Apache Kafka runs the nodes of a folder, `apache/cluster.json` records it.
 that started it, and takes its lock a second after its start; until then the process itself is checked.
 
 A node is stopped by SIGTERM, and has ended when the lock on its log directory is free.
-
-Uses the standard library only, because the engine, the administration suite and the shell commands share it.
 """
 
 from __future__ import annotations
 
-import fcntl
 import json
 import os
 import shlex
 import signal
 import struct
-import sys
 import time
-from dataclasses import asdict, dataclass, field
+from dataclasses import replace
 from pathlib import Path
 from typing import BinaryIO, Final
 
 from logctl.common import folders
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import DeadlineExceeded, OperationFailed
+from logctl.common.node_description import DESCRIPTION, LocalNode
+from logctl.common.process_lock import lock_holder
+from logctl.local.node_engines import APACHE_FOLDER, engine_of, load_engines
 
-LOCK: Final = ".lock"
-DESCRIPTION: Final = ".logctl-node.json"
-APACHE_FOLDER: Final = "apache"
-APACHE_MEMORY: Final = "cluster.json"
 APACHE_PREFIX: Final = ".logctl-apache."
 """Of Apache Kafka's files in a log directory."""
-ENGINES_FILE: Final = "engines.json"
 CLEAN_SHUTDOWN: Final = ".kafka_cleanshutdown"
 
 _POLL_S: Final = 0.02
 _BATCH_HEAD = struct.Struct(">qiibihi")
-_POSIX_LOCK = "qqihh" if sys.platform == "darwin" else "hhqqi"
-
-
-@dataclass(frozen=True, slots=True)
-class LocalNode:
-    """The description of a node. `state`: starting, running or stopping; `stopped` and `died` follow from the lock.
-    `addresses`: its listeners for clients, as host:port. `diary`: its log file, if any. `engine`: "logctl" for the
-    bundled one, or "apache". `metrics_address`: host:port of its metrics endpoint, if it has one."""
-
-    node_id: int
-    cluster_id: str
-    log_dir: str
-    state: str
-    pid: int | None = None
-    addresses: list[str] = field(default_factory=list)
-    roles: list[str] = field(default_factory=list)
-    log_dirs: list[str] = field(default_factory=list)
-    started_ms: int = 0
-    diary: str | None = None
-    engine: str = "logctl"
-    metrics_address: str | None = None
-
-    @property
-    def metrics_url(self) -> str | None:
-        return self.metrics_address and f"http://{self.metrics_address}/metrics"
-
-    @property
-    def is_running(self) -> bool:
-        return self.pid is not None
 
 
 def data_home() -> Path:
@@ -102,15 +67,6 @@ def nodes_in(data: Path) -> list[LocalNode]:
     return [describe(path) for path in sorted(found, key=lambda path: (len(path.name), path.name))]
 
 
-def engine_of(data: Path) -> str:
-    """The engine whose layout a data folder has: "logctl" or "apache". Nodes may have switched (`node_engines`)."""
-    try:
-        recorded = json.loads((data / APACHE_FOLDER / APACHE_MEMORY).read_text(encoding="utf-8"))
-        return "apache" if recorded["engine"] == "apache" else "logctl"
-    except (OSError, ValueError, TypeError, KeyError):
-        return "logctl"
-
-
 def describe(log_dir: Path) -> LocalNode:
     """The state of the node of a formatted log directory, running or not."""
     holder = lock_holder(log_dir)
@@ -123,12 +79,10 @@ def describe(log_dir: Path) -> LocalNode:
     if holder is not None or is_apache_process(described):
         return described
     in_order = described.engine == "apache" and (log_dir / CLEAN_SHUTDOWN).exists()
-    return _with(described, state="stopped" if in_order else "died", pid=None, addresses=[], metrics_address=None)
+    return replace(described, state="stopped" if in_order else "died", pid=None, addresses=[], metrics_address=None)
 
 
 def _engine_of_node(data: Path, node_id: int) -> str:
-    from logctl.local.node_engines import load_engines
-
     try:
         return load_engines(data).of(node_id)
     except OperationFailed:
@@ -208,19 +162,6 @@ def addresses_in(data: Path) -> list[str]:
     return [node.addresses[0] for node in running if node.addresses]
 
 
-def publish(node: LocalNode) -> None:
-    """Write a node's description. The node does this itself, while it holds the lock."""
-    described = asdict(node)
-    if node.metrics_address is None:
-        del described["metrics_address"]  # earlier releases cannot read a description with this field
-    atomic_write(Path(node.log_dir) / DESCRIPTION, json.dumps(described))
-
-
-def withdraw(node: LocalNode) -> None:
-    """Remove a node's description, at an orderly stop."""
-    (Path(node.log_dir) / DESCRIPTION).unlink(missing_ok=True)
-
-
 def stop(node: LocalNode, timeout_s: float) -> None:
     """Stop a running node in order, and wait for its end. Raises DeadlineExceeded or OperationFailed."""
     ask_to_stop(node)
@@ -254,42 +195,6 @@ def wait_for_end(node: LocalNode, timeout_s: float) -> None:
         time.sleep(_POLL_S)
 
 
-def take_lock(log_dir: Path) -> int | None:
-    """Lock the directory for this process; returns the descriptor that holds the lock, or None when another process
-    does.
-
-    The lock belongs to the process: opening and closing the file anywhere else in it would release it.
-    """
-    fd = os.open(log_dir / LOCK, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o644)
-    try:
-        fcntl.lockf(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
-    except (BlockingIOError, PermissionError):
-        os.close(fd)
-        return None
-    return fd
-
-
-def lock_holder(log_dir: Path) -> int | None:
-    """The process that holds the lock, or None. Does not lock."""
-    try:
-        fd = os.open(log_dir / LOCK, os.O_RDONLY | os.O_CLOEXEC)  # the disk may have become read-only
-    except OSError:
-        return None
-    try:
-        reply = fcntl.fcntl(fd, fcntl.F_GETLK, _lock_query())
-    finally:
-        os.close(fd)
-    fields = struct.unpack_from(_POSIX_LOCK, reply)
-    kind, pid = (fields[3], fields[2]) if sys.platform == "darwin" else (fields[0], fields[4])
-    return None if kind == fcntl.F_UNLCK else pid
-
-
-def _lock_query() -> bytes:
-    if sys.platform == "darwin":
-        return struct.pack(_POSIX_LOCK, 0, 0, 0, fcntl.F_WRLCK, os.SEEK_SET)
-    return struct.pack(_POSIX_LOCK + "4x", fcntl.F_WRLCK, os.SEEK_SET, 0, 0, 0)
-
-
 def write_private(path: Path, text: str) -> None:
     """Write a file with access for its owner only, since settings may hold passwords. Atomic."""
     atomic_write(path, text, 0o600)
@@ -310,10 +215,6 @@ def _description(log_dir: Path) -> LocalNode | None:
         return LocalNode(**json.loads((log_dir / DESCRIPTION).read_text(encoding="utf-8")))
     except (OSError, ValueError, TypeError):
         return None
-
-
-def _with(node: LocalNode, **changes: object) -> LocalNode:
-    return LocalNode(**{**asdict(node), **changes})
 
 
 def metadata_end(node: LocalNode) -> int | None:

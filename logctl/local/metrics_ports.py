@@ -7,10 +7,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from logctl.common.errors import UsageError
-from logctl.common.metrics_listener import SETTING, exposure_remarks, parse_address
+from logctl.common.metrics_listener import SETTING, parse_address
 from logctl.local import start_options
 from logctl.local.node_engines import load_engines
 from logctl.local.start_flags import StartChoice, StartFlags, given_settings
+from logctl.security.exposure import metrics_remarks
 
 if TYPE_CHECKING:
     from logctl.engine.config.config_file import ConfigFileEntry
@@ -44,7 +45,7 @@ def with_metrics(folder: Path | None, asked: StartFlags, port: int | None, engin
             parse_address(given)
         except ValueError as error:
             raise UsageError(f"-c {SETTING}: {error}") from None
-        for remark in exposure_remarks(given):
+        for remark in metrics_remarks(given):
             note(remark)
     return asked
 

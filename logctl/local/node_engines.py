@@ -4,8 +4,6 @@
 
 A folder keeps the layout that it was created with (`nodes.json` or `apache/cluster.json`), which decides ids, ports and
 settings. This file only decides which program runs a node. Without it, that is the engine of the layout.
-
-Uses the standard library only, because the engine, the administration suite and the shell commands share it.
 """
 
 from __future__ import annotations
@@ -17,9 +15,11 @@ from typing import Final, NamedTuple
 
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import OperationFailed
-from logctl.local.local_nodes import APACHE_FOLDER, APACHE_MEMORY, ENGINES_FILE, engine_of
 
 ENGINES: Final = ("logctl", "apache")
+APACHE_FOLDER: Final = "apache"
+APACHE_MEMORY: Final = "cluster.json"
+ENGINES_FILE: Final = "engines.json"
 _FORM: Final = 1
 
 
@@ -44,6 +44,15 @@ class NodeEngines(NamedTuple):
     def with_kafka(self, version: str | None, home: str | None) -> NodeEngines:
         """The same with another Apache Kafka, if one is named."""
         return self._replace(kafka_version=version, kafka_home=home) if version or home else self
+
+
+def engine_of(data: Path) -> str:
+    """The engine whose layout a data folder has: "logctl" or "apache". Nodes may have switched."""
+    try:
+        recorded = json.loads((data / APACHE_FOLDER / APACHE_MEMORY).read_text(encoding="utf-8"))
+        return "apache" if recorded["engine"] == "apache" else "logctl"
+    except (OSError, ValueError, TypeError, KeyError):
+        return "logctl"
 
 
 def is_switched(folder: Path) -> bool:

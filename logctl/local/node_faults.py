@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterable
 from typing import Final, NamedTuple
 
-from logctl.local.local_nodes import LocalNode
+from logctl.common.node_description import LocalNode
 from logctl.local.node_logs import log_file
 
 FREE_SPACE_HINT: Final = (

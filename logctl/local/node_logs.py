@@ -11,7 +11,8 @@ from pathlib import Path
 from typing import BinaryIO, Final
 
 from logctl.common.errors import OperationFailed
-from logctl.local.local_nodes import LocalNode, apache_file
+from logctl.common.node_description import LocalNode
+from logctl.local.local_nodes import apache_file
 
 _BLOCK_BYTES: Final = 64 << 10
 _TIMESTAMP: Final = re.compile(rb'(?:\[|\{"time": ")?(\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d[.,]\d{3}Z?)')

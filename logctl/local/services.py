@@ -26,7 +26,8 @@ from typing import Final, NamedTuple
 
 from logctl.common import folders
 from logctl.common.errors import DeadlineExceeded, Declined, OperationFailed, UsageError
-from logctl.local.local_nodes import lock_holder, take_lock, write_private
+from logctl.common.process_lock import lock_holder, take_lock
+from logctl.local.local_nodes import write_private
 
 DEFAULT_IDENTITIES: Final = {"registry": "_schemas", "connect": "logctl-connect", "flink": "flink", "sql": "sql"}
 _DESCRIPTION: Final = "service.json"

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.common import metrics_listener
 from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.node_description import LocalNode
 from logctl.local import local_nodes, start_options
 from logctl.local.start_options import StartOptions
 
@@ -60,7 +61,7 @@ class StartChoice(NamedTuple):
 
         texts, shared = self.options.of(node_id), metrics_listener.SETTING
         if shared in texts:
-            texts[shared] = metrics_listener.of_node(self.options, node_id)
+            texts[shared] = self.options.metrics_listener(node_id)
         return [
             ConfigFileEntry(
                 name,
@@ -170,7 +171,7 @@ def given_settings(settings: Sequence[str]) -> list[ConfigFileEntry]:
     return entries
 
 
-def metrics_text(node: local_nodes.LocalNode) -> str:
+def metrics_text(node: LocalNode) -> str:
     """The end of the sentence about a node that is ready."""
     return f"; metrics at {node.metrics_url}" if node.metrics_url else ""
 

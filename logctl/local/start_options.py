@@ -16,9 +16,11 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError
+from logctl.common.metrics_listener import SETTING, parse_address
 from logctl.common.shorthands import with_synonyms
 from logctl.local.known_folders import remember
-from logctl.local.local_nodes import APACHE_FOLDER, APACHE_MEMORY, write_private
+from logctl.local.local_nodes import write_private
+from logctl.local.node_engines import APACHE_FOLDER, APACHE_MEMORY
 
 FILE: Final = "options.json"
 _FORM: Final = 1
@@ -36,6 +38,25 @@ class StartOptions(NamedTuple):
     def of(self, node_id: int) -> dict[str, str]:
         """The settings of one node."""
         return {**self.settings, **self.of_nodes.get(node_id, {})}
+
+    def metrics_listener(self, node_id: int) -> str:
+        """The value of metrics.listener for a node, or an empty text. Unless a node has its own value, node 1 has the
+        folder's port, and the others have the next ports. Raises UsageError."""
+        text = self.of(node_id).get(SETTING, "")
+        if SETTING in self.of_nodes.get(node_id, {}):
+            return text
+        try:
+            port = parse_address(text)[1]
+        except ValueError:
+            return text  # empty, or refused with the other settings
+        own_port = port + node_id - 1
+        if own_port > 65535:
+            raise UsageError(
+                f"node {node_id} would serve metrics on port {own_port}, because node 1 has port {port}; the highest "
+                "port is 65535",
+                "choose a lower metrics port for node 1 with `logctl up --metrics-port`",
+            )
+        return f"{text.rpartition(':')[0]}:{own_port}" if port else text
 
     def shown(self, node_id: int | None = None) -> dict[str, str]:
         """The settings of one node, or of all, for people to read: without passwords and keys."""

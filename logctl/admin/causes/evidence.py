@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from logctl.admin.causes.growth import Growth
     from logctl.admin.groups.lag import PartitionLag
     from logctl.admin.groups.lag_verdict import LagVerdict
-    from logctl.local.local_nodes import LocalNode
+    from logctl.common.node_description import LocalNode
     from logctl.local.node_faults import NodeFault
 
 

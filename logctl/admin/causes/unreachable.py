@@ -10,8 +10,8 @@ from logctl.admin.nodes.health import ClusterView, log_dir_paths
 from logctl.admin.wording import listed
 from logctl.client.link import Address
 from logctl.common.errors import AccessDenied, LogctlError
+from logctl.common.node_description import LocalNode
 from logctl.local import known_folders, local_nodes
-from logctl.local.local_nodes import LocalNode
 from logctl.local.node_faults import faults_of
 
 

@@ -51,6 +51,7 @@ from logctl.client.deadline import Backoff, Deadline
 from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import DeadlineExceeded, Declined, LogctlError, OperationFailed
+from logctl.common.node_description import LocalNode
 from logctl.local import local_cluster, local_nodes
 from logctl.wire import errors
 
@@ -287,7 +288,7 @@ def stop_node(
     return {_directory(log_dir): None}
 
 
-def _wait_for_the_process(node: local_nodes.LocalNode, deadline: Deadline) -> None:
+def _wait_for_the_process(node: LocalNode, deadline: Deadline) -> None:
     """Apache Kafka lets its directory go a moment before it ends."""
     backoff = Backoff()
     while local_nodes.describe(Path(node.log_dir)).is_running:

@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from logctl.admin.nodes.decommission import Decommission, LocalNodeFolder
 from logctl.admin.topics.logdirs import describe_log_dirs
 from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable, UsageError
+from logctl.common.node_description import LocalNode
 from logctl.local import known_folders, local_nodes
 from logctl.local.local_cluster import load_layout
-from logctl.local.local_nodes import LocalNode
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

@@ -23,9 +23,9 @@ from logctl.admin.nodes.local_node import EMPTIED, emptied_nodes, local_nodes_of
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import Cancelled, DeadlineExceeded, LogctlError, OperationFailed, UsageError
+from logctl.common.node_description import LocalNode
 from logctl.local import local_nodes
 from logctl.local.local_cluster import load_layout
-from logctl.local.local_nodes import LocalNode
 from logctl.local.node_faults import FREE_SPACE_HINT, full_volume
 
 if TYPE_CHECKING:

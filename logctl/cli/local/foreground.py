@@ -16,6 +16,7 @@ from logctl.common.errors import LogctlError, UsageError
 from logctl.common.folders import NoHome
 from logctl.local import local_nodes
 from logctl.local.engine_choice import check_config_for_logctl
+from logctl.local.node_engines import engine_of
 from logctl.local.start_flags import (
     DEFAULT_PORT,
     SERVICES_FILE,
@@ -37,7 +38,7 @@ def run_up(folder: Path, asked: StartFlags) -> None:
     """Run a node on loopback with its data in `folder` until it is stopped; nothing if one runs there already.
 
     Where the folder is Apache Kafka's, its nodes."""
-    if local_nodes.engine_of(folder) == "apache":
+    if engine_of(folder) == "apache":
         from logctl.local.apache.engine import ApacheFlags, engine_for, run_nodes
 
         engine_for(folder, None, ApacheFlags())

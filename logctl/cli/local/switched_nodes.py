@@ -6,10 +6,10 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from logctl.local import local_nodes, start_options
+from logctl.local import start_options
 from logctl.local.apache.engine import have_artifacts, log_to_files
 from logctl.local.engine_choice import with_tier
-from logctl.local.node_engines import load_engines
+from logctl.local.node_engines import engine_of, load_engines
 
 if TYPE_CHECKING:
     from logctl.local.apache.cluster import ApacheNodes
@@ -24,7 +24,7 @@ def apache_nodes_of(folder: Path, starts: Sequence[NodeStart], log_format: str, 
     from logctl.local.apache.translation import for_apache
 
     engines, heap = load_engines(folder), start_options.load(folder).heap
-    if local_nodes.engine_of(folder) == "apache" and (laid := layout.load(folder)) is not None:
+    if engine_of(folder) == "apache" and (laid := layout.load(folder)) is not None:
         engines = engines if engines.kafka_version else engines.with_kafka(laid.version, laid.kafka_home)
     configs = [
         with_tier(ByConfig.checked(for_apache(start.settings), engines.kafka_version, engines.kafka_home, heap))

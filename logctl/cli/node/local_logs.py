@@ -11,8 +11,8 @@ from logctl.admin.contexts.contexts import Context, load
 from logctl.admin.remote.events import RemoteEvent, RemoteFailed, RemoteOutput
 from logctl.client.connections import parse_addresses
 from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.node_description import LocalNode
 from logctl.local import known_folders, local_nodes
-from logctl.local.local_nodes import LocalNode
 from logctl.local.node_logs import NodeLogReader
 
 _POLL_S: Final = 0.2

@@ -33,8 +33,9 @@ from logctl.cli.shell.output import note
 from logctl.cli.shell.registered import add_changes, add_reads
 from logctl.common.durations import parse_timeout_s
 from logctl.common.errors import Declined, UsageError
+from logctl.common.node_description import LocalNode
 from logctl.local import local_nodes
-from logctl.local.node_engines import is_switched, load_engines
+from logctl.local.node_engines import engine_of, is_switched, load_engines
 from logctl.local.start_flags import DEFAULT_PORT, StartFlags, check_format, choose, given_settings, no_such_node
 from logctl.local.start_options import StartOptions, load, save
 
@@ -385,15 +386,15 @@ def status(session: None, data: Data = None) -> View:
 
 
 def _kafka_version(folder: Path) -> str | None:
-    if local_nodes.engine_of(folder) != "apache" and not is_switched(folder):
+    if engine_of(folder) != "apache" and not is_switched(folder):
         return None
     from logctl.local.apache import VERSION, layout
 
-    before = layout.load(folder) if local_nodes.engine_of(folder) == "apache" else None
+    before = layout.load(folder) if engine_of(folder) == "apache" else None
     return before.version if before else load_engines(folder).kafka_version or VERSION
 
 
-def _item(node: local_nodes.LocalNode, options: StartOptions, kafka_version: str | None) -> LocalNodeItem:
+def _item(node: LocalNode, options: StartOptions, kafka_version: str | None) -> LocalNodeItem:
     node = _as_it_is(node)
     item: LocalNodeItem = {
         "name": f"node-{node.node_id}",
@@ -408,7 +409,7 @@ def _item(node: local_nodes.LocalNode, options: StartOptions, kafka_version: str
     return item
 
 
-def _as_it_is(node: local_nodes.LocalNode) -> local_nodes.LocalNode:
+def _as_it_is(node: LocalNode) -> LocalNode:
     """A node of Apache Kafka whose starting process has ended counts as starting until it answers a request."""
     if node.engine != "apache" or node.state != "starting" or not node.addresses:
         return node
@@ -417,7 +418,7 @@ def _as_it_is(node: local_nodes.LocalNode) -> local_nodes.LocalNode:
     return replace(node, state="running") if answers(node.addresses[0], 1.0) else node
 
 
-def _reason(node: local_nodes.LocalNode) -> str | None:
+def _reason(node: LocalNode) -> str | None:
     if node.engine != "apache" or node.state != "died":
         return None
     from logctl.local.apache.cluster import failure_of

@@ -11,6 +11,7 @@ from logctl.cli.local.up import several, start_one_detached
 from logctl.common.durations import parse_timeout_s
 from logctl.common.errors import UsageError
 from logctl.local import known_folders, local_nodes
+from logctl.local.node_engines import engine_of
 from logctl.local.start_flags import StartFlags, no_such_node
 
 if TYPE_CHECKING:
@@ -72,7 +73,7 @@ def _start_one(folder: Path, node_id: int, asked: StartFlags, detach: bool, wait
     from logctl.local.bundled import engine as several_nodes
 
     known = [node.node_id for node in local_nodes.nodes_in(folder)]
-    if local_nodes.engine_of(folder) == "apache":
+    if engine_of(folder) == "apache":
         apache_nodes.start_member(folder, node_id, asked, detach, wait_s)
     elif several(folder, None):
         several_nodes.start_member(folder, node_id, asked, wait_s, detach=detach)

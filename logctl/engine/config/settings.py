@@ -31,7 +31,7 @@ from logctl.engine.listeners import between_nodes
 from logctl.engine.listeners import settings as listener_settings
 from logctl.engine.listeners.prefixes import LISTENER_PREFIX, PrefixedName, setting_behind
 from logctl.security.acl_index import AclIndex
-from logctl.security.exposure import is_loopback
+from logctl.security.exposure import is_loopback, metrics_remarks
 from logctl.tier.names import SWITCH_SETTING, URL_SETTING
 
 PLUGIN_PREFIXES: Final = ("rlmm.config.", "rsm.config.", "config.providers.", "metrics.")
@@ -395,7 +395,7 @@ class Settings:
             self.remarks.append(f"{self.place(warning.name)}: {warning.message}")
         self.authorizer()
         self.remarks += remarks_on_authorizer(self.text("authorizer.class.name"), self.of_authorizer)
-        self.remarks += metrics_listener.exposure_remarks(self.text(metrics_listener.SETTING))
+        self.remarks += metrics_remarks(self.text(metrics_listener.SETTING))
         self._check_roles()
         self._check_voters()
         self._check_listeners()

@@ -9,6 +9,7 @@ from socket import gethostname
 from typing import Any, Final
 
 from logctl.common.errors import Declined, OperationFailed, UsageError
+from logctl.common.process_lock import lock_holder, take_lock
 from logctl.engine.config.settings import Settings
 from logctl.engine.log.disk import Disk
 from logctl.engine.quorum.voters import VoterEndpoint, VoterNode, VoterSet
@@ -21,7 +22,6 @@ from logctl.engine.storage.meta_properties import (
     parse_controllers,
     read_identity,
 )
-from logctl.local import local_nodes
 from logctl.tier.names import PLUGIN_METADATA_LEVEL
 from logctl.wire.primitives import uuid_text
 
@@ -54,14 +54,14 @@ class LogDirSetup:
     def _lock(self, path: str) -> None:
         try:
             os.makedirs(path, exist_ok=True)
-            lock = local_nodes.take_lock(Path(path))
+            lock = take_lock(Path(path))
         except OSError as error:
             raise OperationFailed(
                 f"cannot use the log directory {path}: {error.strerror}",
                 "name a log directory that this user may write to, with --data DIR or log.dirs",
             ) from error
         if lock is None:
-            holder = local_nodes.lock_holder(Path(path))
+            holder = lock_holder(Path(path))
             raise Declined(
                 f"another node uses the log directory {path}" + (f"; its process id is {holder}" if holder else ""),
                 f"stop the node that uses {path}, or give this node a log directory of its own",

@@ -28,7 +28,8 @@ from logctl.local.apache.node import BOTH, ApacheNode, NodeFiles, flags_of_envir
 from logctl.local.jvm.kafka_jars import VERSION
 from logctl.local.jvm.reasons import decisive_line
 from logctl.local.jvm.relay import OutputRelay
-from logctl.local.local_nodes import APACHE_FOLDER, APACHE_MEMORY, APACHE_PREFIX
+from logctl.local.local_nodes import APACHE_PREFIX
+from logctl.local.node_engines import APACHE_FOLDER, APACHE_MEMORY
 
 _LISTENER: Final = re.compile(r"(\w[\w.-]*)://(\[[^]]*\]|[^:]*):(\d+)")
 _CONSOLE_TOO: Final = """\

@@ -27,11 +27,13 @@ from pathlib import Path
 from typing import Final, Protocol
 
 from logctl.common.errors import DeadlineExceeded, Declined, OperationFailed, UsageError
+from logctl.common.node_description import LocalNode, publish, withdraw
+from logctl.common.process_lock import lock_holder
 from logctl.local import local_nodes
 from logctl.local.apache.layout import ApacheMember, files_of
 from logctl.local.apache.node import ApacheNode, new_cluster_id, why_failed
 from logctl.local.apache.temporary_controllers import TemporaryControllers
-from logctl.local.local_nodes import APACHE_FOLDER, LocalNode
+from logctl.local.node_engines import APACHE_FOLDER
 
 _POLL_S: Final = 0.05
 _WATCH_S: Final = 0.25
@@ -140,7 +142,7 @@ class ApacheNodes:
     def _refuse(self, nodes: dict[ApacheMember, ApacheNode]) -> None:
         """Checks before anything is changed."""
         for member, node in nodes.items():
-            holder = local_nodes.lock_holder(node.data)
+            holder = lock_holder(node.data)
             if holder is not None:
                 raise Declined(
                     f"another node uses {node.data}; its process id is {holder}",
@@ -220,7 +222,7 @@ class ApacheNodes:
         self.log_event("start", f"Node {member.node_id} answers at {node.address} after {took_s:.1f} s", member.node_id)
 
     def _publish(self, node_id: int) -> None:
-        local_nodes.publish(self._descriptions[node_id])
+        publish(self._descriptions[node_id])
 
     # -- running -------------------------------------------------------------------------------------------------------
 
@@ -249,7 +251,7 @@ class ApacheNodes:
         assert node.process is not None
         code = node.process.returncode
         if code in ORDERLY:
-            local_nodes.withdraw(self._descriptions[node_id])
+            withdraw(self._descriptions[node_id])
             self.log_event("stop", f"Node {node_id} was stopped by another process", node_id)
             return ""
         reason = _ending(code, node)
@@ -293,7 +295,7 @@ class ApacheNodes:
         for node_id, node in self.started.items():
             if node.running:
                 node.kill()
-            local_nodes.withdraw(self._descriptions[node_id])
+            withdraw(self._descriptions[node_id])
 
 
 # -- stopping running nodes --------------------------------------------------------------------------------------------
@@ -326,7 +328,7 @@ def stop(
             while left and not (may_go_on and all(end.is_approved() for end in left)):
                 for end in [one for one in left if is_gone(one.node)]:
                     left.remove(end)
-                    local_nodes.withdraw(end.node)
+                    withdraw(end.node)
                     controllers.record_exit(end.node)
                     on_stopped(end.node, time.monotonic() - begun)
                 if at_once():
@@ -400,7 +402,7 @@ class _End:
 
 def _ask(node: LocalNode) -> None:
     with suppress(OSError):  # nodes can be stopped on a full disk, too
-        local_nodes.publish(replace(node, state="stopping"))
+        publish(replace(node, state="stopping"))
     local_nodes.ask_to_stop(node)
 
 

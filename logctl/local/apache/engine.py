@@ -22,7 +22,7 @@ from logctl.common.errors import Declined, OperationFailed, UsageError
 from logctl.local import local_nodes
 from logctl.local.engine_choice import checked_for_tier, reported_choice, with_tier
 from logctl.local.metrics_ports import without_kept_metrics
-from logctl.local.node_engines import ENGINES, NodeEngines, is_switched, load_engines, save_engines
+from logctl.local.node_engines import ENGINES, NodeEngines, engine_of, is_switched, load_engines, save_engines
 from logctl.local.start_flags import (
     FOREGROUND_PATIENCE_S,
     StartChoice,
@@ -35,11 +35,11 @@ from logctl.local.start_flags import (
 from logctl.local.start_options import StartOptions, remembered_if_started, save
 
 if TYPE_CHECKING:
+    from logctl.common.node_description import LocalNode
     from logctl.engine.config.config_file import ConfigFileEntry
     from logctl.local.apache.by_config import ByConfig
     from logctl.local.apache.cluster import ApacheNodes, LogEvent
     from logctl.local.apache.layout import ApacheLayout, ApacheMember, ApacheOptions
-    from logctl.local.local_nodes import LocalNode
 
 
 class ApacheFlags(NamedTuple):
@@ -66,7 +66,7 @@ def engine_for(folder: Path, named: str | None, flags: ApacheFlags) -> str:
     UsageError and Declined when that cannot be."""
     if named is not None and named not in ENGINES:
         raise UsageError(f"--engine must be logctl or apache, not {named!r}")
-    remembered, engines = local_nodes.engine_of(folder), load_engines(folder)
+    remembered, engines = engine_of(folder), load_engines(folder)
     others = [node for node in local_nodes.nodes_in(folder) if node.is_running and named not in (None, node.engine)]
     if others:
         raise Declined(
@@ -88,7 +88,7 @@ def engine_for(folder: Path, named: str | None, flags: ApacheFlags) -> str:
 def _has_several_nodes(folder: Path) -> bool:
     from logctl.local import local_cluster
 
-    if local_nodes.engine_of(folder) == "apache":
+    if engine_of(folder) == "apache":
         from logctl.local.apache import layout
 
         laid = layout.load(folder)
@@ -100,7 +100,7 @@ def _switch_several(folder: Path, before: NodeEngines, named: str | None, flags:
     """The folder keeps its layout; only the engine of its nodes is stored."""
     from logctl.cli.shell.output import note
 
-    if flags.controllers == "separate" and local_nodes.engine_of(folder) == "logctl":
+    if flags.controllers == "separate" and engine_of(folder) == "logctl":
         raise UsageError(
             f"--controllers separate applies only to a new cluster, and {folder} already holds a cluster",
             "leave out --controllers",

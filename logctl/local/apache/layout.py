@@ -33,7 +33,8 @@ from logctl.local.apache.node import BOTH, ApacheNode, NodeFiles, flags_of_envir
 from logctl.local.apache.tiering import TierChoice, is_own_tier_setting
 from logctl.local.bundled.settings import between_nodes
 from logctl.local.jvm.kafka_jars import VERSION, check_version
-from logctl.local.local_nodes import APACHE_FOLDER, APACHE_MEMORY, apache_file, log_dir_of, write_private
+from logctl.local.local_nodes import apache_file, log_dir_of, write_private
+from logctl.local.node_engines import APACHE_FOLDER, APACHE_MEMORY
 from logctl.security.node_principal import NODE_RULE
 from logctl.security.sasl.jaas import SCRAM_MODULE
 from logctl.tier.names import URL_SETTING

@@ -18,10 +18,10 @@ from typing import Final
 
 from logctl.common.errors import UsageError
 from logctl.common.files import properties
+from logctl.common.node_description import LocalNode
 from logctl.local.apache.layout import files_of
 from logctl.local.apache.node import MAIN_CLASS, ending_with_parent
 from logctl.local.jvm.jdk import java_environment
-from logctl.local.local_nodes import LocalNode
 
 QUORUM_WAIT_S: Final = 8.0
 """With a quorum, an approval takes about two heartbeats of 2 s."""

@@ -18,6 +18,7 @@ from logctl.admin.nodes.local_start import first_users
 from logctl.cli.local.agreement import wait_until_listed
 from logctl.cli.shell.output import note
 from logctl.common.errors import DeadlineExceeded, UsageError
+from logctl.common.node_description import LocalNode
 from logctl.local import local_nodes
 from logctl.local.bundled import growth
 from logctl.local.metrics_ports import refuse_taken_metrics_ports
@@ -59,7 +60,7 @@ class NodeStart(NamedTuple):
     """Those that the metadata log is to name from its beginning, while the cluster has not begun."""
 
     @property
-    def node(self) -> local_nodes.LocalNode:
+    def node(self) -> LocalNode:
         return local_nodes.describe(self.log_dir)
 
 
@@ -92,7 +93,7 @@ def start(folder: Path, count: int | None, asked: StartFlags, wait_s: float, *, 
 
 def _start_beside(
     folder: Path,
-    single: local_nodes.LocalNode,
+    single: LocalNode,
     count: int,
     asked: StartFlags,
     chosen: StartChoice,
@@ -317,12 +318,12 @@ def _handle(number: int, asked: list[int]) -> Callable[[], object]:
     return lambda: signal.signal(number, before)
 
 
-def _running(starts: Sequence[NodeStart]) -> list[local_nodes.LocalNode]:
+def _running(starts: Sequence[NodeStart]) -> list[LocalNode]:
     nodes = [one.node for one in starts]
     return [node for node in nodes if node.is_running]
 
 
-def stop_all(running: Sequence[local_nodes.LocalNode], wait_s: float) -> None:
+def stop_all(running: Sequence[LocalNode], wait_s: float) -> None:
     """Stop these nodes in order, each by the rules of its engine, and report it."""
     apache = [node for node in running if node.engine == "apache"]
     if apache:
@@ -332,7 +333,7 @@ def stop_all(running: Sequence[local_nodes.LocalNode], wait_s: float) -> None:
     stop_together([node for node in running if node.engine != "apache"], wait_s)
 
 
-def stop_together(nodes: Sequence[local_nodes.LocalNode], wait_s: float) -> None:
+def stop_together(nodes: Sequence[LocalNode], wait_s: float) -> None:
     """Ask all of them to stop, then wait for each: one after the other the last would wait for a majority in vain."""
     begun = time.monotonic()
     for node in nodes:

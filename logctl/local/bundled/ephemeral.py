@@ -23,9 +23,10 @@ from pathlib import Path
 from typing import Final
 
 from logctl.common.errors import OperationFailed
+from logctl.common.process_lock import lock_holder
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.local.bundled.process import local_entries
-from logctl.local.local_nodes import lock_holder, log_dir_of
+from logctl.local.local_nodes import log_dir_of
 
 PREFIX: Final = "logctl-ephemeral-"
 MARK: Final = ".logctl-ephemeral"
@@ -64,16 +65,6 @@ class Scratch:
                 f"cannot create a folder in {tempfile.gettempdir()}: {error.strerror}",
                 "set TMPDIR to a writable folder",
             ) from error
-
-    @classmethod
-    def inherited(cls, text: str) -> Scratch:
-        """The folder described by `as_argument`, in the process that has inherited its mark."""
-        mark, _, path = text.partition(":")
-        os.set_inheritable(int(mark), False)
-        return cls(Path(path), int(mark))
-
-    def as_argument(self) -> str:
-        return f"{self.mark}:{self.path}"
 
     @property
     def log_dir(self) -> Path:

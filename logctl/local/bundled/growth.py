@@ -25,8 +25,8 @@ from logctl.local.start_flags import DEFAULT_PORT, StartChoice, StartFlags, refu
 from logctl.local.start_options import StartOptions, load, save
 
 if TYPE_CHECKING:
+    from logctl.common.node_description import LocalNode
     from logctl.local.local_cluster import ClusterLayout
-    from logctl.local.local_nodes import LocalNode
 
 _OF_ONE_NODE: Final = ("log.dirs", "log.dir", "metadata.log.dir", "advertised.listeners", "broker.rack")
 """Settings that stay with the first node: two nodes cannot share them."""

@@ -58,7 +58,7 @@ def start_detached(
     reading, writing = os.pipe()
     settings, to_settings = os.pipe()
     command = [sys.executable, "-P", "-m", "logctl.engine", f"--announce={writing}", f"--log-format={log_format}"]
-    command += [f"--node-log={log_file}", *([f"--scratch={scratch.as_argument()}"] if scratch else [])]
+    command += [f"--node-log={log_file}", *([f"--scratch={scratch.mark}:{scratch.path}"] if scratch else [])]
     command += [f"--settings={settings}", *(["--parent-pipe=0"] if parent_pipe is not None else [])]
     try:
         with open(log_file, "ab") as out:

@@ -20,7 +20,8 @@ from queue import SimpleQueue
 from typing import TYPE_CHECKING, Final
 
 from logctl.common.errors import LogctlError
-from logctl.local import known_folders, local_nodes, start_options
+from logctl.common.node_description import LocalNode
+from logctl.local import known_folders, start_options
 from logctl.local.demo.cluster import COMPLETE, FEATURES, READY, VIEW, WAREHOUSE, stop_nodes
 from logctl.tier.names import URL_SETTING
 
@@ -151,7 +152,7 @@ def _explain_view(view: str, reason: str) -> None:
     report(" ".join([VIEW, view, *reason.split()]))
 
 
-def _kill_a_node(nodes: Sequence[local_nodes.LocalNode]) -> None:
+def _kill_a_node(nodes: Sequence[LocalNode]) -> None:
     """Not while a node is down: the cluster would lose its majority."""
     victim = next(node for node in nodes if node.node_id == _VICTIM)
     if victim.pid is not None and victim.pid > 0 and all(node.is_running for node in nodes):

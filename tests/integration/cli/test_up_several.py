@@ -13,6 +13,7 @@ from pathlib import Path
 from support.fixtures.cli import CommandResult, command, environment, run
 from support.waiting import wait_until
 
+from logctl.common.node_description import LocalNode
 from logctl.local import local_nodes
 
 Logctl = Callable[..., CommandResult]
@@ -22,7 +23,7 @@ def up(folder: Path, *more: str) -> CommandResult:
     return run("up", "--nodes", "3", "--port", "0", "--detach", "--data", str(folder), *more)
 
 
-def nodes(folder: Path) -> list[local_nodes.LocalNode]:
+def nodes(folder: Path) -> list[LocalNode]:
     return local_nodes.nodes_in(folder)
 
 

@@ -14,6 +14,7 @@ from logctl.admin.contexts import contexts
 from logctl.client.connections import parse_addresses
 from logctl.common import metrics_listener
 from logctl.common.errors import UsageError
+from logctl.common.node_description import LocalNode
 from logctl.local import known_folders, local_nodes, start_options
 from logctl.local.local_cluster import load_layout
 from logctl.local.services import LocalService, all_services
@@ -148,13 +149,13 @@ def _local_targets(folder: Path) -> tuple[list[ScrapeTarget], list[str]]:
     return targets, warnings
 
 
-def _endpoint_of(node: local_nodes.LocalNode, folder: Path) -> str | None:
+def _endpoint_of(node: LocalNode, folder: Path) -> str | None:
     """None for a node without metrics. A node that is down has the address of its next start. Raises UsageError if that
     address is unknown, because leaving the node out would end its alert."""
     if node.metrics_address or (node.is_running and node.state != "starting"):
         return node.metrics_address
     if (folder / start_options.FILE).exists():
-        text = metrics_listener.of_node(start_options.load(folder), node.node_id).strip()
+        text = start_options.load(folder).metrics_listener(node.node_id).strip()
         if not text:
             return None
         with suppress(OSError, ValueError):  # ValueError also for a reference to a config provider

@@ -26,7 +26,8 @@ import duckdb
 
 from logctl.common.errors import OperationFailed
 from logctl.common.fsync import fsync
-from logctl.local.local_nodes import take_lock, write_private
+from logctl.common.process_lock import take_lock
+from logctl.local.local_nodes import write_private
 from logctl.services.sql.model.database import open_database
 from logctl.services.sql.server.checkpoint import (
     CommittedOffset,

@@ -25,6 +25,7 @@ from logctl.admin.playbooks.reader import read_file
 from logctl.admin.playbooks.remote_access import machines
 from logctl.admin.playbooks.run import PlaybookFront, PlaybookRun
 from logctl.admin.remote.events import RemoteOutput
+from logctl.common.node_description import LocalNode
 from logctl.local import local_nodes
 from logctl.local.rehearsal.cluster import RehearsedCluster, rehearse_steps, rehearsed
 
@@ -368,7 +369,7 @@ def test_playbooks_for_other_machines_are_rehearsed(reaching: PlaybookShell, mon
             assert node_of(cluster).pid not in (before, None)
 
 
-def node_of(cluster: RehearsedCluster) -> local_nodes.LocalNode:
+def node_of(cluster: RehearsedCluster) -> LocalNode:
     [node] = local_nodes.nodes_in(cluster.folder)
     return node
 

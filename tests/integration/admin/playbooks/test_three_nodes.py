@@ -24,6 +24,7 @@ from logctl.admin.changes.journal import Journal
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.admin.playbooks.catalogue import open_playbook
 from logctl.admin.playbooks.parameters import values_of
+from logctl.common.node_description import DESCRIPTION
 from logctl.local import local_nodes
 from logctl.local.rehearsal.cluster import RehearsedCluster, RehearsedFault, rehearse_steps, rehearsed
 
@@ -74,7 +75,7 @@ def systemctl_of(three: ThreeNodes, restart: str = "$node stop $here && $node st
     """A unit has the name of its node: `systemctl restart 2.service` restarts node 2."""
     return f"""
 id=${{2%.service}} node="{sys.executable} -m logctl node"; here="$id --data {three.data}"
-pid=$(sed 's/.*"pid": \\([0-9]*\\).*/\\1/' {three.data}/node-$id/{local_nodes.DESCRIPTION})
+pid=$(sed 's/.*"pid": \\([0-9]*\\).*/\\1/' {three.data}/node-$id/{DESCRIPTION})
 case $1 in
     show) kill -0 "$pid" || pid=0; echo "MainPID=$pid"; cat {three.home}/invocation-$id || true ;;
     restart) {restart} ;;

@@ -28,7 +28,7 @@ from logctl.cli.shell.output import Format, Layout, laid_out
 from logctl.client.link import Address
 from logctl.client.routing import ClusterBroker, refusal
 from logctl.common.errors import Unreachable
-from logctl.local.local_nodes import LocalNode
+from logctl.common.node_description import LocalNode
 from logctl.local.node_faults import NodeFault, faults_of
 from logctl.wire import errors
 

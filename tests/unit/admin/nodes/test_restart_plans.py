@@ -18,7 +18,7 @@ from logctl.admin.topics.min_isr import UNREADABLE
 from logctl.client.connections import parse_addresses
 from logctl.client.routing import ClusterBroker
 from logctl.common.errors import Declined, OperationFailed
-from logctl.local.local_nodes import LocalNode
+from logctl.common.node_description import LocalNode
 
 [WHERE] = parse_addresses("far:9092")
 
