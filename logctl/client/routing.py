@@ -242,6 +242,11 @@ class Cluster:
 
     # -- what is where -----------------------------------------------------------------------------------------------
 
+    @property
+    def metadata(self) -> Metadata | None:
+        """The result of the last `refresh`."""
+        return None if self._learnt is None else self._learnt[1]
+
     def refresh(
         self,
         deadline: Deadline,

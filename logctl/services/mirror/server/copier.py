@@ -281,7 +281,7 @@ class Copier:
 
     def _release(self, parts: list[CopiedPartition]) -> None:
         """Stop reading, and drop the batches that were read. Acknowledged batches stay in the transaction."""
-        self._reader.remove([part.source for part in parts if part.is_reading])
+        self._reader.drop([part.source for part in parts if part.is_reading])
         for part in parts:
             self._writer.drop(part)
             part.forget_read()

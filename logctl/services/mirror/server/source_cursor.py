@@ -17,6 +17,7 @@ from itertools import takewhile
 from typing import Any, NamedTuple
 
 from logctl.client.aborted import batches_read
+from logctl.client.fetch_session import FetchCursor
 from logctl.client.message_sets import codec_of, is_message
 from logctl.client.positions import TopicPartition
 from logctl.services.mirror.model.definition import MirroredTopic
@@ -46,15 +47,13 @@ class _SeenEnd(NamedTuple):
     seen_ms: int
 
 
-class SourceCursor:
-    """`checked_epoch`: the epoch of the leader whose log is known to hold all that was read; None before that check.
-    `is_new`: nothing was ever read, so the copy starts at the first record that the source has.
+class SourceCursor(FetchCursor):
+    """`is_new`: nothing was ever read, so the copy starts at the first record that the source has.
     `checksum`: of the batch with the offset before `offset`, or -1. `is_in_doubt`: that batch has to be compared."""
 
     def __init__(self, partition: TopicPartition, topic: MirroredTopic, position: CopyPosition) -> None:
-        self.partition = partition
+        super().__init__(partition, position.source_offset)
         self.topic = topic
-        self.offset = position.source_offset
         self.epoch = position.source_epoch
         self.topic_id = position.source_topic_id
         self.stable_offset = -1
@@ -62,8 +61,6 @@ class SourceCursor:
         self.is_new = position.source_offset <= 0 and (position.updated_ms < 0 or _is_unread(position))
         self.checksum = position.source_checksum
         self.is_in_doubt = False
-        self.checked_epoch: int | None = None
-        self.was_out_of_range = False
         self.missing_since_s: float | None = None
         self._assigned = position
         self._seen_end: _SeenEnd | None = None
@@ -83,8 +80,10 @@ class SourceCursor:
     def fetch_offset(self) -> int:
         return self.offset - 1 if self.is_in_doubt else self.offset
 
-    def doubt(self) -> None:
+    def begin_check(self, leader_epoch: int) -> int:
+        """Also a leader with a lower epoch is checked: the source may have been restored."""
         self.is_in_doubt = self.checksum >= 0 and self.offset > 0
+        return self.epoch
 
     def compare(self, answer: Any) -> PartitionStop | None:
         """While in doubt, before `read`: the stop if `answer` shows another history. An answer without a batch leaves
