@@ -128,7 +128,8 @@ class HealthFacts(TypedDict):
 
 def _health_facts(view: ClusterView) -> Sequence[Mapping[str, Any]]:
     """A check that is not permitted is a warning here, so that no condition passes on a check that did not run."""
-    from logctl.admin.nodes.checks import Severity, judge
+    from logctl.admin.nodes.checks import judge
+    from logctl.admin.nodes.findings import Severity
     from logctl.admin.nodes.health_monitor import HealthReport
 
     findings = [found._replace(severity=Severity.WARNING) if found.missing_right else found for found in judge(view)]
@@ -177,7 +178,7 @@ def health(
     from logctl.admin.causes.monitor import CauseMonitor
     from logctl.admin.causes.remedy_flags import with_target_flags
     from logctl.admin.causes.services import HealthWithServices
-    from logctl.admin.nodes.checks import HealthThresholds
+    from logctl.admin.nodes.findings import HealthThresholds
     from logctl.common.durations import parse_duration_s
     from logctl.common.errors import UsageError
 

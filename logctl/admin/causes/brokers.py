@@ -16,8 +16,8 @@ from logctl.admin.causes.model import (
     read_remedy,
     start_remedy,
 )
-from logctl.admin.nodes.checks import HealthFinding, Severity
 from logctl.admin.nodes.damage import LogDirFault
+from logctl.admin.nodes.findings import HealthFinding, Severity
 from logctl.admin.nodes.health import ClusterView, missing, unanswered
 from logctl.admin.wording import counted, listed
 from logctl.common.errors import AccessDenied

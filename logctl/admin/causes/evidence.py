@@ -7,7 +7,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.causes.model import LEVELS, Level
-from logctl.admin.nodes.checks import HealthFinding, HealthThresholds
+from logctl.admin.nodes.findings import HealthFinding, HealthThresholds
 from logctl.admin.nodes.health import ClusterView
 from logctl.admin.wording import counted, listed
 

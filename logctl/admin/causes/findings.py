@@ -19,7 +19,7 @@ from logctl.admin.causes.evidence import (
 from logctl.admin.causes.model import Cause, Remedy, brokers_text, cause, change_remedy, read_remedy
 from logctl.admin.causes.settings import size_setting
 from logctl.admin.listings.units import duration_text, rate_text
-from logctl.admin.nodes.checks import HealthFinding
+from logctl.admin.nodes.findings import HealthFinding
 from logctl.admin.nodes.health import ClusterView, missing
 from logctl.admin.wording import counted, listed
 

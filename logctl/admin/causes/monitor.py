@@ -16,7 +16,8 @@ from logctl.admin.causes.model import Cause
 from logctl.admin.causes.producer_quota import QuotaReader
 from logctl.admin.causes.retention import read_retention, tiered_sizes, with_timing, with_uploads
 from logctl.admin.causes.volumes import filling_volumes
-from logctl.admin.nodes.checks import CHECKS, HealthThresholds
+from logctl.admin.nodes.checks import CHECKS
+from logctl.admin.nodes.findings import HealthThresholds
 from logctl.admin.nodes.health import ClusterView, log_dir_paths
 from logctl.admin.nodes.health_monitor import HealthReport
 from logctl.admin.nodes.local_node import emptied_beside

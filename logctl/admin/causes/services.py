@@ -15,7 +15,8 @@ from logctl.admin.causes.evidence import Unexplained
 from logctl.admin.causes.model import Cause, Level, cause, read_remedy
 from logctl.admin.contexts.service_kinds import KINDS, LocalServiceDown, ServiceKind
 from logctl.admin.contexts.services import find_service, service_of
-from logctl.admin.nodes.checks import CHECKS, HealthFinding, HealthThresholds, Severity
+from logctl.admin.nodes.checks import CHECKS
+from logctl.admin.nodes.findings import HealthFinding, HealthThresholds, Severity
 from logctl.admin.nodes.health import ClusterView, look
 from logctl.admin.nodes.health_monitor import HealthMonitor, HealthReport
 from logctl.admin.nodes.reuse import Reuse

@@ -12,7 +12,7 @@ from logctl.admin.causes.evidence import Unexplained, finding_text, severity_of
 from logctl.admin.causes.model import Cause, Kind, Remedy, brokers_text, cause, change_remedy, read_remedy
 from logctl.admin.changes.snapshot import Topic, topics_of
 from logctl.admin.listings.units import duration_text, size_text
-from logctl.admin.nodes.checks import HealthFinding, Severity
+from logctl.admin.nodes.findings import HealthFinding, Severity
 from logctl.admin.nodes.health import ClusterView, unanswered
 from logctl.admin.topics.tier_status import TierStatus, tier_status, tiered_topics
 from logctl.admin.wording import NEEDS_RIGHT, counted

@@ -7,7 +7,7 @@ from typing import Final
 
 from logctl.admin.causes.evidence import Evidence, Unexplained
 from logctl.admin.causes.model import Cause, Level, Remedy, cause, change_remedy, read_remedy
-from logctl.admin.nodes.checks import transaction_severity
+from logctl.admin.nodes.broker_checks import transaction_severity
 from logctl.admin.transactions.blocking import BlockingTransaction
 from logctl.admin.wording import counted, listed
 

@@ -38,9 +38,7 @@ from logctl.admin.changes.events import (
     ItemFailed,
     Outcomes,
     PlanBegun,
-    Progressed,  # noqa: F401
     StepStarted,
-    Unjournalled,  # noqa: F401
     Unwritten,
     Verified,
     Waiting,

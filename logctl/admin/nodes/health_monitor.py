@@ -6,7 +6,8 @@ import time
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
-from logctl.admin.nodes.checks import HealthFinding, HealthThresholds, judge, known, parts_of, verdict
+from logctl.admin.nodes.checks import judge, known, parts_of
+from logctl.admin.nodes.findings import HealthFinding, HealthThresholds, verdict
 from logctl.admin.nodes.health import ClusterView, look
 from logctl.admin.nodes.reuse import Reuse
 from logctl.client.deadline import Deadline

@@ -8,7 +8,7 @@ from typing import Any, Final
 from logctl.admin.causes.evidence import Unexplained
 from logctl.admin.causes.model import Cause, cause, change_remedy, read_remedy
 from logctl.admin.contexts.service_kinds import CONNECT
-from logctl.admin.nodes.checks import HealthFinding, Severity
+from logctl.admin.nodes.findings import HealthFinding, Severity
 from logctl.admin.nodes.health import ClusterView
 from logctl.admin.wording import counted
 from logctl.client.deadline import Deadline

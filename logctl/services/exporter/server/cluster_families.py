@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 from typing import Final
 
 from logctl.admin.changes.snapshot import Partition, Topic
-from logctl.admin.nodes.checks import Severity
+from logctl.admin.nodes.findings import Severity
 from logctl.admin.nodes.health import ClusterView, missing
 from logctl.admin.topics.logdirs import Directories
 from logctl.admin.topics.sizes import sum_up

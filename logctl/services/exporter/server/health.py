@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.causes.services import SERVICE_CHECKS, HealthWithServices
 from logctl.admin.changes.snapshot import Topic
-from logctl.admin.nodes.checks import HealthThresholds
+from logctl.admin.nodes.findings import HealthThresholds
 from logctl.admin.nodes.health import unanswered
 from logctl.admin.nodes.health_monitor import HealthReport
 from logctl.admin.nodes.reuse import Reuse

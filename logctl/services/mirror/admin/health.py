@@ -13,7 +13,7 @@ from logctl.admin.causes.evidence import Backlog, Unexplained, severity_of
 from logctl.admin.causes.model import Cause, Kind, Remedy, cause, change_remedy, read_remedy
 from logctl.admin.causes.retention import read_retention
 from logctl.admin.listings.units import duration_text
-from logctl.admin.nodes.checks import HealthFinding, Severity
+from logctl.admin.nodes.findings import HealthFinding, Severity
 from logctl.admin.nodes.health import ClusterView
 from logctl.admin.wording import NEEDS_RIGHT, counted, listed
 from logctl.client.deadline import Deadline, now_ms

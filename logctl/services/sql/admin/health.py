@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.admin.causes.evidence import Unexplained
 from logctl.admin.causes.model import Cause, cause, read_remedy
-from logctl.admin.nodes.checks import HealthFinding, Severity
+from logctl.admin.nodes.findings import HealthFinding, Severity
 from logctl.admin.nodes.health import ClusterView
 from logctl.admin.wording import NEEDS_RIGHT, counted
 from logctl.client.deadline import Deadline

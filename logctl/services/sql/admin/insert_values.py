@@ -13,7 +13,7 @@ from typing import Any, Final, NamedTuple
 
 import duckdb
 
-from logctl.admin.changes.executor import ExplainedOutcomes, Outcomes
+from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import BY_STEP, SnapshotRequest
 from logctl.admin.contexts.session import Session

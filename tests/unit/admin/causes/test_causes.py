@@ -17,8 +17,9 @@ from logctl.admin.groups.kinds import Member
 from logctl.admin.groups.lag import PartitionLag
 from logctl.admin.groups.lag_verdict import LagVerdict
 from logctl.admin.moves.throttles import RATES, REPLICAS, Throttles
-from logctl.admin.nodes.checks import HealthFinding, Severity, judge, verdict
+from logctl.admin.nodes.checks import judge
 from logctl.admin.nodes.damage import LogDamage, StorageFaults, with_intact_copies
+from logctl.admin.nodes.findings import HealthFinding, Severity, verdict
 from logctl.admin.nodes.health import ClusterView, ReassignmentProgress
 from logctl.admin.nodes.health_monitor import HealthReport
 from logctl.admin.nodes.quorum import Quorum, QuorumReplica

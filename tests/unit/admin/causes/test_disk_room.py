@@ -7,7 +7,8 @@ import pytest
 from logctl.admin.causes.diagnosis import causes_of
 from logctl.admin.causes.evidence import Evidence
 from logctl.admin.moves.facts import room_of
-from logctl.admin.nodes.checks import HealthThresholds, judge
+from logctl.admin.nodes.checks import judge
+from logctl.admin.nodes.findings import HealthThresholds
 from logctl.admin.nodes.health import ClusterView
 from logctl.admin.topics.logdirs import BrokerLogDir, LogDirReplica
 from logctl.client.connections import Address

@@ -8,8 +8,9 @@ import pytest
 
 from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.moves.throttles import RATES, REPLICAS, Throttles
-from logctl.admin.nodes.checks import CHECKS, HealthFinding, Severity, judge, verdict
+from logctl.admin.nodes.checks import CHECKS, judge
 from logctl.admin.nodes.damage import LogDamage, StorageFaults
+from logctl.admin.nodes.findings import HealthFinding, Severity, verdict
 from logctl.admin.nodes.health import ClusterView, ReassignmentProgress, _watched
 from logctl.admin.nodes.open_listeners import open_listeners
 from logctl.admin.nodes.quorum import Quorum, QuorumReplica

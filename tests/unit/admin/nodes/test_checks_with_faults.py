@@ -8,7 +8,8 @@ from typing import Any
 import pytest
 from support.fakes.scripted import SILENCE, ScriptedCluster
 
-from logctl.admin.nodes.checks import HealthFinding, Severity, find, judge, verdict
+from logctl.admin.nodes.checks import find, judge
+from logctl.admin.nodes.findings import HealthFinding, Severity, verdict
 from logctl.admin.nodes.health import _ASKS, PARTS, ClusterView, look
 from logctl.admin.nodes.reuse import Reuse
 from logctl.client.connections import Client, parse_addresses

@@ -1,0 +1,77 @@
+"""What a health check finds, and the thresholds at which a figure becomes a finding."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from enum import Enum
+from functools import partial
+from typing import Final, NamedTuple
+
+from logctl.admin.nodes.health import LONG_TRANSACTION_MS, RIGHTS
+from logctl.admin.topics.disk_room import FULL_SHARE
+from logctl.admin.wording import NEEDS_RIGHT
+from logctl.client.link import NotOffered
+from logctl.common.errors import AccessDenied, LogctlError
+
+
+class Severity(str, Enum):  # noqa: UP042 - shown by its value in JSON
+    CRITICAL = "critical"
+    WARNING = "warning"
+    INFO = "info"
+
+
+class HealthFinding(NamedTuple):
+    """What a check found. `subject`: what it is about ('topic orders', 'broker 2', 'cluster'). `partitions`: how
+    many of a topic's partitions are affected. `obstacle`: why the check could not run."""
+
+    check: str
+    severity: Severity
+    subject: str
+    sentence: str
+    hint: str = ""
+    partitions: int = 0
+    obstacle: LogctlError | None = None
+    missing_right: str = ""
+
+    @property
+    def serious(self) -> bool:
+        """More than worth knowing: it spoils the health of the cluster."""
+        return self.severity is not Severity.INFO
+
+
+class HealthThresholds(NamedTuple):
+    """Where a figure becomes a finding."""
+
+    full_share: float = FULL_SHARE
+    critical_share: float = 0.95
+    behind_ms: int = 10_000
+    behind_records: int = 1_000
+    still_s: float = 30.0
+    transaction_ms: int = LONG_TRANSACTION_MS
+
+
+CLUSTER: Final = "cluster"
+finding_of: Final = partial(HealthFinding, "")
+"""Makes a finding without the name of its check, which `checks.judge` adds."""
+
+
+def not_made(part: str, error: LogctlError) -> HealthFinding:
+    """Return the finding of a check that could not read this part of the view."""
+    if isinstance(error, AccessDenied) and error.kafka_name.endswith("AUTHORIZATION_FAILED"):
+        sentence, hint = f"the health check is not permitted: {error.message}", NEEDS_RIGHT + RIGHTS[part]
+        return finding_of(Severity.INFO, CLUSTER, sentence, hint, obstacle=error, missing_right=RIGHTS[part])
+    severity = Severity.INFO if isinstance(error, NotOffered) else Severity.WARNING
+    return finding_of(severity, CLUSTER, f"the health check could not run: {error.message}", error.hint, obstacle=error)
+
+
+def verdict(findings: Iterable[HealthFinding]) -> str:
+    """'healthy', 'degraded' or 'critical', as the worst of the findings is."""
+    severities = {one.severity for one in findings}
+    if Severity.CRITICAL in severities:
+        return "critical"
+    return "degraded" if Severity.WARNING in severities else "healthy"
+
+
+def first_ten(names: Sequence[object]) -> str:
+    text = ", ".join(str(name) for name in names[:10])
+    return text if len(names) <= 10 else f"{text} and {len(names) - 10} more"

@@ -1,0 +1,131 @@
+"""The health checks of partitions and their replicas. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+
+from logctl.admin.changes.snapshot import Partition
+from logctl.admin.nodes.findings import (
+    HealthFinding,
+    HealthThresholds,
+    Severity,
+    finding_of,
+    first_ten,
+)
+from logctl.admin.nodes.health import ClusterView, missing
+from logctl.admin.nodes.rack_spread import crowded_partitions
+from logctl.admin.wording import counted
+from logctl.client.coordinator_faults import LOADING, OFFSETS_TOPIC
+
+
+def offline_partitions(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
+    hint = "start the brokers of the offline partitions; run `logctl partition list --offline` to find them"
+    yield from _by_topic(view, lambda _, one: one.leader is None, Severity.CRITICAL, "without a leader", hint)
+
+
+def under_replicated(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
+    hint = "run `logctl partition list --under-replicated` to find the lagging brokers"
+    yield from _by_topic(
+        view,
+        lambda name, one: bool(missing(one, _adding(view, name, one))),
+        Severity.WARNING,
+        "with a replica that is not in sync",
+        hint,
+    )
+
+
+def under_min_isr(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
+    yield from _by_topic(
+        view,
+        lambda name, one: len(one.isr) < _must_have(view, name, one),
+        Severity.CRITICAL,
+        "with fewer replicas in sync than min.insync.replicas (writes with acks=all fail)",
+        "start the brokers that hold the out-of-sync replicas",
+    )
+
+
+def at_min_isr(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
+    yield from _by_topic(
+        view,
+        lambda name, one: len(one.isr) == _must_have(view, name, one) and bool(missing(one, _adding(view, name, one))),
+        Severity.WARNING,
+        "with only as many replicas in sync as min.insync.replicas",
+        "do not restart a broker now: a partition at min.insync.replicas refuses acks=all writes if a replica fails",
+    )
+
+
+def _must_have(view: ClusterView, topic: str, partition: Partition) -> int:
+    """How many replicas must be in sync: what is set, but never more than there are. 0: that was not looked at,
+    because none is missing."""
+    return min(view.min_isr.get(topic, 0), len(partition.replicas))
+
+
+def _adding(view: ClusterView, topic: str, partition: Partition) -> tuple[int, ...]:
+    move = view.moves.get((topic, partition.number))
+    return () if move is None else move.adding
+
+
+def _by_topic(
+    view: ClusterView, ill: Callable[[str, Partition], bool], severity: Severity, sentence: str, hint: str
+) -> Iterator[HealthFinding]:
+    for name, topic in sorted(view.topics.items()):
+        short = [entry for entry in topic.partitions if entry.leader is None or len(entry.isr) < len(entry.replicas)]
+        found = [entry.number for entry in short if ill(name, entry)]
+        if found:
+            summary = f"{len(found)} of {counted(len(topic.partitions), 'partition')} {sentence}: {first_ten(found)}"
+            yield finding_of(severity, f"topic {name}", summary, hint, len(found))
+
+
+def preferred_leader(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
+    wanted: dict[int, list[bool]] = {}
+    for topic in view.topics.values():
+        for one in topic.partitions:
+            if one.replicas and one.leader is not None and one.replicas[0] in one.isr:
+                wanted.setdefault(one.replicas[0], []).append(one.leader == one.replicas[0])
+    for broker, leads in sorted(wanted.items()):
+        if not all(leads):
+            sentence = (
+                f"the broker leads {sum(leads)} of {counted(len(leads), 'partition')} for which it is the preferred "
+                "leader and in sync"
+            )
+            hint = "run `logctl partition elect --preferred --all` to elect the preferred leaders"
+            yield finding_of(Severity.INFO, f"broker {broker}", sentence, hint)
+
+
+def internal_topics(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
+    """Those that were created while brokers were missing, or before they were added. A cluster that is smaller than
+    the configured factor cannot have more replicas than brokers."""
+    brokers = len(view.brokers.keys() | view.fenced)
+    for name, factor in sorted(view.factors.items()):
+        wanted = min(factor, brokers)
+        found = [one.number for one in view.topics[name].partitions if _stays(view, name, one) < wanted]
+        if found:
+            count = counted(len(view.topics[name].partitions), "partition")
+            goal = f"the {factor} configured" if wanted == factor else f"the cluster's {counted(brokers, 'broker')}"
+            sentence = f"{len(found)} of {count} with fewer replicas than {goal}: {first_ten(found)}"
+            command = f"run `logctl topic alter {name} --replication-factor {wanted}` to add the missing replicas"
+            hint = command if len(view.brokers) >= wanted else f"start the missing brokers; then {command}"
+            yield finding_of(Severity.WARNING, f"topic {name}", sentence, hint, len(found))
+
+
+def rack_spread(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
+    hint = "run `logctl reassign execute --repair-racks`, so that a rack failure affects fewer replicas"
+    for name, numbers in crowded_partitions(view):
+        sentence = f"{counted(len(numbers), 'partition')} in fewer racks than possible: {first_ten(numbers)}"
+        yield finding_of(Severity.WARNING, f"topic {name}", sentence, hint, len(numbers))
+
+
+def group_coordinators(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
+    for fault, numbers in view.coordinator_faults.items():
+        severity = Severity.WARNING if fault.startswith(LOADING) else Severity.CRITICAL
+        sentence = (
+            f"{counted(len(numbers), 'partition')} {fault} (some groups have no coordinator): {first_ten(numbers)}"
+        )
+        hint = f"check the server log of the {OFFSETS_TOPIC} leaders; the affected groups can neither join nor commit"
+        yield finding_of(severity, f"topic {OFFSETS_TOPIC}", sentence, hint)
+
+
+def _stays(view: ClusterView, topic: str, partition: Partition) -> int:
+    """How many replicas the partition has once a move under way is over."""
+    move = view.moves.get((topic, partition.number))
+    return len(partition.replicas) - (0 if move is None else len(move.removing))
