@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import NamedTuple
 
-from logctl.admin.records.schemas import RecordSchemas, RegisteredCodec, UnusableSchema
+from logctl.admin.records.schemas import RecordSchemas, UnusableSchema
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files import exact_json
+from logctl.schemas.codecs.codec import RegisteredCodec
 
 
 class SchemaChoice(NamedTuple):

@@ -11,12 +11,12 @@ import copy
 import threading
 import time
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from logctl.admin.records.text import DecodedJson
 from logctl.client.deadline import Deadline
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
-from logctl.schemas.codecs.codec import Codec
+from logctl.schemas.codecs.codec import Codec, RegisteredCodec
 
 if TYPE_CHECKING:
     from logctl.security.http_json import JsonService
@@ -43,24 +43,6 @@ class UnusableSchema(OperationFailed):
 
 class UnknownSubject(UnusableSchema):
     """The registry lacks the subject, or that version of it."""
-
-
-class RegisteredCodec(NamedTuple):
-    """`has_rules`: the schema has rules that serializers must run, such as the encryption of fields. `schema`: as
-    parsed."""
-
-    id: int
-    schema_type: str
-    codec: Codec
-    has_rules: bool = False
-    schema: Any = None
-
-    def encode(self, document: Any, message: str = "") -> bytes:
-        """Raises ValueError."""
-        try:
-            return b"\0" + self.id.to_bytes(4) + self.codec.encode(document, message)
-        except RecursionError:
-            raise ValueError("the record key or value is nested too deeply") from None
 
 
 class RecordSchemas:

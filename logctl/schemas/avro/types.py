@@ -3,10 +3,16 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Final
 
 PRIMITIVES = ("null", "boolean", "int", "long", "float", "double", "bytes", "string")
 NO_DEFAULT: Any = object()
+_LOGICAL_TYPES: Final = {
+    ("int", "date"): "DATE",
+    ("int", "time-millis"): "TIME",
+    ("long", "time-micros"): "TIME",
+    **{("long", f"{zone}timestamp-{unit}"): "TIMESTAMP" for zone in ("", "local-") for unit in ("millis", "micros")},
+}
 
 
 @dataclass(eq=False, slots=True, repr=False)
@@ -45,3 +51,13 @@ class AvroField:
     order: str
     aliases: tuple[str, ...]
     properties: dict[str, Any]
+
+
+def avro_logical_type(avro: AvroType) -> str:
+    """DATE, TIME, TIMESTAMP or DECIMAL; empty for a type without a valid logical type of these."""
+    logical = str(avro.properties.get("logicalType"))
+    if logical == "decimal" and avro.kind in ("bytes", "fixed"):
+        precision, scale = avro.properties.get("precision"), avro.properties.get("scale", 0)
+        is_valid = type(precision) is int and type(scale) is int and precision > 0 and 0 <= scale <= precision
+        return "DECIMAL" if is_valid else ""
+    return _LOGICAL_TYPES.get((avro.kind, logical), "")

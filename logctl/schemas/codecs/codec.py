@@ -59,6 +59,24 @@ class Codec(Protocol):
         """`message`: the name of a Protobuf message; empty for the schema's first."""
 
 
+class RegisteredCodec(NamedTuple):
+    """The codec of a schema id. `has_rules`: the schema has rules that serializers must run, such as the encryption of
+    fields. `schema`: as parsed."""
+
+    id: int
+    schema_type: str
+    codec: Codec
+    has_rules: bool = False
+    schema: Any = None
+
+    def encode(self, document: Any, message: str = "") -> bytes:
+        """Raises ValueError."""
+        try:
+            return b"\0" + self.id.to_bytes(4) + self.codec.encode(document, message)
+        except RecursionError:
+            raise ValueError("the record key or value is nested too deeply") from None
+
+
 class DataMisfit(ValueError):
     """Data does not fit its schema. `steps`: names and indexes that lead to the field, the innermost first."""
 

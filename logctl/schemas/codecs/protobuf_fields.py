@@ -14,6 +14,7 @@ from google.protobuf.descriptor import FieldDescriptor as Field
 
 from logctl.schemas.codecs import codec
 from logctl.schemas.codecs.codec import DEPTH_MAX, DataMisfit, expected
+from logctl.schemas.protobuf.fields import WRAPPERS_FILE, is_map, is_repeated
 
 _INTEGERS: Final = {
     Field.CPPTYPE_INT32: (32, True),
@@ -28,7 +29,6 @@ _TEXTS: Final = {
     "google.protobuf.FieldMask": '"name,address.city"',
 }
 _STRUCT_FILE: Final = "google/protobuf/struct.proto"
-_WRAPPERS_FILE: Final = "google/protobuf/wrappers.proto"
 _ANY: Final = "google.protobuf.Any"
 _BELOW_NANOSECONDS: Final = re.compile(r"\.[0-9]{9}0*[1-9]")
 
@@ -39,7 +39,7 @@ def checked_message(descriptor: Any, value: Any, depth: int = 0) -> Any:
         raise DataMisfit(f"the Protobuf message is nested more than {DEPTH_MAX} levels deep")
     if descriptor.full_name in _TEXTS:
         return _well_known_text(descriptor, value)
-    if descriptor.file.name == _WRAPPERS_FILE:
+    if descriptor.file.name == WRAPPERS_FILE:
         return _single(descriptor.fields_by_name["value"], value, depth)
     if descriptor.file.name == _STRUCT_FILE:
         return _free_json(value)
@@ -70,10 +70,6 @@ def _is_required(field: Any) -> bool:
     return bool(field.is_required if hasattr(field, "is_required") else field.label == Field.LABEL_REQUIRED)
 
 
-def _is_repeated(field: Any) -> bool:
-    return bool(field.is_repeated if hasattr(field, "is_repeated") else field.label == Field.LABEL_REPEATED)
-
-
 def _field_named(descriptor: Any, name: str) -> Any:
     codec.utf8(name)
     if name in descriptor.fields_by_name:
@@ -88,9 +84,9 @@ def _field_value(field: Any, value: Any, depth: int) -> Any:
     """Null leaves a field unset."""
     if value is None:
         return None
-    if not _is_repeated(field):
+    if not is_repeated(field):
         return _single(field, value, depth)
-    if field.message_type is not None and field.message_type.GetOptions().map_entry:
+    if is_map(field):
         return _map(field.message_type.fields_by_name, value, depth)
     if not isinstance(value, list):
         raise expected("an array", value)
@@ -180,7 +176,7 @@ def _any(descriptor: Any, value: dict[str, Any], depth: int) -> dict[str, Any]:
         packed = descriptor.file.pool.FindMessageTypeByName(codec.utf8(url).decode().rpartition("/")[2])
     except (KeyError, DataMisfit):
         raise expected("the type URL of a message that the schema defines or imports", url).within("@type") from None
-    if packed.full_name not in (*_TEXTS, _ANY) and packed.file.name not in (_STRUCT_FILE, _WRAPPERS_FILE):
+    if packed.full_name not in (*_TEXTS, _ANY) and packed.file.name not in (_STRUCT_FILE, WRAPPERS_FILE):
         return {"@type": url, **checked_message(packed, fields, depth + 1)}
     if fields.keys() != {"value"}:
         raise DataMisfit(f"a Protobuf Any that holds a {packed.name} must have only the fields @type and value")

@@ -14,8 +14,7 @@ import nanoarrow as na
 import numpy as np
 from numpy.typing import NDArray
 
-from logctl.schemas.avro.types import AvroType
-from logctl.services.sql.admin.schema_columns import avro_logical_type
+from logctl.schemas.avro.types import AvroType, avro_logical_type
 from logctl.services.sql.model.arrow import query_arrays
 from logctl.services.sql.model.database import open_database, quote_name, quote_text
 from logctl.services.sql.model.formats.json_reading import DAYS

@@ -17,9 +17,8 @@ from decimal import Decimal
 from json.encoder import encode_basestring
 from typing import Any, Final
 
-from logctl.schemas.avro.types import AvroType
+from logctl.schemas.avro.types import AvroType, avro_logical_type
 from logctl.schemas.codecs.codec import Codec, shortest_float, without_branch_names
-from logctl.services.sql.admin.schema_columns import avro_logical_type
 
 _HEADER_BYTES: Final = 5
 _LINES_MAX: Final = 20_000

@@ -18,7 +18,7 @@ from google.protobuf import json_format
 
 from logctl.schemas.codecs.codec import shortened, shortest_float
 from logctl.schemas.codecs.protobuf_codec import ProtobufCodec
-from logctl.services.sql.admin.schema_columns import DECIMAL_MESSAGE, WRAPPERS_FILE, is_map, is_repeated
+from logctl.schemas.protobuf.fields import DECIMAL_MESSAGE, WRAPPERS_FILE, is_map, is_repeated
 
 _HEADER_BYTES: Final = 5
 _SCALE_MAX: Final = 1000

@@ -9,8 +9,9 @@ from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.contexts.service_kinds import REGISTRY
 from logctl.admin.contexts.services import service_of
-from logctl.admin.records.schemas import RecordSchemas, RegisteredCodec, UnknownSubject, UnusableSchema
+from logctl.admin.records.schemas import RecordSchemas, UnknownSubject, UnusableSchema
 from logctl.common.errors import OperationFailed
+from logctl.schemas.codecs.codec import RegisteredCodec
 from logctl.services.sql.admin.schema_columns import (
     DECLARED_TYPES,
     QUESTION_TYPES,

@@ -8,9 +8,8 @@ import re
 from collections.abc import Callable
 from typing import Any, Final
 
-from logctl.admin.records.schemas import RegisteredCodec
 from logctl.common.files import exact_json
-from logctl.schemas.codecs.codec import DataMisfit, shortened
+from logctl.schemas.codecs.codec import DataMisfit, RegisteredCodec, shortened
 from logctl.services.sql.admin.row_schemas import avro_writer
 from logctl.services.sql.model.formats.column_types import ColumnType
 

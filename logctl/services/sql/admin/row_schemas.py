@@ -10,7 +10,8 @@ from datetime import date, datetime, time, timedelta
 from typing import Any, Final
 
 from logctl.schemas.codecs.codec import zigzag
-from logctl.services.sql.admin.schema_columns import CONNECT_DECIMAL, DECIMAL_MESSAGE
+from logctl.schemas.protobuf.fields import DECIMAL_MESSAGE
+from logctl.services.sql.admin.schema_columns import CONNECT_DECIMAL
 from logctl.services.sql.model.continuous.plan import DataFormat
 from logctl.services.sql.model.formats.column_types import ColumnType
 

@@ -8,7 +8,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping
 from typing import Any, Final
 
-from logctl.schemas.avro.types import AvroType
+from logctl.schemas.avro.types import AvroType, avro_logical_type
+from logctl.schemas.protobuf.fields import DECIMAL_MESSAGE, WRAPPERS_FILE, is_map, is_repeated
 from logctl.services.sql.model.continuous.plan import SqlColumn
 from logctl.services.sql.model.formats.column_types import ColumnType
 from logctl.services.sql.model.schemas import FieldPath
@@ -23,20 +24,12 @@ DECLARED_TYPES: Final = {
 QUESTION_TYPES: Final = {"BLOB": ColumnType("VARCHAR"), "TIMESTAMPTZ": ColumnType("VARCHAR")}
 """`json_transform` does not decode base64, and ignores the offset of a time."""
 
-DECIMAL_MESSAGE: Final = "confluent.type.Decimal"
 CONNECT_DECIMAL: Final = "org.apache.kafka.connect.data.Decimal"
-WRAPPERS_FILE: Final = "google/protobuf/wrappers.proto"
 
 _JSON: Final = ColumnType("JSON")
 _TYPES_MAX: Final = 10_000
 _DEPTH_MAX: Final = 12
 _AVRO: Final = {"boolean": "BOOLEAN", "int": "INTEGER", "long": "BIGINT", "float": "DOUBLE", "double": "DOUBLE"}
-_AVRO_LOGICAL: Final = {
-    ("int", "date"): "DATE",
-    ("int", "time-millis"): "TIME",
-    ("long", "time-micros"): "TIME",
-    **{("long", f"{zone}timestamp-{unit}"): "TIMESTAMP" for zone in ("", "local-") for unit in ("millis", "micros")},
-}
 _CPP_TYPES: Final = {1: "INTEGER", 2: "BIGINT", 3: "BIGINT", 4: "UBIGINT", 5: "DOUBLE", 6: "DOUBLE", 7: "BOOLEAN"}
 _MESSAGES: Final = {
     "google.protobuf.Timestamp": "TIMESTAMP_NS",
@@ -69,25 +62,6 @@ def with_text_at(column_type: ColumnType, paths: Collection[FieldPath]) -> Colum
         return column_type._replace(members=(with_text_at(column_type.members[0], {path[1:] for path in paths}),))
     members = (with_text_at(one, {path[1:] for path in paths if path[0] == name}) for name, one in column_type.fields())
     return column_type._replace(members=tuple(members))
-
-
-def avro_logical_type(avro: AvroType) -> str:
-    """DATE, TIME, TIMESTAMP or DECIMAL; empty for a type without a valid logical type of these."""
-    logical = str(avro.properties.get("logicalType"))
-    if logical == "decimal" and avro.kind in ("bytes", "fixed"):
-        precision, scale = avro.properties.get("precision"), avro.properties.get("scale", 0)
-        is_valid = type(precision) is int and type(scale) is int and precision > 0 and 0 <= scale <= precision
-        return "DECIMAL" if is_valid else ""
-    return _AVRO_LOGICAL.get((avro.kind, logical), "")
-
-
-def is_repeated(field: Any) -> bool:
-    """Newer releases of the Protobuf library have a property in place of `label`."""
-    return bool(field.is_repeated if hasattr(field, "is_repeated") else field.label == field.LABEL_REPEATED)
-
-
-def is_map(field: Any) -> bool:
-    return field.message_type is not None and bool(field.message_type.GetOptions().map_entry)
 
 
 class SchemaTypes:
