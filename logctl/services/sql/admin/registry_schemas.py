@@ -12,7 +12,10 @@ from logctl.admin.contexts.services import service_of
 from logctl.admin.records.schemas import RecordSchemas, UnknownSubject, UnusableSchema
 from logctl.common.errors import OperationFailed
 from logctl.schemas.codecs.codec import RegisteredCodec
-from logctl.services.sql.admin.schema_columns import (
+from logctl.services.sql.model.continuous.plan import DataFormat, SqlColumn
+from logctl.services.sql.model.formats.column_types import ColumnType, row_type
+from logctl.services.sql.model.formats.rules import ANONYMOUS_KEY, ANONYMOUS_VALUE, is_unwrapped
+from logctl.services.sql.model.schema_columns import (
     DECLARED_TYPES,
     QUESTION_TYPES,
     SchemaTypes,
@@ -20,9 +23,6 @@ from logctl.services.sql.admin.schema_columns import (
     with_text_at,
     with_types,
 )
-from logctl.services.sql.model.continuous.plan import DataFormat, SqlColumn
-from logctl.services.sql.model.formats.column_types import ColumnType, row_type
-from logctl.services.sql.model.formats.rules import ANONYMOUS_KEY, ANONYMOUS_VALUE, is_unwrapped
 from logctl.services.sql.model.schemas import DecodedColumn, FieldPath, SqlSchemas
 
 if TYPE_CHECKING:
@@ -52,18 +52,18 @@ class _SchemaReader:
         self.to_json: Callable[[bytes], str] = _json_text
         codec: Any = registered.codec
         if registered.schema_type == "AVRO":
-            from logctl.services.sql.admin.avro_json import avro_to_json
+            from logctl.schemas.codecs.avro_json import avro_to_json
 
             self.to_json = avro_to_json(registered.schema.root, codec)
         elif registered.schema_type == "PROTOBUF":
-            from logctl.services.sql.admin.protobuf_json import ProtobufDocuments
+            from logctl.schemas.codecs.protobuf_json import ProtobufDocuments
 
             documents = ProtobufDocuments(codec)
             self.to_json, self._messages = documents.to_json, documents.seen
 
     @cached_property
     def flat_avro(self) -> AvroType | None:
-        from logctl.services.sql.admin.avro_columns import is_flat
+        from logctl.services.sql.model.avro_columns import is_flat
 
         schema = self._registered.schema
         return schema.root if self._registered.schema_type == "AVRO" and is_flat(schema.root) else None
@@ -142,7 +142,7 @@ class _RegistrySchemas:
             return None
         if root is None:
             return None
-        from logctl.services.sql.admin.avro_columns import flat_to_json
+        from logctl.services.sql.model.avro_columns import flat_to_json
 
         has_header[has_header] = ids == schema_id
         return flat_to_json(root, payloads, has_header)
@@ -162,8 +162,8 @@ class _RegistrySchemas:
         """The subject's latest schema is kept if it has the columns, so that the topic's other consumers see no change.
         The function raises ValueError for a row that the schema cannot hold."""
         from logctl.services.registry.admin.client import SchemaSource
-        from logctl.services.sql.admin import row_payloads
-        from logctl.services.sql.admin.row_schemas import schema_text
+        from logctl.services.sql.model import row_payloads
+        from logctl.services.sql.model.row_schemas import schema_text
 
         row, unwrapped = row_type(columns), is_unwrapped(columns, data_format)
         name = "Key" if subject.endswith("-key") else "Value"

@@ -12,11 +12,11 @@ import numpy as np
 import pytest
 
 from logctl.schemas.codecs.avro_codec import AvroCodec
+from logctl.schemas.codecs.avro_json import avro_to_json
 from logctl.schemas.codecs.codec import without_branch_names, zigzag
 from logctl.schemas.formats import parse
-from logctl.services.sql.admin.avro_columns import flat_to_json, is_flat
-from logctl.services.sql.admin.avro_json import avro_to_json
-from logctl.services.sql.admin.schema_columns import SchemaTypes
+from logctl.services.sql.model.avro_columns import flat_to_json, is_flat
+from logctl.services.sql.model.schema_columns import SchemaTypes
 from logctl.wire.record_chunk import BinaryColumn
 
 HEADER = b"\0\0\0\0\1"

@@ -10,8 +10,8 @@ from typing import Any, Final
 
 from logctl.common.files import exact_json
 from logctl.schemas.codecs.codec import DataMisfit, RegisteredCodec, shortened
-from logctl.services.sql.admin.row_schemas import avro_writer
 from logctl.services.sql.model.formats.column_types import ColumnType
+from logctl.services.sql.model.row_schemas import avro_writer
 
 _MAY_BE_SLOW_OR_INEXACT: Final = re.compile(r"pattern|multipleOf|[rR]ef\"")
 _loads_keeping_digits: Final = json.JSONDecoder(parse_float=str).decode
@@ -84,7 +84,7 @@ def _respelled(value: Any, ours: ColumnType, theirs: ColumnType, *, omit_nulls: 
 
 
 def _protobuf_encoder(registered: RegisteredCodec) -> Callable[..., bytes]:
-    from logctl.services.sql.admin.protobuf_json import in_protobuf_mapping
+    from logctl.schemas.codecs.protobuf_json import in_protobuf_mapping
 
     codec: Any = registered.codec
     message = codec.indexed_class(b"\0")[0].DESCRIPTOR

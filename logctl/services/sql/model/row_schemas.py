@@ -11,9 +11,9 @@ from typing import Any, Final
 
 from logctl.schemas.codecs.codec import zigzag
 from logctl.schemas.protobuf.fields import DECIMAL_MESSAGE
-from logctl.services.sql.admin.schema_columns import CONNECT_DECIMAL
 from logctl.services.sql.model.continuous.plan import DataFormat
 from logctl.services.sql.model.formats.column_types import ColumnType
+from logctl.services.sql.model.schema_columns import CONNECT_DECIMAL
 
 _AVRO: Final = {
     "BOOLEAN": "boolean",
