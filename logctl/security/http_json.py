@@ -1,7 +1,6 @@
-"""JSON over HTTP: `JsonEndpoint` for identity providers, `JsonService` for the REST APIs of registries and Connect.
+"""The HTTP client: `HttpConnection`, and on it `JsonService` for the REST APIs of registries, Connect and Flink.
 
-Redirects are not followed, because credentials are for the address that was named. The body of an identity provider's
-refusal is in no message, because the address may be that of another service (CVE-2025-27817).
+Redirects are not followed, because credentials are for the address that was named.
 """
 
 from __future__ import annotations
@@ -9,7 +8,6 @@ from __future__ import annotations
 import json
 import select
 import ssl
-import urllib.error
 import urllib.request
 from base64 import b64encode
 from collections.abc import Mapping, Sequence
@@ -17,53 +15,13 @@ from http.client import HTTPConnection, HTTPException, HTTPSConnection
 from typing import Any, Final, NamedTuple, Protocol
 from urllib.parse import unquote, urlsplit
 
-from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable, UsageError
-from logctl.security.tls import Store, https_context
+from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable
 
-_TIMEOUT_S: Final = 5.0
-_RESPONSE_BYTES_MAX: Final = 4 << 20
-_SERVICE_RESPONSE_BYTES_MAX: Final = 256 << 20
+_RESPONSE_BYTES_MAX: Final = 256 << 20
 _CANCEL_CHECK_S: Final = 0.2
 _GATEWAY_STATUSES: Final = (502, 503, 504)
 _UNTRUSTED: Final = "the server's certificate is not trusted"
-_LOOPBACK: Final = ("localhost", "127.0.0.1", "::1")
-
-
-class HttpRefusal(ValueError):
-    """The server answered with an error status; the text is '401 Unauthorized'."""
-
-    def __init__(self, status: int, reason: str) -> None:
-        super().__init__(f"{status} {reason}")
-        self.is_temporary = status >= 500 or status == 429
-
-
-class JsonEndpoint:
-    """An HTTP address. `truststore`: the authorities that are trusted, in place of the system's."""
-
-    def __init__(self, url: str, truststore: Store | None = None) -> None:
-        """Raises UsageError."""
-        self.url = url
-        parts = urlsplit(url)
-        context = https_context(truststore) if parts.scheme == "https" else None
-        proxies = urllib.request.ProxyHandler({} if parts.hostname in _LOOPBACK else None)
-        self._opener = urllib.request.build_opener(_NoRedirect, proxies, urllib.request.HTTPSHandler(context=context))
-
-    def request(self, headers: Mapping[str, str], path: str = "", body: bytes | None = None) -> dict[str, Any]:
-        """GET, or POST with a body. Raises HttpRefusal, and ValueError with any other reason."""
-        try:
-            request = urllib.request.Request(self.url + path, body, dict(headers))
-            with self._opener.open(request, timeout=_TIMEOUT_S) as response:
-                document = json.loads(response.read(_RESPONSE_BYTES_MAX))
-        except urllib.error.HTTPError as error:
-            with error:
-                raise HttpRefusal(error.code, error.reason) from None
-        except OSError as error:
-            raise ValueError(str(getattr(error, "reason", error))) from None
-        except (HTTPException, ValueError, RecursionError):
-            raise ValueError("the response is not JSON over HTTP") from None
-        if not isinstance(document, dict):
-            raise ValueError("the response is not a JSON object")
-        return document
+LOOPBACK: Final = ("localhost", "127.0.0.1", "::1")
 
 
 class TimeLimit(Protocol):
@@ -124,11 +82,11 @@ class JsonService:
         self.urls = tuple(urls)
         self.url = self.urls[0]
         """The URL that answered last."""
-        self._headers = {"Accept": "application/json", "User-Agent": "logctl", **(headers or {})}
+        self._headers = {"Accept": "application/json", **(headers or {})}
         self._tls = tls
         self._login_hint = login_hint
         self._trust_hint = trust_hint
-        self._connection: _Connection | None = None
+        self._connection: HttpConnection | None = None
 
     def close(self) -> None:
         if self._connection is not None:
@@ -189,11 +147,11 @@ class JsonService:
             self.close()
         return self._connection is not None
 
-    def _connect(self, url: str, timeout_s: float, deadline: TimeLimit) -> _Connection:
+    def _connect(self, url: str, timeout_s: float, deadline: TimeLimit) -> HttpConnection:
         try:
             if timeout_s <= 0:
                 raise TimeoutError
-            self._connection = _Connection(url, self._tls, timeout_s)
+            self._connection = HttpConnection(url, self._tls, timeout_s)
             self._connection.http.connect()
         except (OSError, HTTPException, ValueError) as error:
             raise _NotSent(_failure_text(error, deadline)) from None
@@ -201,9 +159,9 @@ class JsonService:
 
     def _response(self, status: int, reason: str, data: bytes) -> JsonResponse:
         service = f"{self.name} at {self.url}"
-        if len(data) > _SERVICE_RESPONSE_BYTES_MAX:
+        if len(data) > _RESPONSE_BYTES_MAX:
             self.close()
-            raise OperationFailed(f"the response of {service} exceeds {_SERVICE_RESPONSE_BYTES_MAX >> 20} MiB")
+            raise OperationFailed(f"the response of {service} exceeds {_RESPONSE_BYTES_MAX >> 20} MiB")
         if 300 <= status < 400:
             hint = f"logctl does not follow HTTP redirects; give the URL that {service} redirects to"
             raise OperationFailed(f"{service} redirects ({status} {reason})", hint)
@@ -218,14 +176,14 @@ class JsonService:
         return response
 
 
-class _Connection:
+class HttpConnection:
     """A connection to a URL, through the environment's proxy unless the host is this machine."""
 
     def __init__(self, url: str, tls: ssl.SSLContext | None, timeout_s: float) -> None:
         parts = urlsplit(url)
         host, is_tls = parts.hostname or "", parts.scheme == "https"
         port = parts.port or (443 if is_tls else 80)
-        is_direct = host in _LOOPBACK or urllib.request.proxy_bypass(host)
+        is_direct = host in LOOPBACK or urllib.request.proxy_bypass(host)
         proxy_url = None if is_direct else urllib.request.getproxies().get(parts.scheme)
         proxy = urlsplit(proxy_url if "://" in proxy_url else f"http://{proxy_url}") if proxy_url else None
         peer = (host, port) if proxy is None else (proxy.hostname or "", proxy.port or 80)
@@ -252,6 +210,9 @@ class _Connection:
         poller.register(self.http.sock, select.POLLIN)
         return bool(poller.poll(timeout_s * 1000))
 
+    def send(self, method: str, path: str, data: bytes | None, headers: Mapping[str, str]) -> None:
+        self.http.request(method, self._prefix + path, data, {"User-Agent": "logctl", **headers, **self._headers})
+
     def exchange(
         self, method: str, path: str, data: bytes | None, headers: Mapping[str, str], deadline: TimeLimit, share: float
     ) -> tuple[int, str, bytes]:
@@ -261,18 +222,18 @@ class _Connection:
         reserve_s = deadline.left_s * (1 - share)
         connection = self.http.sock
         connection.settimeout(max(deadline.left_s, 0.001))
-        self.http.request(method, self._prefix + path, data, {**headers, **self._headers})
+        self.send(method, path, data, headers)
         while not self._is_readable(min(_CANCEL_CHECK_S, deadline.left_s)):
             if deadline.left_s <= reserve_s:
                 raise TimeoutError
         connection.settimeout(max(deadline.left_s - reserve_s, 0.001))
         body = bytearray()
         with self.http.getresponse() as response:
-            while len(body) <= _SERVICE_RESPONSE_BYTES_MAX and (chunk := response.read1(1 << 20)):
+            while len(body) <= _RESPONSE_BYTES_MAX and (chunk := response.read1(1 << 20)):
                 body += chunk
                 if deadline.left_s <= 0:
                     raise TimeoutError
-            if response.length and len(body) <= _SERVICE_RESPONSE_BYTES_MAX:
+            if response.length and len(body) <= _RESPONSE_BYTES_MAX:
                 raise ConnectionResetError("the HTTP response was cut short")
             return response.status, response.reason, bytes(body)
 
@@ -292,25 +253,3 @@ def _failure_text(error: Exception, deadline: TimeLimit) -> str:
 def basic_authorization(user_and_password: str) -> dict[str, str]:
     """The header for 'user:password' (RFC 7617)."""
     return {"Authorization": f"Basic {b64encode(user_and_password.encode()).decode()}"}
-
-
-def provider_location(url: str, setting: str, truststore: Store | None = None) -> JsonEndpoint | str:
-    """The endpoint of an identity provider, or the path of a file: URL. Raises UsageError for an address at which
-    others could read or change the traffic."""
-    try:
-        parts = urlsplit(url)
-    except ValueError:
-        raise UsageError(f"{setting} is not a valid URL") from None
-    if parts.scheme == "file":
-        return urllib.request.url2pathname(parts.path)
-    is_private = parts.scheme == "https" or (parts.scheme == "http" and parts.hostname in _LOOPBACK)
-    if not is_private or not parts.hostname or parts.username is not None:
-        raise UsageError(
-            f"{setting} must be https://HOST/PATH or file:PATH", f"an http:// URL in {setting} must point to localhost"
-        )
-    return JsonEndpoint(url, truststore)
-
-
-class _NoRedirect(urllib.request.HTTPRedirectHandler):
-    def redirect_request(self, *_: Any) -> None:
-        return None

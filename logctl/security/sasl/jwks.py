@@ -17,7 +17,7 @@ from joserfc.errors import JoseError
 
 from logctl.common.errors import UsageError
 from logctl.common.files.text import read_text
-from logctl.security.http_json import provider_location
+from logctl.security.sasl.identity_provider import provider_location
 
 _SETTING: Final = "sasl.oauthbearer.jwks.endpoint.url"
 _PUBLIC_KEY_TYPES: Final = ("RSA", "EC")

@@ -20,8 +20,9 @@ from urllib.parse import urlencode
 from logctl.common.errors import AccessDenied, Unreachable, UsageError
 from logctl.common.files.sizes import SETTINGS_MAX_BYTES
 from logctl.common.files.text import read_text, reason
-from logctl.security.http_json import HttpRefusal, basic_authorization, provider_location
+from logctl.security.http_json import basic_authorization
 from logctl.security.sasl.client import SingleMessage
+from logctl.security.sasl.identity_provider import HttpRefusal, provider_location
 from logctl.security.secrets import Secret
 from logctl.security.tls import Store
 
@@ -105,7 +106,7 @@ def from_endpoint(url: str, client_id: str, secret: Secret, scope: str, truststo
     def fetch() -> str:
         headers = {"Accept": "application/json"} | basic_authorization(f"{client_id}:{secret.reveal()}")
         try:
-            return str(endpoint.request(headers, body=form).get("access_token") or "")
+            return str(endpoint.request(headers, form).get("access_token") or "")
         except HttpRefusal as status:
             if status.is_temporary:
                 problem = f"the OAuth token endpoint {url} is unavailable: {status}"
