@@ -168,7 +168,7 @@ def _cuts(
 
 def _sizes(cluster: Cluster, topic: str, deadline: Deadline) -> dict[TopicPartition, int]:
     """Of the largest replica of each partition."""
-    from logctl.admin.topics.logdirs import describe_log_dirs
+    from logctl.client.admin.log_dirs import describe_log_dirs
 
     described = cluster.refresh(deadline, [topic]).topics
     numbers = [entry.partition_index for found in described for entry in found.partitions]
@@ -190,7 +190,7 @@ def _segment_bytes(cluster: Cluster, topic: str, deadline: Deadline) -> int:
 
 
 def _setting(cluster: Cluster, topic: str, name: str, deadline: Deadline) -> str | None:
-    from logctl.client.configs import topic_configs
+    from logctl.client.admin.configs import topic_configs
 
     described, _ = topic_configs(cluster, [topic], deadline, [name])
     return next((entry.value for entry in described.get(topic, ()) if entry.name == name), None)

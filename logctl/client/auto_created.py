@@ -36,7 +36,7 @@ def request_creation(cluster: Cluster, topic: str, deadline: Deadline) -> Any | 
 
 def _is_enabled(cluster: Cluster, deadline: Deadline) -> bool | None:
     """The value of the setting on one of the brokers; None if it is not reported."""
-    from logctl.client.configs import Entity, describe_settings
+    from logctl.client.admin.configs import Entity, describe_settings
 
     if not cluster.brokers:
         return None

@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Final
 
-from logctl.client.configs import Entity, describe_settings
+from logctl.client.admin.configs import Entity, describe_settings
 from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.deadline import Backoff, Deadline, boot_time_s, now_ms
 from logctl.client.names import check_name

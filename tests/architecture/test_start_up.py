@@ -21,11 +21,11 @@ pytestmark = pytest.mark.integration
 HEAVY = {
     "textual", "paramiko", "asyncio", "yaml", "tabulate", "ssl", "cramjam", "cryptography", "scramp", "joserfc",
     "pydantic", "rich", "click", "typer", "jsonschema", "logging", "concurrent.futures", "multiprocessing",
-    "importlib.metadata", "hashlib", "numpy", "logctl.engine", "logctl.client", "logctl.client.configs",
+    "importlib.metadata", "hashlib", "numpy", "logctl.engine", "logctl.client", "logctl.client.admin.configs",
     "logctl.wire", "inspect",
 }  # fmt: skip
 TALKS = {"typer", "logctl.client", "logctl.wire"}
-CHANGES = TALKS | {"hashlib", "logctl.client.configs"}
+CHANGES = TALKS | {"hashlib", "logctl.client.admin.configs"}
 
 
 class Kind(NamedTuple):

@@ -46,7 +46,7 @@ def enabled_mechanisms(cluster: Cluster, deadline: Deadline) -> list[str] | None
 
 
 def _broker_settings(cluster: Cluster, deadline: Deadline, names: Sequence[str] | None) -> dict[str, str | None] | None:
-    from logctl.client.configs import Entity, describe_settings
+    from logctl.client.admin.configs import Entity, describe_settings
 
     if not cluster.brokers:
         cluster.refresh(deadline)

@@ -24,7 +24,7 @@ from logctl.admin.access.acl_rules import (
     code_of,
     word_of,
 )
-from logctl.client.acl_hosts import needs_parsing
+from logctl.client.admin.acls import needs_parsing
 from logctl.common.errors import UsageError
 from logctl.security.acl import need_of
 from logctl.security.acl_index import AclIndex, AclQuestion

@@ -15,7 +15,7 @@ from logctl.admin.changes.acl_ranges import RANGES, unmatched_ranges
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.wording import counted
-from logctl.client.acl_hosts import RANGES_SINCE, is_range, range_support
+from logctl.client.admin.acls import RANGES_SINCE, is_range, range_support
 from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
 from logctl.client.names import or_near

@@ -26,7 +26,7 @@ from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.nodes.restart import RestartNodes, RestartRequest
-from logctl.client.configs import Entity, describe_each
+from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import Declined, OperationFailed, UsageError

@@ -89,7 +89,7 @@ def explain_(session: Session, **wanted: Any) -> View:
     from logctl.admin.access.acl_explanations import cases_of, explain
     from logctl.admin.access.acl_rules import Filter
     from logctl.admin.access.acls import list_rules
-    from logctl.client.acl_hosts import needs_parsing, range_support
+    from logctl.client.admin.acls import needs_parsing, range_support
 
     resources = resources_of(**{name: wanted[name] for name in _RESOURCES})
     cases = cases_of(wanted["principal"], wanted["host"], operations_of(wanted["operation"]), resources)

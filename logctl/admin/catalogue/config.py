@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from logctl.admin.changes.operation import Unresolved
     from logctl.admin.configs.named import Named
     from logctl.admin.contexts.session import Session
-    from logctl.client.configs import Config, Entity
+    from logctl.client.admin.configs import Config, Entity
 
 Names = Annotated[tuple[str, ...], Argument("Names of the settings to reset.", "SETTING")]
 Entries = Annotated[
@@ -150,7 +150,7 @@ def get(
 
 def _described(session: Session, named: Named) -> tuple[dict[Entity, list[Config]], dict[str, LogctlError]]:
     """The settings of each of those named, and why others' could not be had. Raises that when there are none at all."""
-    from logctl.client.configs import describe_each
+    from logctl.client.admin.configs import describe_each
 
     entities = named.found(session)
     gathered = describe_each(session.cluster, entities, session.deadline)
@@ -196,7 +196,7 @@ def diff(
     the other cluster.
     """
     from logctl.admin.configs.diff import differences
-    from logctl.client.configs import describe_each
+    from logctl.client.admin.configs import describe_each
 
     named = _selected(**selection)
     entities = named.found(session) if named.every is None else []
@@ -230,7 +230,7 @@ def diff(
 def _elsewhere(session: Session, entity: Entity, to_context: str | None, to_bootstrap: str | None) -> list[Config]:
     """The settings of an entity of another cluster, reached as this one is unless a context is given."""
     from logctl.admin.contexts.session import ClusterTarget
-    from logctl.client.configs import describe_settings
+    from logctl.client.admin.configs import describe_settings
 
     if to_context is not None and to_bootstrap is not None:
         raise UsageError("--to-context and --to-bootstrap cannot be combined")

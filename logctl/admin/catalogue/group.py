@@ -165,7 +165,7 @@ def _describe(
 def _selection(groups: Sequence[str], named: Sequence[str], state: str | None, kind: str | None) -> GroupSelection:
     """Which groups the flags mean. Raises UsageError for a state or a type that does not exist."""
     from logctl.admin.groups.groups import GroupSelection
-    from logctl.admin.groups.kinds import CLASSIC, CONSUMER, SHARE, STATES, STREAMS
+    from logctl.client.admin.group_kinds import CLASSIC, CONSUMER, SHARE, STATES, STREAMS
 
     states = _words(state, "--state", "state", STATES)
     kinds = _words(kind, "--type", "type", (CLASSIC, CONSUMER, SHARE, STREAMS))

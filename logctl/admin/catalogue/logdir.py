@@ -18,7 +18,7 @@ from logctl.common.errors import LogctlError, UsageError
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation
     from logctl.admin.contexts.session import Session
-    from logctl.admin.topics.logdirs import Directories
+    from logctl.client.admin.log_dirs import Directories
 
 Brokers = Annotated[tuple[int, ...], Argument("Show only the log directories of this broker.", "ID")]
 BrokerList = Annotated[
@@ -35,7 +35,7 @@ def list_(session: Session, *, broker: Brokers = (), broker_list: BrokerList = N
 
     Unreachable brokers and failed directories are reported, and the other directories are still listed.
     """
-    from logctl.admin.topics.logdirs import describe_log_dirs
+    from logctl.client.admin.log_dirs import describe_log_dirs
 
     found = describe_log_dirs(session.cluster, session.deadline, _brokers(broker, broker_list))
     return LISTED.view([listed(one) for one in found.found], found.failures, cluster_id=found.cluster_id)
@@ -75,8 +75,8 @@ def _brokers(brokers: Sequence[int], listed: str | None) -> list[int]:
 
 
 def _replicas(session: Session, brokers: list[int], topics: list[str]) -> tuple[Directories, dict[str, LogctlError]]:
-    from logctl.admin.topics.logdirs import describe_log_dirs
     from logctl.admin.topics.topics import TopicSelection, list_topics
+    from logctl.client.admin.log_dirs import describe_log_dirs
 
     if not topics:
         return describe_log_dirs(session.cluster, session.deadline, brokers), {}

@@ -70,7 +70,7 @@ def list_(
 
     Replaces kafka-transactions list.
     """
-    from logctl.admin.transactions.states import OPEN_STATES, Wanted, list_transactions
+    from logctl.client.admin.transactions import OPEN_STATES, Wanted, list_transactions
 
     longer_ms = duration_filter if longer_than is None else _milliseconds(longer_than)
     if longer_ms is not None and not state:
@@ -108,7 +108,7 @@ def describe(
 
     Replaces kafka-transactions describe.
     """
-    from logctl.admin.transactions.states import describe_transactions
+    from logctl.client.admin.transactions import describe_transactions
 
     found = describe_transactions(session.cluster, ids, session.deadline)
     if not found.transactions and len(found.failures) == 1:

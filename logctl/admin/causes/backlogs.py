@@ -6,10 +6,10 @@ from typing import Final
 
 from logctl.admin.causes.evidence import Backlog
 from logctl.admin.groups.groups import GroupSelection
-from logctl.admin.groups.kinds import SHARE
 from logctl.admin.groups.lag import FEW, GroupLag, PartitionLag, look_into
 from logctl.admin.groups.lag_monitor import LagMonitor
 from logctl.admin.groups.lag_verdict import SEVERITY, LagVerdict
+from logctl.client.admin.group_kinds import SHARE
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from itertools import groupby
 from typing import Final, NamedTuple
 
-from logctl.admin.topics.logdirs import BrokerLogDir
+from logctl.client.admin.log_dirs import BrokerLogDir
 
 _INTERVALS: Final = 32
 _AVERAGED_INTERVALS: Final = 6

@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 from logctl.admin.causes.evidence import Evidence, RetentionRules
 from logctl.admin.causes.growth import Growth, Shrink, topic_sizes
 from logctl.admin.topics.disk_room import has_ample_room
-from logctl.admin.topics.logdirs import BrokerLogDir
+from logctl.client.admin.log_dirs import BrokerLogDir
 
 _SOON_S: Final = 3600.0
 _FOREIGN_SPAN_S: Final = 60.0

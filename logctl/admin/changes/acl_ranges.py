@@ -7,7 +7,7 @@ from typing import Final
 
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Resource, Snapshot
-from logctl.client.acl_hosts import is_range
+from logctl.client.admin.acls import is_range
 
 RANGES: Final = Resource("acl", "ranges")
 """Looking at it shows the cluster's `RangeSupport` as a mapping."""

@@ -12,7 +12,7 @@ from typing import Any, Final, NoReturn
 from logctl.admin.changes.operation import PLAN_VERSION, Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest
-from logctl.client.configs import Entity
+from logctl.client.admin.configs import Entity
 from logctl.common.errors import UsageError
 from logctl.common.files import json_text, yaml_text
 from logctl.common.files.json_text import as_written

@@ -22,7 +22,7 @@ from logctl.wire.primitives import uuid_text
 
 if TYPE_CHECKING:
     from logctl.admin.changes.config_values import Types
-    from logctl.client.configs import Config, Entity
+    from logctl.client.admin.configs import Config, Entity
 
 State = Mapping[str, Any] | None
 """A resource as it can be observed, in plain values; None: it does not exist."""
@@ -175,7 +175,7 @@ def _observe(cluster: Cluster, wants: SnapshotRequest, deadline: Deadline) -> Sn
     if wants.near and wants.topics is not None and not {*topics, *failures}.issuperset(wants.topics):
         names = tuple(found.name for found in cluster.refresh(deadline, None).topics)
         if cluster.uses_zookeeper:
-            from logctl.client.pending_deletion import pending_deletions
+            from logctl.client.admin.topics import pending_deletions
 
             failures.update(pending_deletions(cluster, set(wants.topics) - {*topics, *failures}, deadline))
     there = [entity for entity in wants.settings if entity.kind != "topic" or entity.name in topics]
@@ -189,7 +189,7 @@ def _observe(cluster: Cluster, wants: SnapshotRequest, deadline: Deadline) -> Sn
 def _settings_of(
     cluster: Cluster, entities: Iterable[Entity], failures: dict[str, LogctlError], deadline: Deadline
 ) -> dict[Entity, tuple[Config, ...]]:
-    from logctl.client.configs import describe_each
+    from logctl.client.admin.configs import describe_each
 
     described = describe_each(cluster, entities, deadline)
     failures.update({entity.name: error for entity, error in described.missing.items()})
@@ -283,7 +283,7 @@ def _add_configs(
 ) -> Types:
     """Fill in each topic's overrides, remove topics that were deleted meanwhile, and add refusals to `failures`.
     Returns the types of the settings."""
-    from logctl.client.configs import topic_configs, topic_overrides, value_type
+    from logctl.client.admin.configs import topic_configs, topic_overrides, value_type
 
     described, refused = topic_configs(cluster, topics, deadline)
     failures.update(refused)

@@ -13,7 +13,7 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.config_values import Types, same_value
 from logctl.admin.changes.operation import RESTORE_THROTTLES, Change, Plan, Step
 from logctl.admin.changes.snapshot import Resource, Snapshot, State
-from logctl.client.configs import HIDDEN, Entity
+from logctl.client.admin.configs import HIDDEN, Entity
 from logctl.common.errors import StalePlan, UsageError
 from logctl.security.secrets import fits_mask
 

@@ -20,8 +20,8 @@ from logctl.admin.configs.listing import LIST_HINT
 from logctl.admin.configs.local_size import LOCAL_SIZE_SETTINGS, local_size_warnings
 from logctl.admin.configs.losses import inherited, keeping, losses
 from logctl.admin.configs.setting_names import OF_BROKERS, settings_known
+from logctl.client.admin.configs import ALL_BROKERS, HIDDEN, Config, Entity, ask_owners
 from logctl.client.capabilities import need
-from logctl.client.configs import ALL_BROKERS, HIDDEN, Config, Entity, ask_owners
 from logctl.client.connections import Lost
 from logctl.client.deadline import Deadline
 from logctl.client.names import near_names, unknown_topics

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from logctl.admin.changes.config_values import same_value
-from logctl.client.configs import HIDDEN, Config
+from logctl.client.admin.configs import HIDDEN, Config
 
 
 class Difference(NamedTuple):

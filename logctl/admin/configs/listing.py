@@ -9,7 +9,7 @@ from logctl.admin.listings.columns import DETAIL, USEFUL, Column, plain
 from logctl.admin.listings.listing import Listing, OfCluster
 
 if TYPE_CHECKING:
-    from logctl.client.configs import Config, Entity
+    from logctl.client.admin.configs import Config, Entity
 
 LIST_HINT: Final = "to list the settings, run `logctl config list --all` with --topic NAME, --broker ID or the like"
 

@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.config_values import entries_of
-from logctl.client.configs import Config, Entity, Layer
+from logctl.client.admin.configs import Config, Entity, Layer
 from logctl.tier.names import TOPIC_SWITCH
 
 _UNLIMITED: Final = float("inf")

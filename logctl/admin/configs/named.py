@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.configs.changes import ChangeSettings, Edit
 from logctl.admin.configs.input import from_file, refer_secrets
-from logctl.client.configs import ALL_BROKERS, Entity, existing
+from logctl.client.admin.configs import ALL_BROKERS, Entity, existing
 from logctl.client.names import is_pattern, refuse_patterns
 from logctl.common.errors import OperationFailed, UsageError
 

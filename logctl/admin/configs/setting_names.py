@@ -6,7 +6,7 @@ from __future__ import annotations
 from typing import Final
 
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State
-from logctl.client.configs import Config, Entity, describe_settings
+from logctl.client.admin.configs import Config, Entity, describe_settings
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError

@@ -13,8 +13,8 @@ from typing import Any, Final
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.groups.committed import key, offsets_by_key, offsets_request
 from logctl.admin.groups.groups import describe
-from logctl.admin.groups.kinds import SHARE, Group
 from logctl.admin.groups.lag import positions_of
+from logctl.client.admin.group_kinds import SHARE, Group
 from logctl.client.coordinators import Coordinators, GroupResult, worst_code
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from logctl.admin.groups.kinds import SHARE, Group
+from logctl.client.admin.group_kinds import SHARE, Group
 from logctl.client.coordinators import commit_request
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster

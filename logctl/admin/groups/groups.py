@@ -6,7 +6,7 @@ import fnmatch
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.groups.kinds import KINDS, Group
+from logctl.client.admin.group_kinds import KINDS, Group
 from logctl.client.coordinator_faults import (
     OFFSETS_TOPIC,
     group_coordinator_faults,

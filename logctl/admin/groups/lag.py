@@ -32,7 +32,7 @@ from logctl.admin.groups.groups import (
     unknown_group,
 )
 from logctl.admin.groups.groups import list_groups as list_all
-from logctl.admin.groups.kinds import IDLE_STATES, SHARE, Group, Member
+from logctl.client.admin.group_kinds import IDLE_STATES, SHARE, Group, Member
 from logctl.client.capabilities import lacking
 from logctl.client.coordinators import Coordinators, GroupResult, newest
 from logctl.client.deadline import Deadline

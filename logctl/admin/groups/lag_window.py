@@ -10,9 +10,9 @@ from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
-from logctl.admin.groups.kinds import classic_subscriptions
 from logctl.admin.groups.lag import GroupLag, PartitionLag
 from logctl.admin.groups.lag_verdict import PATIENCE_S, LagFacts, LagSample, LagVerdict, judge, judge_group, judge_once
+from logctl.client.admin.group_kinds import classic_subscriptions
 from logctl.client.positions import TopicPartition
 
 LOOKS: Final = 24

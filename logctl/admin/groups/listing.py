@@ -12,7 +12,7 @@ from logctl.admin.listings.text import neutral
 
 if TYPE_CHECKING:
     from logctl.admin.groups.groups import GroupOverview
-    from logctl.admin.groups.kinds import Group, Member
+    from logctl.client.admin.group_kinds import Group, Member
 
 
 class ListedGroup(TypedDict):

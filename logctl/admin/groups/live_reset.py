@@ -15,9 +15,9 @@ from logctl.admin.changes.events import ExplainedOutcomes
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.groups.committed import key, offsets_by_key, offsets_request
 from logctl.admin.groups.groups import describe, unknown_group
-from logctl.admin.groups.kinds import Group
 from logctl.admin.groups.lag import positions_of
 from logctl.admin.groups.members import leave_code, leave_request
+from logctl.client.admin.group_kinds import Group
 from logctl.client.coordinators import Coordinators, worst_code
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.groups.groups import describe, unknown_group
-from logctl.admin.groups.kinds import CLASSIC, CONSUMER, SHARE, Member
+from logctl.client.admin.group_kinds import CLASSIC, CONSUMER, SHARE, Member
 from logctl.client.coordinators import Coordinators, GroupResult
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster

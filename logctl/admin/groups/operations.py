@@ -14,8 +14,8 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.groups.committed import key, place
 from logctl.admin.groups.groups import group_names, unknown_group
-from logctl.admin.groups.kinds import IDLE_STATES, SHARE
 from logctl.admin.wording import listed
+from logctl.client.admin.group_kinds import IDLE_STATES, SHARE
 from logctl.client.names import or_near, refuse_patterns
 from logctl.client.positions import TopicPartition
 from logctl.common.errors import OperationFailed, UsageError

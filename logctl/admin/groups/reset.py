@@ -24,7 +24,6 @@ from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, State
 from logctl.admin.groups.changes import observe_groups
 from logctl.admin.groups.committed import key
 from logctl.admin.groups.groups import unknown_group
-from logctl.admin.groups.kinds import SHARE
 from logctl.admin.groups.operations import (
     group_resource,
     is_live,
@@ -36,6 +35,7 @@ from logctl.admin.groups.operations import (
 )
 from logctl.admin.groups.pending import pending_offsets
 from logctl.admin.wording import counted
+from logctl.client.admin.group_kinds import SHARE
 from logctl.client.deadline import Deadline
 from logctl.client.names import near_names, unknown_topics
 from logctl.client.positions import Range, TopicPartition, list_offsets, ranges

@@ -13,10 +13,10 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot
 from logctl.admin.topics.disk_room import spare_bytes
-from logctl.admin.topics.logdirs import BrokerLogDir, describe_log_dirs
 from logctl.admin.topics.min_isr import min_isr_for_checks
+from logctl.client.admin.cluster import fenced_brokers
+from logctl.client.admin.log_dirs import BrokerLogDir, describe_log_dirs
 from logctl.client.deadline import Deadline
-from logctl.client.fenced import fenced_brokers
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError

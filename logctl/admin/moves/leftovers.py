@@ -18,7 +18,7 @@ from logctl.admin.moves.owned_throttles import SET_THROTTLES, ThrottleClaim
 from logctl.admin.moves.reassignments import MOVES
 from logctl.admin.moves.throttles import RATES, ThrottleSettings, throttle_settings
 from logctl.admin.topics.partitions import parse_place
-from logctl.client.configs import Entity
+from logctl.client.admin.configs import Entity
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster

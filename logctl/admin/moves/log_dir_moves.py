@@ -26,8 +26,8 @@ from logctl.admin.moves.limits import check_gates
 from logctl.admin.moves.owned_throttles import claim_of, throttled
 from logctl.admin.moves.reassignments import TargetReplicas
 from logctl.admin.moves.throttles import LOG_DIR_RATE
-from logctl.admin.topics.logdirs import BrokerLogDir, describe_log_dirs
 from logctl.admin.topics.partitions import parse_place, place_text
+from logctl.client.admin.log_dirs import BrokerLogDir, describe_log_dirs
 from logctl.client.capabilities import need
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import TopicPartition, by_topic

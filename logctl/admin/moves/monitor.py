@@ -13,7 +13,7 @@ from logctl.admin.moves.estimate import CopyHistory, TimeLeft
 from logctl.admin.moves.facts import reported_log_dirs
 from logctl.admin.moves.reassignments import RunningReassignment, under_way
 from logctl.admin.moves.throttles import NO_THROTTLES, Throttles, replication_throttles
-from logctl.admin.topics.logdirs import BrokerLogDir
+from logctl.client.admin.log_dirs import BrokerLogDir
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster

@@ -27,7 +27,7 @@ from logctl.admin.moves.facts import reported_log_dirs
 from logctl.admin.moves.held import listed
 from logctl.admin.moves.reassignments import under_way
 from logctl.admin.moves.throttles import LOG_DIR_RATE, RATES, REPLICAS, ThrottleSettings, throttle_settings
-from logctl.client.configs import Entity
+from logctl.client.admin.configs import Entity
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster

@@ -8,8 +8,8 @@ from typing import NamedTuple
 from logctl.admin.changes.operation import Plan, Risk, Step
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.moves.reassignments import TargetReplicas
-from logctl.admin.topics.logdirs import describe_log_dirs
 from logctl.admin.topics.partitions import place_text
+from logctl.client.admin.log_dirs import describe_log_dirs
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster

@@ -10,7 +10,7 @@ from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot
 from logctl.admin.configs.changes import change_settings
 from logctl.admin.moves.held import listed
 from logctl.admin.moves.throttles import RATES, REPLICAS
-from logctl.client.configs import Entity, describe_each
+from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied

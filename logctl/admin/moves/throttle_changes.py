@@ -19,7 +19,7 @@ from logctl.admin.moves.leftovers import (
 from logctl.admin.moves.reassignments import under_way
 from logctl.admin.moves.throttles import replication_throttles, throttle_settings
 from logctl.admin.topics.changes import CombinedOperation
-from logctl.client.configs import ALL_BROKERS, Entity
+from logctl.client.admin.configs import ALL_BROKERS, Entity
 from logctl.common.errors import OperationFailed
 
 if TYPE_CHECKING:

@@ -32,9 +32,9 @@ from logctl.admin.moves.monitor import MoveMonitor, RunningMoves
 from logctl.admin.moves.owned_throttles import WaveThrottle
 from logctl.admin.moves.reassignments import cancelled_sentence, held, partitions_now, reassign, targets_in, under_way
 from logctl.admin.topics.elections import elect
-from logctl.admin.topics.logdirs import leader_sizes
 from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import counted
+from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.capabilities import need
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import TopicPartition

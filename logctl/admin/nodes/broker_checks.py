@@ -17,9 +17,9 @@ from logctl.admin.nodes.findings import (
 )
 from logctl.admin.nodes.health import ClusterView, unanswered
 from logctl.admin.topics.disk_room import has_ample_room
-from logctl.admin.topics.logdirs import BrokerLogDir
 from logctl.admin.transactions.blocking import BlockingTransaction
 from logctl.admin.wording import counted
+from logctl.client.admin.log_dirs import BrokerLogDir
 
 _USUAL_TRANSACTION_MS: Final = 60_000
 

@@ -9,7 +9,7 @@ from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.moves.held import refuse_unknown
 from logctl.admin.topics.changes import CombinedOperation
-from logctl.client.configs import Entity
+from logctl.client.admin.configs import Entity
 from logctl.common.errors import OperationFailed
 
 _SETTING: Final = "cordoned.log.dirs"

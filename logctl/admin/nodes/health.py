@@ -46,14 +46,14 @@ from logctl.admin.nodes.open_listeners import open_listeners
 from logctl.admin.nodes.quorum import Quorum, describe_quorum
 from logctl.admin.nodes.reuse import Reuse
 from logctl.admin.nodes.shared_settings import DifferingSetting, differing_settings, read_shared_settings
-from logctl.admin.topics.logdirs import BrokerLogDir, log_dir_from
 from logctl.admin.topics.tier_status import TopicTier, tiered_topics
 from logctl.admin.transactions.blocking import BlockingTransaction, blocking_transactions
+from logctl.client.admin.cluster import fenced_brokers
+from logctl.client.admin.configs import Entity, describe_each
+from logctl.client.admin.log_dirs import BrokerLogDir, log_dir_from
 from logctl.client.capabilities import need
-from logctl.client.configs import Entity, describe_each
 from logctl.client.coordinator_faults import OFFSETS_TOPIC, TRANSACTIONS_TOPIC, group_coordinator_faults
 from logctl.client.deadline import Deadline
-from logctl.client.fenced import fenced_brokers
 from logctl.client.link import Address
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, ClusterBroker, refusal
@@ -225,7 +225,7 @@ def _still_holds(part: str, earlier: ClusterView, view: ClusterView) -> bool:
 
 def _with_min_isr(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
     """Only of topics that lack a replica: of the others none can be below what it must have."""
-    from logctl.client.configs import topic_configs
+    from logctl.client.admin.configs import topic_configs
 
     names = [
         name

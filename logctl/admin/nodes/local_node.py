@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.nodes.decommission import Decommission, LocalNodeFolder
-from logctl.admin.topics.logdirs import describe_log_dirs
+from logctl.client.admin.log_dirs import describe_log_dirs
 from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable, UsageError
 from logctl.common.node_description import LocalNode
 from logctl.local import known_folders, local_nodes

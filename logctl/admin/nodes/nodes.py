@@ -14,11 +14,11 @@ from logctl.admin.changes.snapshot import ObservedStates, State
 from logctl.admin.nodes.features import METADATA_VERSION, release_of, supported_by
 from logctl.admin.nodes.health import ClusterView, look
 from logctl.admin.nodes.quorum import QuorumReplica
-from logctl.admin.topics.logdirs import BrokerLogDir
+from logctl.client.admin.cluster import fenced_brokers
+from logctl.client.admin.log_dirs import BrokerLogDir
 from logctl.client.capabilities import ask_each
 from logctl.client.connections import Gathered
 from logctl.client.deadline import Deadline
-from logctl.client.fenced import fenced_brokers
 from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster, ClusterBroker
 from logctl.common.errors import LogctlError

@@ -9,7 +9,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.config_values import same_value
-from logctl.client.configs import Config, Entity, describe_each
+from logctl.client.admin.configs import Config, Entity, describe_each
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.tier.names import INSTANCE_METADATA, SWITCH_SETTING, URL_SETTING

@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.nodes.features import METADATA_VERSION, list_features
 from logctl.admin.nodes.health import look
-from logctl.client.configs import Entity, describe_each
+from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import OperationFailed

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from logctl.admin.groups.groups import GroupSelection, served_groups
-from logctl.admin.groups.kinds import IDLE_STATES, SHARE, STREAMS
 from logctl.admin.wording import listed
+from logctl.client.admin.group_kinds import IDLE_STATES, SHARE, STREAMS
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import Declined

@@ -13,7 +13,7 @@ from typing import Any, Final
 from logctl.admin.changes.operation import Change, Plan
 from logctl.admin.changes.snapshot import Partition, Resource, Snapshot, SnapshotRequest, State, Topic
 from logctl.admin.topics.partitions import parse_place
-from logctl.client.configs import Config, Entity
+from logctl.client.admin.configs import Config, Entity
 
 _NO_ID: Final = bytes(16)
 

@@ -13,7 +13,7 @@ from logctl.admin.contexts.service_kinds import CONNECT, REGISTRY
 from logctl.admin.contexts.services import find_service
 from logctl.admin.state.files import SERVICE_KINDS, OwnerScope, RulePattern
 from logctl.admin.topics.service_topics import local_service_topics, service_content
-from logctl.client.configs import OF_A_MOVE
+from logctl.client.admin.configs import OF_A_MOVE
 from logctl.client.deadline import Deadline
 from logctl.client.link import NotOffered
 from logctl.client.names import is_pattern, unknown_topics

@@ -32,7 +32,7 @@ from logctl.admin.state.files import Declared, DeclaredQuota, DeclaredTopic, Dec
 from logctl.admin.topics.changes import AddPartitions, CreateTopic, DeleteTopics, merged
 from logctl.admin.topics.service_topics import service_content
 from logctl.admin.wording import counted
-from logctl.client.configs import OF_A_MOVE, Config, Entity, Layer
+from logctl.client.admin.configs import OF_A_MOVE, Config, Entity, Layer
 from logctl.client.names import near_names
 from logctl.common.errors import OperationFailed
 

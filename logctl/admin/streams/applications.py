@@ -21,10 +21,10 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import SnapshotRequest, observe
 from logctl.admin.groups.groups import GroupOverview, GroupSelection, describe, meant
-from logctl.admin.groups.kinds import CLASSIC, STREAMS, Group
 from logctl.admin.groups.lag import Entries, positions_of
 from logctl.admin.streams.instances import has_stream_threads
 from logctl.admin.streams.ownership import GroupEvidence, Ownership, TopicOwner, generated_by, possible_ids, role_of
+from logctl.client.admin.group_kinds import CLASSIC, STREAMS, Group
 from logctl.client.coordinators import Coordinators
 from logctl.client.names import is_pattern, legal, near_names
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed

@@ -18,7 +18,7 @@ from io import BytesIO
 from typing import Any, Final, NamedTuple
 from uuid import UUID
 
-from logctl.admin.groups.kinds import CLASSIC, STREAMS, Group, Member
+from logctl.client.admin.group_kinds import CLASSIC, STREAMS, Group, Member
 from logctl.wire.primitives import MalformedMessage
 
 _ASSIGNOR: Final = "stream"

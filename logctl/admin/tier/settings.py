@@ -15,7 +15,7 @@ from logctl.admin.changes.tier_undo import TOTAL_LIMITS
 from logctl.admin.configs.changes import change_settings
 from logctl.admin.configs.losses import inherited
 from logctl.admin.topics.tier_status import COPY_DISABLE, described_tiers, is_true
-from logctl.client.configs import Entity, describe_each, topic_configs
+from logctl.client.admin.configs import Entity, describe_each, topic_configs
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError

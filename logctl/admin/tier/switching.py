@@ -16,7 +16,7 @@ from logctl.admin.tier.listing import limits_text
 from logctl.admin.tier.settings import AS_TOTAL, LOCAL_LIMITS, STORES, tier_of, tier_state
 from logctl.admin.topics.tier_status import COPY_DISABLE, is_true, topic_tier
 from logctl.admin.wording import listed
-from logctl.client.configs import Entity
+from logctl.client.admin.configs import Entity
 from logctl.client.names import check_name, unknown_topics
 from logctl.common.amounts import size_bytes
 from logctl.common.durations import span_ms

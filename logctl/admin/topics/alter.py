@@ -10,7 +10,7 @@ from logctl.admin.changes.operation import Change, Operation, Plan
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
 from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.topics.changes import AddPartitions, merged
-from logctl.client.configs import Entity
+from logctl.client.admin.configs import Entity
 from logctl.client.names import check_name
 from logctl.common.errors import UsageError
 

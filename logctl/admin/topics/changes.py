@@ -14,9 +14,9 @@ from logctl.admin.configs.local_size import local_size_warnings
 from logctl.admin.configs.setting_names import OF_BROKERS, settings_known
 from logctl.admin.topics.topics import TopicSelection, no_match
 from logctl.admin.wording import counted
+from logctl.client.admin.topics import PENDING_HINT, pending_deletions
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.names import check_name, refuse_patterns, unknown_topics
-from logctl.client.pending_deletion import PENDING_HINT, pending_deletions
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageError
 from logctl.tier.names import METADATA_TOPIC, TOPIC_SWITCH

@@ -26,10 +26,10 @@ from logctl.admin.changes.operation import Change, Plan, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
 from logctl.admin.configs.changes import change_settings
 from logctl.admin.listings.units import size_text
-from logctl.admin.topics.logdirs import leader_sizes
 from logctl.admin.topics.superseded import KeySample, sample_keys
 from logctl.admin.wording import counted
-from logctl.client.configs import Entity, describe_each, describe_settings
+from logctl.client.admin.configs import Entity, describe_each, describe_settings
+from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster

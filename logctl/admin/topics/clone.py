@@ -13,7 +13,7 @@ from logctl.admin.topics.changes import CreateTopic
 from logctl.admin.topics.partitions import Moves, replication_factor
 from logctl.admin.topics.tier_status import COPY_DISABLE
 from logctl.admin.topics.topics import TopicSelection, describe_topics
-from logctl.client.configs import OF_A_MOVE
+from logctl.client.admin.configs import OF_A_MOVE
 from logctl.client.deadline import Deadline
 from logctl.client.names import unknown_topics
 from logctl.client.routing import Cluster

@@ -31,10 +31,10 @@ from logctl.admin.topics.cleaner_settings import (
     trigger_by_settings,
     triggered,
 )
-from logctl.admin.topics.logdirs import leader_sizes
 from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import counted
-from logctl.client.configs import Config, Entity, describe_each
+from logctl.client.admin.configs import Config, Entity, describe_each
+from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.deadline import Deadline
 from logctl.client.names import unknown_topics
 from logctl.client.positions import TopicPartition

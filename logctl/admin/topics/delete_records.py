@@ -20,10 +20,10 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
-from logctl.admin.topics.logdirs import leader_sizes
 from logctl.admin.topics.partition_files import read_partition_file, whole_number
 from logctl.admin.topics.partitions import parse_place, place_text
 from logctl.admin.topics.tier_status import remote_parts
+from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.connections import Gathered, Lost
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.link import NotOffered

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Final
 
-from logctl.admin.topics.logdirs import BrokerLogDir
+from logctl.client.admin.log_dirs import BrokerLogDir
 
 FULL_SHARE: Final = 0.85
 _GROWTH_FACTOR: Final = 10

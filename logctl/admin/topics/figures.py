@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.listings.units import duration_text, size_text
-from logctl.client.configs import topic_configs
+from logctl.client.admin.configs import topic_configs
 from logctl.client.deadline import Deadline
 from logctl.client.partition_offsets import edges
 from logctl.client.routing import Cluster

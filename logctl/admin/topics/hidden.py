@@ -10,8 +10,8 @@ from collections.abc import Collection, Sequence
 from typing import Final
 
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
-from logctl.admin.topics.logdirs import describe_log_dirs
 from logctl.admin.wording import counted
+from logctl.client.admin.log_dirs import describe_log_dirs
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError

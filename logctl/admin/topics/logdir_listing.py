@@ -8,7 +8,7 @@ from logctl.admin.listings.columns import USEFUL, Column, count, plain, size
 from logctl.admin.listings.listing import Listing, OfCluster
 
 if TYPE_CHECKING:
-    from logctl.admin.topics.logdirs import BrokerLogDir, LogDirReplica
+    from logctl.client.admin.log_dirs import BrokerLogDir, LogDirReplica
 
 
 class ListedLogDir(TypedDict):

@@ -16,9 +16,9 @@ from operator import attrgetter
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Topic
-from logctl.admin.topics.logdirs import Directories, describe_log_dirs
 from logctl.admin.topics.tier_status import TopicTier, tier_status
 from logctl.admin.topics.topics import TopicSelection, list_topics
+from logctl.client.admin.log_dirs import Directories, describe_log_dirs
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, Unreachable

@@ -14,8 +14,8 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Topic, topics_of
 from logctl.admin.listings import shell_words
-from logctl.admin.topics.logdirs import leader_sizes
-from logctl.client.configs import topic_configs
+from logctl.client.admin.configs import topic_configs
+from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, offsets_request
 from logctl.client.routing import Cluster, leaderless, refusal

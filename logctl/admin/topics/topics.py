@@ -248,7 +248,7 @@ _MIN_ISR: Final = "min.insync.replicas"
 def min_isr_of(cluster: Cluster, names: Sequence[str], deadline: Deadline) -> dict[str, int]:
     """The in-sync replicas each topic needs, as set on it or on the cluster; a topic that does not report it is left
     out."""
-    from logctl.client.configs import topic_configs
+    from logctl.client.admin.configs import topic_configs
 
     found: dict[str, int] = {}
     for start in range(0, len(names), _TOPICS_PER_PAGE):
@@ -266,7 +266,7 @@ def _with_settings(
     cluster: Cluster, topics: list[Topic], failures: dict[str, LogctlError], deadline: Deadline
 ) -> tuple[list[Topic], dict[str, int]]:
     """The topics with the settings made on each, without those that have gone meanwhile, and what they need in sync."""
-    from logctl.client.configs import topic_configs, topic_overrides
+    from logctl.client.admin.configs import topic_configs, topic_overrides
 
     names = [topic.name for topic in topics]
     try:

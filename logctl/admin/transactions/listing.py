@@ -9,7 +9,7 @@ from logctl.admin.listings.listing import Listing, OfCluster
 
 if TYPE_CHECKING:
     from logctl.admin.transactions.producers import ProducerState
-    from logctl.admin.transactions.states import TransactionDescription
+    from logctl.client.admin.transactions import TransactionDescription
 
 
 class ListedTransaction(TypedDict):

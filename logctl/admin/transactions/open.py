@@ -49,7 +49,7 @@ def oldest_open(
 
 
 def _ids_of(cluster: Cluster, producer_ids: set[int], deadline: Deadline) -> dict[int, str]:
-    from logctl.admin.transactions.states import Wanted, list_transactions
+    from logctl.client.admin.transactions import Wanted, list_transactions
 
     if not producer_ids:
         return {}

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.transactions.states import TransactionDescription, Wanted, describe_transactions, list_transactions
+from logctl.client.admin.transactions import TransactionDescription, Wanted, describe_transactions, list_transactions
 from logctl.client.capabilities import need
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import TopicPartition

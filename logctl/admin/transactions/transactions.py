@@ -20,7 +20,7 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.listings.units import iso_time
 from logctl.admin.transactions.producers import ProducerState, holds, ids_may_be_hidden, producers_of, transactions_of
-from logctl.admin.transactions.states import TransactionDescription, describe_transactions
+from logctl.client.admin.transactions import TransactionDescription, describe_transactions
 from logctl.client.capabilities import need
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.names import check_name

@@ -45,7 +45,7 @@ def run(given: GivenOptions) -> int:
         else:
             brokers = [(one, "unfenced") for one in metadata.brokers.values()]
             if "include-fenced-brokers" in given:
-                from logctl.client.fenced import fenced_brokers
+                from logctl.client.admin.cluster import fenced_brokers
 
                 brokers += [(one, "fenced") for one in fenced_brokers(session.cluster, session.deadline).values()]
             width = max([len("HOST"), *(len(one.address.host) for one, _ in brokers)])

@@ -16,8 +16,8 @@ from logctl.common.errors import LogctlError, OperationFailed
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.admin.groups.kinds import Assignment, Group
     from logctl.admin.groups.lag import GroupLag, PartitionLag
+    from logctl.client.admin.group_kinds import Assignment, Group
 
 PURPOSE = "This tool helps to list, describe, delete and manage the offsets of consumer groups."
 OPTIONS = """

@@ -11,7 +11,7 @@ from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.client.configs import Config
+    from logctl.client.admin.configs import Config
 
 _SOURCES: Final = {
     "topic": "DYNAMIC_TOPIC_CONFIG",
@@ -42,7 +42,7 @@ def describe(session: Session, entities: Sequence[ConfiguredEntity], *, every: b
 
 def _each(session: Session, entity: ConfiguredEntity) -> Iterator[ConfiguredEntity]:
     """Every entity of the type, where none is named."""
-    from logctl.client.configs import existing
+    from logctl.client.admin.configs import existing
 
     if entity.name is not None:
         yield entity
@@ -59,7 +59,7 @@ def _kind(entity: ConfiguredEntity) -> str:
 
 
 def _describe_settings(session: Session, entity: ConfiguredEntity, *, every: bool) -> None:
-    from logctl.client.configs import ALL_BROKERS, Entity, describe_settings
+    from logctl.client.admin.configs import ALL_BROKERS, Entity, describe_settings
 
     asked = Entity(_kind(entity), entity.name) if entity.name else ALL_BROKERS
     if entity.name and _is_unknown(session, entity):
@@ -76,7 +76,7 @@ def _describe_settings(session: Session, entity: ConfiguredEntity, *, every: boo
 
 def _is_unknown(session: Session, entity: ConfiguredEntity) -> bool:
     """Whether the cluster has no entity of this name."""
-    from logctl.client.configs import existing
+    from logctl.client.admin.configs import existing
 
     if entity.type == "topics":
         return not topic_exists(session, entity.name or "")

@@ -13,7 +13,7 @@ from logctl.cli.apache.session import connected
 from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
-    from logctl.admin.topics.logdirs import BrokerLogDir
+    from logctl.client.admin.log_dirs import BrokerLogDir
 
 PURPOSE = "This tool helps to query log directory usage on the specified brokers."
 OPTIONS = """
@@ -35,7 +35,7 @@ def run(given: GivenOptions) -> int:
             raise ScriptFailure(f'For input string: "{one}"', "java.lang.NumberFormatException")
     topics = {one for one in (given.text("topic-list") or "").split(",") if one}
     with connected(given, "describeLogDirs") as session:
-        from logctl.admin.topics.logdirs import describe_log_dirs
+        from logctl.client.admin.log_dirs import describe_log_dirs
 
         session.cluster.refresh(session.deadline)
         there = sorted(session.cluster.brokers)

@@ -175,7 +175,7 @@ def _directories(
     session: Session, placed: Mapping[TopicPartition, Sequence[int]]
 ) -> dict[tuple[TopicPartition, int], str]:
     """The log directory of each replica; brokers that do not report it are left out."""
-    from logctl.admin.topics.logdirs import describe_log_dirs
+    from logctl.client.admin.log_dirs import describe_log_dirs
 
     by_topic: dict[str, list[int]] = {}
     for topic, number in placed:

@@ -63,7 +63,7 @@ def failed(error: LogctlError) -> int:
 
 
 def _list(session: Session, given: GivenOptions) -> None:
-    from logctl.admin.transactions.states import Wanted, list_transactions
+    from logctl.client.admin.transactions import Wanted, list_transactions
 
     wanted = Wanted(longer_than_ms=given.number("duration-filter"), pattern=given.text("transactional-id-pattern"))
     found = list_transactions(session.cluster, wanted, session.deadline)
@@ -74,7 +74,7 @@ def _list(session: Session, given: GivenOptions) -> None:
 
 
 def _describe(session: Session, given: GivenOptions) -> None:
-    from logctl.admin.transactions.states import describe_transactions
+    from logctl.client.admin.transactions import describe_transactions
 
     given.need("transactional-id")
     name = given.text("transactional-id") or ""

@@ -204,7 +204,7 @@ def _brokers(session: Any) -> list[str]:
 
 def _settings(session: Any) -> list[str]:
     """The settings of a topic, if there is one to look at, and of a broker."""
-    from logctl.client.configs import Entity, describe_settings
+    from logctl.client.admin.configs import Entity, describe_settings
 
     topics = session.cluster.refresh(session.deadline, None).topics
     entities = [Entity("topic", topic.name) for topic in topics[:1]]
@@ -220,7 +220,7 @@ def _users(session: Any) -> list[str]:
 
 
 def _transactions(session: Any) -> list[str]:
-    from logctl.admin.transactions.states import Wanted, list_transactions
+    from logctl.client.admin.transactions import Wanted, list_transactions
 
     return [one.transactional_id for one in list_transactions(session.cluster, Wanted(), session.deadline).transactions]
 

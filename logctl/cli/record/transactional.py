@@ -63,7 +63,7 @@ def _init(session: Session, transaction: TransactionalProducer, may_lower: bool)
 
 def _max_timeout_ms(session: Session) -> int | None:
     """The lowest limit of the brokers; None if the user may not read it."""
-    from logctl.client.configs import Entity, describe_each
+    from logctl.client.admin.configs import Entity, describe_each
 
     brokers = [Entity("broker", str(broker)) for broker in session.cluster.brokers]
     answers = describe_each(session.cluster, brokers, session.deadline, [_MAX_TIMEOUT]).answers.values()

@@ -189,7 +189,7 @@ def _verify(session: Session, reader: BatchReader) -> dict[TopicPartition, Parti
 
 def _compacted(session: Session, topics: list[str]) -> dict[str, bool]:
     """May compaction have taken records from a topic? Where that is kept from us, gaps are taken for compaction's."""
-    from logctl.client.configs import Entity, describe_settings
+    from logctl.client.admin.configs import Entity, describe_settings
 
     found: dict[str, bool] = {}
     for topic in topics:

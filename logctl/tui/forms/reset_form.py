@@ -96,9 +96,9 @@ class ResetForm(HandMadeForm):
     def effect(self, session: Session, request: FormRequest, width: int) -> list[Line]:
         """Also for a group with members, whose plan would be refused."""
         from logctl.admin.changes.snapshot import observe
-        from logctl.admin.groups.kinds import SHARE
         from logctl.admin.groups.operations import is_live, state_of_group
         from logctl.admin.groups.reset_request import ResetRequest
+        from logctl.client.admin.group_kinds import SHARE
 
         assert isinstance(request.task, ChangeTask)
         unresolved = request.task.operation(request.arguments)

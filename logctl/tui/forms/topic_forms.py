@@ -38,7 +38,7 @@ _BAR_CELLS: Final = 12
 
 def broker_defaults(session: Session) -> dict[str, str]:
     """What a new topic gets, by the name of its field, as far as a broker reports it. Raises LogctlError."""
-    from logctl.client.configs import Entity, describe_settings
+    from logctl.client.admin.configs import Entity, describe_settings
 
     cluster = session.cluster
     cluster.refresh(session.deadline, ())

@@ -68,7 +68,7 @@ def _load(session: Session, visible: Sequence[str]) -> ReadItems:
 
 def _volumes(session: Session, visible: Sequence[str]) -> ReadItems:
     """Free space of the volumes, without the replicas: a small answer."""
-    from logctl.admin.topics.logdirs import describe_log_dirs
+    from logctl.client.admin.log_dirs import describe_log_dirs
 
     found = describe_log_dirs(session.cluster, session.deadline, topics={})
     free: dict[int, list[Any]] = {}
@@ -87,7 +87,7 @@ def _volumes(session: Session, visible: Sequence[str]) -> ReadItems:
 
 
 def _sizes(session: Session, visible: Sequence[str]) -> ReadItems:
-    from logctl.admin.topics.logdirs import describe_log_dirs
+    from logctl.client.admin.log_dirs import describe_log_dirs
 
     found = describe_log_dirs(session.cluster, session.deadline)
     silent = found.silent()

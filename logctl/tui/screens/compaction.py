@@ -38,7 +38,7 @@ _TOPICS_PER_PAGE: Final = 400
 
 def _compacted(session: Session, visible: Sequence[str]) -> ReadItems:
     from logctl.admin.topics.topics import TopicSelection, list_topics
-    from logctl.client.configs import topic_configs
+    from logctl.client.admin.configs import topic_configs
 
     found = list_topics(session.cluster, TopicSelection(), session.deadline)
     topics = {topic.name: topic for topic in found.topics}

@@ -20,7 +20,7 @@ from logctl.tui.widgets.styled import Line, labelled, wrapped
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.client.configs import Entity
+    from logctl.client.admin.configs import Entity
     from logctl.tui.data.store import ReadingStore
 
 _ARGUMENTS: Final = {
@@ -41,7 +41,7 @@ _SPARE: Final = {"FROM": 1, "DEFAULT": 2}
 
 def entity_of(argument: str) -> Entity:
     """'orders' is a topic; 'broker 1', 'group billing' and 'all brokers' name another kind. Raises UsageError."""
-    from logctl.client.configs import Entity
+    from logctl.client.admin.configs import Entity
 
     kind, _, name = argument.partition(" ")
     entity = Entity(kind, name.strip()) if kind in _ARGUMENTS and name.strip() else Entity("topic", argument)

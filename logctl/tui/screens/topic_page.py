@@ -43,9 +43,9 @@ def summary_source(topic: str) -> PolledSource:
 
 
 def _read_summary(topic: str, session: Session, visible: Sequence[str]) -> ReadItems:
-    from logctl.admin.topics.logdirs import leader_sizes
     from logctl.admin.topics.partitions import moves_if_lagging, replication_factor
     from logctl.admin.topics.topics import TopicSelection, list_topics
+    from logctl.client.admin.log_dirs import leader_sizes
 
     cluster, deadline = session.cluster, session.deadline
     found = list_topics(cluster, TopicSelection((topic,)), deadline)

@@ -30,7 +30,7 @@ _DESCRIBED_AT_MOST: Final = 500
 def _transactions(session: Session, visible: Sequence[str]) -> ReadItems:
     """All transactional ids, with details of those in the window and of those with an open transaction. Only ids that
     exist are asked about: to look for the coordinator of another one creates the topic of transactions."""
-    from logctl.admin.transactions.states import OPEN_STATES
+    from logctl.client.admin.transactions import OPEN_STATES
     from logctl.client.link import NotOffered
 
     try:

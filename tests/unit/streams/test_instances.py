@@ -7,8 +7,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from logctl.admin.groups.kinds import CLASSIC, NOWHERE, Group, Member
 from logctl.admin.streams.instances import StreamThread, has_stream_threads, instances_of
+from logctl.client.admin.group_kinds import CLASSIC, NOWHERE, Group, Member
 
 
 def group(user_data: bytes | None, assignor: str = "stream", client_id: str = "shop-StreamThread-1-consumer") -> Group:

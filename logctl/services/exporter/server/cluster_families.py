@@ -9,8 +9,8 @@ from typing import Final
 from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.nodes.findings import Severity
 from logctl.admin.nodes.health import ClusterView, missing
-from logctl.admin.topics.logdirs import Directories
 from logctl.admin.topics.sizes import sum_up
+from logctl.client.admin.log_dirs import Directories
 from logctl.client.partition_offsets import Edges
 from logctl.client.routing import Metadata
 from logctl.common.metrics.exposition import Family

@@ -6,8 +6,8 @@ from collections import Counter
 from collections.abc import Mapping
 from typing import Final
 
-from logctl.admin.groups.kinds import Group
 from logctl.admin.groups.markers import Position
+from logctl.client.admin.group_kinds import Group
 from logctl.common.metrics.exposition import Family
 from logctl.common.metrics.partition_lines import PartitionLines
 from logctl.services.exporter.model.names import family

@@ -9,9 +9,9 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.groups.groups import GroupSelection, meant, unknown_group
-from logctl.admin.groups.kinds import SHARE, Group
 from logctl.admin.groups.lag import Entries, describe_listed, positions_of
 from logctl.admin.groups.markers import Position
+from logctl.client.admin.group_kinds import SHARE, Group
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
 from logctl.client.partition_offsets import Edges

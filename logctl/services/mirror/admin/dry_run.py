@@ -9,8 +9,8 @@ from logctl.admin.access.acl_rules import Rule, word_of
 from logctl.admin.listings.columns import USEFUL, count, plain, size
 from logctl.admin.listings.listing import Listing, View
 from logctl.admin.listings.units import size_text
-from logctl.admin.topics.logdirs import describe_log_dirs
 from logctl.admin.wording import counted, listed
+from logctl.client.admin.log_dirs import describe_log_dirs
 from logctl.client.deadline import Deadline
 from logctl.client.partition_offsets import edges
 from logctl.client.positions import TopicPartition

@@ -14,7 +14,7 @@ from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.contexts.session import Session
 from logctl.admin.topics.changes import merged
 from logctl.admin.wording import listed
-from logctl.client.configs import Entity
+from logctl.client.admin.configs import Entity
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied

@@ -10,8 +10,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
-from logctl.client.acl_hosts import RANGES_SINCE, is_range, needs_parsing, range_support
-from logctl.client.configs import Entity, describe_settings
+from logctl.client.admin.acls import RANGES_SINCE, is_range, needs_parsing, range_support
+from logctl.client.admin.configs import Entity, describe_settings
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied

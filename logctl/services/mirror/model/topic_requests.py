@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
-from logctl.client.configs import Entity, topic_configs, topic_overrides
+from logctl.client.admin.configs import Entity, topic_configs, topic_overrides
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import LogctlError

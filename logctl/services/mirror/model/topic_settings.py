@@ -10,7 +10,7 @@ from collections.abc import Collection, Mapping
 from decimal import Decimal, InvalidOperation
 from typing import Final, NamedTuple
 
-from logctl.client.configs import OF_A_MOVE
+from logctl.client.admin.configs import OF_A_MOVE
 
 MAX_BATCH_BYTES: Final = "max.message.bytes"
 _POLICY: Final = "cleanup.policy"

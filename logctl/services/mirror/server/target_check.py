@@ -10,7 +10,7 @@ import time
 from collections.abc import Iterable
 from typing import Any, Final, NamedTuple
 
-from logctl.client.configs import topic_configs
+from logctl.client.admin.configs import topic_configs
 from logctl.client.deadline import Deadline
 from logctl.client.partition_offsets import OffsetsByPartition, edges
 from logctl.client.positions import TopicPartition, by_topic

@@ -123,7 +123,7 @@ def _has_checkpoint(cluster: Cluster, query: QueryDefinition, deadline: Deadline
 
 def _transactional_ids(cluster: Cluster, states: tuple[str, ...], deadline: Deadline) -> dict[str, str]:
     """Those of Flink's sinks, each with the id of its query."""
-    from logctl.admin.transactions.states import Wanted, list_transactions
+    from logctl.client.admin.transactions import Wanted, list_transactions
 
     found = list_transactions(cluster, Wanted(states), deadline)
     for failure in found.failures.values():

@@ -11,7 +11,7 @@ from support.clusters.mirrors import NODE_SETTINGS, PATIENCE_S, ClusterPair, Mir
 from support.clusters.node import Node
 from support.ports import free_port
 
-from logctl.client.acl_hosts import RangeSupport
+from logctl.client.admin.acls import RangeSupport
 from logctl.client.deadline import Deadline
 from logctl.common.errors import AccessDenied
 from logctl.security.acl_index import AclIndex

@@ -13,7 +13,6 @@ from logctl.admin.causes.growth import GrowthMeter
 from logctl.admin.causes.listing import HEALTH, folded, health_item
 from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Partition, Topic
-from logctl.admin.groups.kinds import Member
 from logctl.admin.groups.lag import PartitionLag
 from logctl.admin.groups.lag_verdict import LagVerdict
 from logctl.admin.moves.throttles import RATES, REPLICAS, Throttles
@@ -24,8 +23,9 @@ from logctl.admin.nodes.health import ClusterView, ReassignmentProgress
 from logctl.admin.nodes.health_monitor import HealthReport
 from logctl.admin.nodes.quorum import Quorum, QuorumReplica
 from logctl.admin.nodes.reuse import Reuse
-from logctl.admin.topics.logdirs import BrokerLogDir, LogDirReplica
 from logctl.cli.shell.output import Format, Layout, laid_out
+from logctl.client.admin.group_kinds import Member
+from logctl.client.admin.log_dirs import BrokerLogDir, LogDirReplica
 from logctl.client.link import Address
 from logctl.client.routing import ClusterBroker, refusal
 from logctl.common.errors import Unreachable

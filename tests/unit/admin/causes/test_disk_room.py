@@ -10,7 +10,7 @@ from logctl.admin.moves.facts import room_of
 from logctl.admin.nodes.checks import judge
 from logctl.admin.nodes.findings import HealthThresholds
 from logctl.admin.nodes.health import ClusterView
-from logctl.admin.topics.logdirs import BrokerLogDir, LogDirReplica
+from logctl.client.admin.log_dirs import BrokerLogDir, LogDirReplica
 from logctl.client.connections import Address
 from logctl.client.routing import ClusterBroker
 

@@ -14,7 +14,7 @@ from logctl.admin.changes.operation import Plan, Risk
 from logctl.admin.changes.plan_files import read_plan, secrets_missing
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest
 from logctl.admin.topics.changes import CreateTopic, DeleteTopics
-from logctl.client.configs import Entity
+from logctl.client.admin.configs import Entity
 from logctl.common.errors import UsageError
 from logctl.security.secrets import Secret
 

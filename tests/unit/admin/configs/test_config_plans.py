@@ -16,7 +16,7 @@ from logctl.admin.configs.changes import Append, ChangeSettings, Subtract, _alte
 from logctl.admin.configs.diff import differences
 from logctl.admin.configs.setting_names import OF_BROKERS
 from logctl.admin.topics.changes import AddPartitions
-from logctl.client.configs import ALL_BROKERS, HIDDEN, Config, Entity, Layer, describe_each
+from logctl.client.admin.configs import ALL_BROKERS, HIDDEN, Config, Entity, Layer, describe_each
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster

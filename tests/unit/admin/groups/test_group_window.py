@@ -6,10 +6,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from logctl.admin.groups.kinds import CLASSIC, NOWHERE, Group, Member
 from logctl.admin.groups.lag import GroupLag, PartitionLag
 from logctl.admin.groups.lag_listing import catch_up_text
 from logctl.admin.groups.lag_window import Window
+from logctl.client.admin.group_kinds import CLASSIC, NOWHERE, Group, Member
 from logctl.client.partition_offsets import OffsetsByPartition
 from logctl.wire.stored.consumer_protocol_subscription import ConsumerProtocolSubscription as Subscription
 

@@ -8,7 +8,7 @@ from logctl.admin.moves.estimate import CopyHistory, TimeLeft
 from logctl.admin.moves.monitor import RunningMove, RunningMoves
 from logctl.admin.moves.owned_throttles import ThrottleClaim
 from logctl.admin.moves.throttles import RATES, Throttles
-from logctl.client.configs import Entity
+from logctl.client.admin.configs import Entity
 
 MIB = 1 << 20
 

@@ -19,8 +19,8 @@ from logctl.admin.moves.reassignment_files import read_targets
 from logctl.admin.moves.reassignments import MOVES
 from logctl.admin.moves.throttle_access import THROTTLE_ACCESS
 from logctl.admin.moves.throttles import RATES, REPLICAS
-from logctl.admin.topics.logdirs import BrokerLogDir
-from logctl.client.configs import Config, Entity
+from logctl.client.admin.configs import Config, Entity
+from logctl.client.admin.log_dirs import BrokerLogDir
 from logctl.client.connections import parse_addresses
 from logctl.client.routing import ClusterBroker
 from logctl.common.errors import Declined, OperationFailed, StalePlan, UsageError

@@ -7,7 +7,7 @@ import pytest
 from logctl.admin.moves import owned_throttles
 from logctl.admin.moves.owned_throttles import ThrottleClaim, set_throttles
 from logctl.admin.moves.throttles import RATES
-from logctl.client.configs import Entity
+from logctl.client.admin.configs import Entity
 from logctl.client.deadline import Deadline
 from logctl.common.errors import OperationFailed
 

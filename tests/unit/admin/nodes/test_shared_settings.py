@@ -3,7 +3,7 @@
 import pytest
 
 from logctl.admin.nodes.shared_settings import differing_settings, inherited_settings
-from logctl.client.configs import Config, Layer
+from logctl.client.admin.configs import Config, Layer
 
 FILE, MIN_ISR, HOURS, MS = "settings file", "min.insync.replicas", "log.retention.hours", "log.retention.ms"
 

@@ -20,7 +20,7 @@ from logctl.admin.configs.setting_names import OF_TOPICS
 from logctl.admin.state.export import topic_document
 from logctl.admin.state.files import declared_in
 from logctl.admin.state.plan import ApplyState
-from logctl.client.configs import Config
+from logctl.client.admin.configs import Config
 from logctl.common.errors import OperationFailed, UsageError
 
 ALLOWED = Rule("User:a-app", "*", "topic", "a-1", "literal", "read", "allow")

@@ -13,7 +13,7 @@ from logctl.admin.topics.alter import AlterTopic
 from logctl.admin.topics.changes import AddPartitions, CombinedOperation, CreateTopic, DeleteTopics
 from logctl.admin.topics.clone import CloneTopic, Definition
 from logctl.admin.topics.topics import TopicSelection, selection_of
-from logctl.client.configs import Config, Entity
+from logctl.client.admin.configs import Config, Entity
 from logctl.common.errors import Declined, OperationFailed, UsageError
 
 

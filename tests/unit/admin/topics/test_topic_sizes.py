@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from logctl.admin.changes.snapshot import Partition, Topic
-from logctl.admin.topics.logdirs import BrokerLogDir, Directories, LogDirReplica
 from logctl.admin.topics.sizes import OnBroker, sum_up
+from logctl.client.admin.log_dirs import BrokerLogDir, Directories, LogDirReplica
 from logctl.common.errors import LogctlError, OperationFailed
 
 

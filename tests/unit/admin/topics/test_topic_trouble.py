@@ -17,9 +17,9 @@ from logctl.admin.runner import run_health_checks
 from logctl.admin.topics.changes import CombinedOperation, CreateTopic, DeleteTopics
 from logctl.admin.topics.delete_records import Trim, trim, trim_before
 from logctl.admin.topics.elections import Elect, ElectionType, elect
-from logctl.admin.topics.logdirs import describe_log_dirs
 from logctl.admin.topics.sizes import topic_sizes
 from logctl.admin.topics.topics import TopicSelection, describe_topics, pages
+from logctl.client.admin.log_dirs import describe_log_dirs
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.positions import END

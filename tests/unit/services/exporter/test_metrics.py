@@ -16,8 +16,8 @@ from support.fakes.scripted_logs import ScriptedLogs
 from support.ports import free_port
 
 from logctl.admin.changes.snapshot import Partition, Topic
-from logctl.admin.groups.kinds import NOWHERE, Group, Member
 from logctl.admin.groups.lag import PartitionLag
+from logctl.client.admin.group_kinds import NOWHERE, Group, Member
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.partition_offsets import Edges, OffsetsByPartition

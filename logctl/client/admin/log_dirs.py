@@ -120,7 +120,7 @@ def describe_log_dirs(
 
 def _not_serving(cluster: Cluster, deadline: Deadline) -> dict[str, LogctlError]:
     """Brokers that are registered and cannot be asked, where the cluster reports them."""
-    from logctl.client.fenced import fenced_brokers
+    from logctl.client.admin.cluster import fenced_brokers
 
     try:
         fenced = fenced_brokers(cluster, deadline)
