@@ -102,7 +102,7 @@ class Broker:
         self.log_event = log_event
         self.authorization = Authorization(settings.authorizer(), lambda message: log_event("authorization", message))
         self.producer_ids = ProducerIds(self)
-        self.groups = GroupCoordinator(node_id, settings, replicas, waiting, replicas.new_id, log_event)
+        self.groups = GroupCoordinator(node_id, settings, replicas, waiting, replicas.new_id, self.clock, log_event)
         self.transactions = TransactionCoordinator(self)
         self.coordinators = self.groups, self.transactions
         self.outbox: list[tuple[Request[Any], Answer]] = []

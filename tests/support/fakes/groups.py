@@ -81,7 +81,7 @@ class Stage:
         self.topics(topics or {"t": 4})
 
     def _new_shard(self) -> Shard:
-        return Shard(self.settings, self.timers, lambda: next(self._numbers).to_bytes(16))
+        return Shard(self.settings, self.timers, lambda: next(self._numbers).to_bytes(16), lambda: 0)
 
     def topics(self, sizes: dict[str, int]) -> None:
         """The cluster has these topics now."""

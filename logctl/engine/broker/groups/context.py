@@ -22,6 +22,7 @@ class GroupContext:
     settings: GroupSettings
     timers: Timers
     fresh_id: Callable[[], bytes]
+    clock: Callable[[], int]
     image: Image = field(default_factory=Image)
     image_version: int = 0
     topics_version: int = 0

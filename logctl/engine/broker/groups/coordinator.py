@@ -39,6 +39,7 @@ class GroupCoordinator(CoordinatorRuntime["Shard"]):
         replicas: ReplicaManager,
         waiting: DelayedOperationPurgatory,
         fresh_id: Callable[[], bytes],
+        clock: Callable[[], int],
         log_event: Callable[[str, str], None],
     ) -> None:
         topic = CoordinatorTopic(
@@ -52,6 +53,7 @@ class GroupCoordinator(CoordinatorRuntime["Shard"]):
         self.settings = GroupSettings.read(settings, self._overrides)
         self._source = settings
         self._fresh_id = fresh_id
+        self._clock = clock
         self._timers = Timers()
         self._version = 0
 
@@ -61,7 +63,7 @@ class GroupCoordinator(CoordinatorRuntime["Shard"]):
     def _new_shard(self, replica: Replica) -> Shard:
         from logctl.engine.broker.groups.shard import Shard
 
-        shard = Shard(self.settings, self._timers, self._fresh_id)
+        shard = Shard(self.settings, self._timers, self._fresh_id, self._clock)
         shard.see(self._image, self._version, topics_came=True)
         return shard
 

@@ -59,8 +59,10 @@ from logctl.wire.stored.offset_commit import OffsetCommitKey
 class Shard:
     """See above. `groups` and `offsets` may be read by others, and are written only here."""
 
-    def __init__(self, settings: GroupSettings, timers: Timers, fresh_id: Callable[[], bytes]) -> None:
-        self._context = context = GroupContext(settings, timers, fresh_id)
+    def __init__(
+        self, settings: GroupSettings, timers: Timers, fresh_id: Callable[[], bytes], clock: Callable[[], int]
+    ) -> None:
+        self._context = context = GroupContext(settings, timers, fresh_id, clock)
         self.groups = context.groups
         self.offsets = CommittedOffsets()
         self.deleted_while_loading: set[str] = set()

@@ -72,12 +72,12 @@ class TargetAssignmentBuilder:
         return self._match([regex], shows_topic)
 
     def _match(self, regexes: list[str], shows_topic: Callable[[str], bool]) -> dict[str, frozenset[str]]:
+        names, clock = self._context.image.topics, self._context.clock
         try:
-            found = matching(regexes, self._context.image.topics)
+            return {regex: frozenset(filter(shows_topic, matching(regex, names, clock))) for regex in regexes}
         except InvalidPattern as error:
             message = f"SubscribedTopicRegex `{regexes[0]}` is not a valid regular expression: {error}."
             raise WireError(errors.INVALID_REGULAR_EXPRESSION, message) from None
-        return {regex: frozenset(filter(shows_topic, topics)) for regex, topics in found.items()}
 
     def put_resolved(self, result: CoordinatorResult, group: ConsumerGroup, found: dict[str, frozenset[str]]) -> bool:
         """Note what patterns match; answers whether that is anything else than before."""

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from logctl.engine.broker.groups.regex import InvalidPattern, Pattern
+from logctl.engine.broker.groups.regex import InvalidPattern, matching
 from logctl.engine.broker.request import Answer, Request
 from logctl.engine.broker.transactions import transaction as stored
 from logctl.security.acl import AclResource
@@ -39,16 +39,10 @@ def handle(broker: Broker, request: Request[ListTransactionsRequest], now_ms: in
         and broker.shows(request, AclResource.TRANSACTIONAL_ID, transaction.transactional_id)
     ]
     if body.transactional_id_pattern:
-        found = _matching(body.transactional_id_pattern, found)
+        try:
+            ids = matching(body.transactional_id_pattern, [state.transactional_id for state in found], broker.clock)
+        except InvalidPattern:
+            raise WireError(errors.INVALID_REGULAR_EXPRESSION) from None
+        found = [state for state in found if state.transactional_id in ids]
     unknown = sorted(states.difference(_LABELS.values()))
     return ListTransactionsResponse(unknown_state_filters=unknown, transaction_states=found)
-
-
-def _matching(text: str, found: list[TransactionState]) -> list[TransactionState]:
-    """Raises WireError."""
-    alphabet = frozenset("".join(state.transactional_id for state in found))
-    try:
-        pattern = Pattern(text, alphabet)
-        return [state for state in found if pattern.matches(state.transactional_id)]
-    except InvalidPattern:
-        raise WireError(errors.INVALID_REGULAR_EXPRESSION) from None

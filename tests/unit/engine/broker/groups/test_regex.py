@@ -3,12 +3,17 @@
 from __future__ import annotations
 
 import re
+from itertools import count
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from logctl.engine.broker.groups.regex import InvalidPattern, Pattern, matching
+from logctl.engine.broker.groups.regex import InvalidPattern, matching
+
+
+def matches(pattern: str, name: str) -> bool:
+    return bool(matching(pattern, [name], lambda: 0))
 
 
 @pytest.mark.parametrize(
@@ -31,28 +36,49 @@ from logctl.engine.broker.groups.regex import InvalidPattern, Pattern, matching
         ("[a-]x", ["ax", "-x"], ["bx"]),
         ("", [""], ["a"]),
         ("a{,2}", [], ["aa"]),
+        (r"[\pL\pN._-]{1,249}", ["orders-1"], ["a b"]),
+        (r"\p{Greek}.", ["λé", "λ\n"], ["ab", "λ"]),
+        (r"[^\x{100}]é?", ["a", "aé"], ["\u0100"]),
+        ("(?P<1>a)", ["a"], ["b"]),
+        ("(" * 200 + ")" * 200, [""], ["a"]),
     ],
 )
 def test_patterns_match_whole_names(pattern, yes, no):
-    compiled = Pattern(pattern)
-    assert [name for name in yes + no if compiled.matches(name)] == yes
+    assert matching(pattern, yes + no, lambda: 0) == set(yes)
 
 
 @pytest.mark.parametrize(
     "pattern",
     [
-        *["(", "a)", "[a", "*a", "a**", r"(a)\1", "(?=a)", "(?<!a)", "a{1001}", "a{3,2}", r"\p{Greek}", "(?z)"],
-        *["[b-a]", "\\", "(" * 200 + ")" * 200, "(((a{100}){100}){100})", "[[:nothing:]]", r"\x{zz}", "(?P<1>a)"],
+        *["(", "a)", "[a", "*a", "a**", r"(a)\1", "(?=a)", "(?<!a)", "a{1001}", "a{3,2}", r"\p{Nothing}", "(?z)"],
+        *["[b-a]", "\\", "(((a{100}){100}){100})", "[[:nothing:]]", r"\x{zz}", "(?P<->a)"],
+        *["a{1000}" * 100, r"\pL" * 1001, "(?:)" * 10_000],
     ],
+    ids=lambda pattern: pattern[:30],
 )
-def test_what_is_no_pattern_is_refused_in_a_sentence(pattern):
+def test_what_is_no_pattern_is_refused_in_a_sentence(pattern, capfd):
     with pytest.raises(InvalidPattern, match=r"\w+ "):
-        Pattern(pattern)
+        matches(pattern, "a")
+    assert not capfd.readouterr().err
 
 
 def test_no_pattern_makes_the_coordinator_slow():
-    assert not Pattern("(a+)+(a|a)*b?(.*.*.*)*x").matches("a" * 249)
-    assert Pattern("((a?){50}){20}").matches("a" * 249)
+    assert not matches("(a+)+(a|a)*b?(.*.*.*)*x", "a" * 249)
+    assert matches("((a?){50}){20}", "a" * 249)
+
+
+def test_a_large_pattern_is_refused_for_many_names_only_when_it_is_slow():
+    names = [f"{number:0249}" for number in range(100)]
+    large, slow_clock = "a{1000}" * 10, count(step=100).__next__
+    assert not matching(large, names, lambda: 0)
+    assert len(matching("0.*", names, slow_clock)) == 100
+    with pytest.raises(InvalidPattern, match="too expensive"):
+        matching(large, names, slow_clock)
+
+
+def test_a_large_pattern_is_not_tried_on_a_long_name():
+    with pytest.raises(InvalidPattern, match="too expensive"):
+        matches("a{1000}" * 10, "b" * 30_000)
 
 
 atoms = st.sampled_from(["a", "b", ".", "[ab]", "[^a]", r"\w", "(a|bc)", "(?:ab)"])
@@ -61,9 +87,9 @@ patterns = st.lists(st.tuples(atoms, st.sampled_from(["", "*", "+", "?", "{1,2}"
 
 @given(patterns, st.text("abc-", max_size=6))
 def test_it_agrees_with_pythons_own_where_both_understand(pattern, name):
-    assert Pattern(pattern).matches(name) == bool(re.fullmatch(pattern, name))
+    assert matches(pattern, name) == bool(re.fullmatch(pattern, name))
 
 
-def test_several_patterns_at_once():
-    found = matching(["a.*", "zz"], ["a1", "b", "a2"])
-    assert found == {"a.*": {"a1", "a2"}, "zz": frozenset()}
+def test_several_names_at_once():
+    names = ["a1", "b", "a2"]
+    assert [matching(pattern, names, lambda: 0) for pattern in ("a.*", "zz")] == [{"a1", "a2"}, set()]
