@@ -6,9 +6,10 @@ this module, and names its code as text: 'package.module' or 'package.module:fun
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from functools import cache
 from importlib import import_module
+from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
 SERVICES: Final = [
@@ -19,6 +20,33 @@ SERVICES: Final = [
     "logctl.services.exporter.plugin",
 ]
 """Health checks, flags and dashboard views follow this order."""
+
+
+class ServiceKind(NamedTuple):
+    """An HTTP service whose address a flag, a variable or a context gives (`contexts/services.py`)."""
+
+    name: str
+    """Also the flag, and the kind of the local service."""
+    title: str
+    prefix: str
+    """Of the service's client properties."""
+    example_url: str
+    flag_help: str
+    flag_of: tuple[str, ...]
+    """The nouns and commands that have the flag."""
+    in_remedies_of: tuple[str, ...] = ()
+    """The nouns whose remedies repeat the flag."""
+    metavar: str = "URL,..."
+    cluster_id_at: tuple[str, ...] = ()
+    """The path whose document has the id of the service's Kafka cluster, then the keys that lead to the id."""
+    is_shared: bool = False
+    """The service may serve several clusters, and need not report an id."""
+    local_identity: str = ""
+    """What distinguishes two local services of this kind: the name of the field in a plan."""
+
+    @property
+    def variable(self) -> str:
+        return f"LOGCTL_{self.name.upper()}_URL"
 
 
 class ResourceKind(NamedTuple):
@@ -62,9 +90,36 @@ class ServiceCheck(NamedTuple):
     """(unexplained findings) -> causes. The findings that are left get a general cause."""
 
 
+class ServiceCommand(NamedTuple):
+    """A first word of the shell, under a `heading` of `logctl --help`."""
+
+    word: str
+    heading: str
+    catalogue: str = ""
+    """The module with the noun's reads and changes (`changes/registry.py`)."""
+    shell: str = ""
+    """The module whose `register(app)` adds the word, if the shell has commands or flags of its own."""
+    needs_broker: bool = True
+    to_names: str = ""
+    """If the reads and changes take --to in place of -b or -C: what to call that cluster."""
+
+
+class ViewEntry(NamedTuple):
+    """A view of the dashboard. `module`: in `tui/screens`, with a class VIEW. `about`: a sentence for help and palette.
+    `named_in`: the views that list what the argument may name, by what stands before the name."""
+
+    module: str
+    aliases: tuple[str, ...]
+    about: str
+    named_in: Mapping[str, str] = MappingProxyType({})
+
+
 class Plugin(NamedTuple):
     """What one service adds to the suite."""
 
+    commands: tuple[ServiceCommand, ...] = ()
+    views: Mapping[str, ViewEntry] = MappingProxyType({})
+    address: ServiceKind | None = None
     resources: tuple[ResourceKind, ...] = ()
     check: ServiceCheck | None = None
     filter_backlogs: str = ""
@@ -77,6 +132,12 @@ class Plugin(NamedTuple):
 def plugins() -> tuple[Plugin, ...]:
     """Return the declarations of all services."""
     return tuple(import_module(module).PLUGIN for module in SERVICES)
+
+
+@cache
+def service_commands() -> dict[str, ServiceCommand]:
+    """Return the commands of all services, by word."""
+    return {command.word: command for plugin in plugins() for command in plugin.commands}
 
 
 def load(name: str) -> Any:

@@ -191,12 +191,7 @@ def _states(given: list[str] | None) -> set[str]:
 def _target(given: ClusterTarget, record: JournalledPlan) -> ClusterTarget:
     """What the flags say; where they name no cluster, the one that the change was made on."""
     services = record.document.get("services") or {}
-    given = given._replace(
-        registry=given.registry or services.get("registry"),
-        connect=given.connect or services.get("connect"),
-        flink=given.flink or services.get("flink"),
-        broker_optional=bool(services),
-    )
+    given = given._replace(services={**services, **given.services}, broker_optional=bool(services))
     if given.bootstrap is not None or given.context is not None:
         return given
     config = given.command_config or record.command_config

@@ -16,6 +16,7 @@ from typing import Any, Final
 import typer
 from typer.core import TyperGroup
 
+from logctl.admin.plugins import service_commands
 from logctl.cli.shell.apache_options import translated
 from logctl.cli.shell.exits import Exit, exit_code_for
 from logctl.cli.shell.output import fail, flush
@@ -27,22 +28,15 @@ COMMANDS: Final = {
     "down": "logctl.cli.local.up",
     "node": "logctl.cli.node.node",
     "engine": "logctl.cli.local.engine",
-    "connect": "logctl.cli.connect.connect",
-    "registry": "logctl.cli.registry",
-    "flink": "logctl.cli.flink",
-    "mirror": "logctl.cli.mirror.mirror",
     "service": "logctl.cli.service.service",
     "cluster": "logctl.cli.cluster.cluster",
     "dash": "logctl.cli.dash",
     "observe": "logctl.cli.observe",
-    "metrics": "logctl.cli.metrics.metrics",
     "partition": "logctl.cli.topic.partition",
     "reassign": "logctl.cli.topic.reassign",
     "record": "logctl.cli.record.record",
-    "sql": "logctl.cli.sql.sql",
     "group": "logctl.cli.group.group",
     "config": "logctl.cli.config.config",
-    "connector": "logctl.cli.connector",
     "tier": "logctl.cli.tier",
     "audit": "logctl.cli.audit",
     "completion": "logctl.cli.completion.completion",
@@ -53,22 +47,29 @@ COMMANDS: Final = {
     "state": "logctl.cli.state",
     "playbook": "logctl.cli.playbook",
     "apache": "logctl.cli.apache.link",
+    **{word: command.shell for word, command in service_commands().items() if command.shell},
 }
 """First word -> the module whose `register(app)` adds it to the app. A noun of `admin/catalogue` needs a module only
 for commands or flags that the shell alone has."""
 
-HEADINGS: Final = {
+
+def _declared(heading: str) -> tuple[str, ...]:
+    return tuple(word for word, command in service_commands().items() if command.heading == heading)
+
+
+_OWN_WORDS: Final = {
     "Run nodes": ("up", "down", "node", "engine"),
-    "Run services": ("registry", "connect", "flink", "mirror", "service"),
-    "Monitor a cluster": ("dash", "observe", "cluster", "metrics"),
+    "Run services": (*_declared("Run services"), "service"),
+    "Monitor a cluster": ("dash", "observe", "cluster"),
     "Topics, records and consumers": ("topic", "record", "group", "stream", "txn", "config"),
-    "SQL": ("sql", "query"),
-    "Schemas and connectors": ("schema", "connector"),
+    "SQL": (),
+    "Schemas and connectors": (),
     "Partitions and storage": ("partition", "reassign", "logdir", "compact", "tier"),
     "Security and quotas": ("user", "token", "acl", "quota", "tls"),
     "Playbooks, state files and the audit journal": ("playbook", "state", "audit"),
     "Set up logctl": ("context", "completion", "apache"),
 }
+HEADINGS: Final = {title: tuple(dict.fromkeys((*words, *_declared(title)))) for title, words in _OWN_WORDS.items()}
 """Heading in `logctl --help` -> the commands below it."""
 
 

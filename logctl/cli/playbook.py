@@ -415,9 +415,7 @@ def _settled(run_id: str | None, verb: str) -> PlaybookRecord:
 
 def _target(given: ClusterTarget, record: PlaybookRecord) -> ClusterTarget:
     """What the flags say; where they name no cluster, the one that the run was begun on."""
-    urls = record.services
-    given = given._replace(registry=given.registry or urls.get("registry"))
-    given = given._replace(connect=given.connect or urls.get("connect"), flink=given.flink or urls.get("flink"))
+    given = given._replace(services={**record.services, **given.services})
     if given.bootstrap is not None or given.context is not None:
         return given
     config = given.command_config or record.command_config

@@ -3,19 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from types import MappingProxyType
 from typing import Final, NamedTuple
 
-
-class ViewEntry(NamedTuple):
-    """A view in the list of them. `about`: a sentence for help and palette. `named_in`: the views that list what
-    the argument may name, by what stands before the name."""
-
-    module: str
-    aliases: tuple[str, ...]
-    about: str
-    named_in: Mapping[str, str] = MappingProxyType({})
-
+from logctl.admin.plugins import ViewEntry, plugins
 
 VIEWS: Final[Mapping[str, ViewEntry]] = {
     "overview": ViewEntry("overview", ("ov",), "Health, traffic, lag, brokers, busiest topics and last changes."),
@@ -41,23 +31,7 @@ VIEWS: Final[Mapping[str, ViewEntry]] = {
     "lag": ViewEntry("lag", ("l",), "The partitions that a group reads, with its lag in each.", {"": "groups"}),
     "members": ViewEntry("members", (), "The members of a group, with their assigned partitions.", {"": "groups"}),
     "streams": ViewEntry("streams", ("st",), "Kafka Streams applications with instances, lag and internal topics."),
-    "subjects": ViewEntry("subjects", ("schemas",), "Subjects of the schema registry with their latest schemas."),
-    "versions": ViewEntry(
-        "subject_versions", (), "The schema versions of a subject, with their differences.", {"": "subjects"}
-    ),
-    "connectors": ViewEntry("connectors", ("cn",), "Connectors with their tasks, lag and causes of failures."),
-    "connector-settings": ViewEntry(
-        "connector_settings", (), "Show a connector's settings and stack traces.", {"": "connectors"}
-    ),
-    "sql": ViewEntry("sql", (), "Query the records of topics with SQL."),
-    "queries": ViewEntry("queries", (), "Continuous SQL queries with state, lag, and late and unreadable records."),
-    "mirrors": ViewEntry("mirrors", (), "Mirrors that copy to this cluster, with state, delay and stopped partitions."),
-    "mirror-partitions": ViewEntry(
-        "mirror_partitions", (), "A mirror's partitions, with the reason if copying stopped.", {"": "mirrors"}
-    ),
-    "mirror-groups": ViewEntry(
-        "mirror_groups", (), "Mirrored groups, with their source and target offsets.", {"": "mirrors"}
-    ),
+    **{name: entry for plugin in plugins() for name, entry in plugin.views.items()},
     "configs": ViewEntry(
         "configs",
         ("cfg",),
@@ -80,7 +54,7 @@ VIEWS: Final[Mapping[str, ViewEntry]] = {
     "more": ViewEntry("more", (), "List the dashboard views that have no numbered tab."),
     "help": ViewEntry("help", ("h", "?"), "Keyboard shortcuts of the current view and of all views."),
 }
-"""Name of a view -> its module in `screens`, which has a class VIEW."""
+"""The views by name, in the order of the help."""
 
 
 class NumberedTab(NamedTuple):

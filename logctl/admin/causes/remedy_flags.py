@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from logctl.admin.causes.model import Cause, Remedy
+from logctl.admin.contexts.service_kinds import KINDS
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.listings import shell_words
 
@@ -26,8 +27,7 @@ def _with_flags(remedy: Remedy, target: ClusterTarget) -> Remedy:
         ("-b", target.bootstrap),
         ("--command-config", target.command_config),
         *(("-X", pair) for pair in target.properties),
-        ("--connect", target.connect if words[1] == "connector" else None),
-        ("--registry", target.registry if words[1] in ("schema", "record") else None),
+        *((f"--{name}", url) for name, url in target.services.items() if words[1] in KINDS[name].in_remedies_of),
     ]
     flags = [word for flag, value in given if value for word in (flag, value)]
     end = words.index("--") if "--" in words else len(words)

@@ -13,14 +13,14 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.admin.causes.evidence import Unexplained
 from logctl.admin.causes.model import Cause, Level, cause, read_remedy
-from logctl.admin.contexts.service_kinds import KINDS, LocalServiceDown, ServiceKind
+from logctl.admin.contexts.service_kinds import KINDS, LocalServiceDown
 from logctl.admin.contexts.services import find_service, service_of
 from logctl.admin.nodes.checks import CHECKS
 from logctl.admin.nodes.findings import HealthFinding, HealthThresholds, Severity
 from logctl.admin.nodes.health import ClusterView, look
 from logctl.admin.nodes.health_monitor import HealthMonitor, HealthReport
 from logctl.admin.nodes.reuse import Reuse
-from logctl.admin.plugins import ServiceCheck, load, plugins
+from logctl.admin.plugins import ServiceCheck, ServiceKind, load, plugins
 from logctl.admin.wording import NEEDS_RIGHT
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster

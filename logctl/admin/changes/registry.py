@@ -21,7 +21,8 @@ the command's help. Nothing here connects to a cluster: an operation names in `w
 function that has to ask before it can name that returns an `Unresolved`, which the runner resolves.
 
 A catalogue module is imported when its noun is asked for, so that a short command does not pay for all of them. Every
-module there is a noun, except those with an underscore in their name, which hold what nouns share.
+module there is a noun, except those with an underscore in their name, which hold what nouns share. A service keeps the
+catalogue module of its noun in its own folder, and names the module in a `ServiceCommand`.
 """
 
 from __future__ import annotations
@@ -35,6 +36,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from logctl.admin.changes.arguments import ChangeArgument, fields_of
 from logctl.admin.changes.risk import Risk
+from logctl.admin.plugins import service_commands
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
@@ -54,12 +56,12 @@ _LISTED_FIRST: Final = (
 
 
 class CatalogueEntry:
-    """A function of the catalogue, with its name, description and arguments. The module's name is the noun, and the
+    """A function of the catalogue, with its name, description and arguments. The module gives the noun, and the
     function's name the verb, unless `verb` is given: 'preset producer'. `aliases`: hidden spellings of the verb.
     `replaced_by`: the visible command for the same task; the entry then works as before, but is not listed."""
 
     def __init__(self, function: Callable[..., Any], verb: str, aliases: tuple[str, ...], replaced_by: str) -> None:
-        self.noun = function.__module__.rpartition(".")[2]
+        self.noun = _noun_of(function.__module__)
         self.verb = verb or function.__name__.strip("_").replace("_", "-")
         self.aliases = aliases
         self.replaced_by = replaced_by
@@ -175,8 +177,9 @@ def nouns() -> tuple[str, ...]:
     """Every noun of the catalogue."""
     from pkgutil import iter_modules
 
-    modules = sorted(module.name for module in iter_modules(import_module(_CATALOGUE).__path__))
-    return tuple(dict.fromkeys([*_LISTED_FIRST, *filter(str.isalpha, modules)]))
+    modules = [module.name for module in iter_modules(import_module(_CATALOGUE).__path__) if module.name.isalpha()]
+    declared = [word for word, command in service_commands().items() if command.catalogue]
+    return tuple(dict.fromkeys([*_LISTED_FIRST, *sorted(modules + declared)]))
 
 
 def is_noun(word: str) -> bool:
@@ -184,7 +187,13 @@ def is_noun(word: str) -> bool:
 
 
 def module_of(noun: str) -> ModuleType:
-    return import_module(f"{_CATALOGUE}.{noun}")
+    command = service_commands().get(noun)
+    return import_module(command.catalogue if command else f"{_CATALOGUE}.{noun}")
+
+
+def _noun_of(module: str) -> str:
+    declared = (word for word, command in service_commands().items() if command.catalogue == module)
+    return next(declared, module.rpartition(".")[2])
 
 
 def entries_of(noun: str, kind: type[_Entry]) -> dict[str, _Entry]:

@@ -12,8 +12,9 @@ from collections.abc import Sequence
 from typing import Final
 from urllib.parse import urlsplit
 
-from logctl.admin.contexts.service_kinds import AmbiguousService, LocalServiceDown, ServiceKind
+from logctl.admin.contexts.service_kinds import AmbiguousService, LocalServiceDown
 from logctl.admin.contexts.target import ConnectionSettings
+from logctl.admin.plugins import ServiceKind
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.local.services import DEFAULT_IDENTITIES, LocalService, all_services, remembered_services

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from typing import Final
 
+from logctl.admin.contexts.service_kinds import KINDS
+
 _USED: Final = """
 bootstrap.servers metadata.broker.list client.id security.protocol sasl.mechanism sasl.mechanisms sasl.username
 sasl.password sasl.jaas.config ssl.truststore.type ssl.truststore.location ssl.truststore.password
@@ -22,7 +24,7 @@ sasl.oauthbearer.token.endpoint.url https.ca.location logctl.oauth.token.command
 aws.instance.metadata
 """
 _OF_SERVICES: Final = ("url", "basic.auth.user.info", *(name for name in _USED.split() if "ssl." in name))
-_SERVICE_PREFIXES: Final = ("schema.registry.", "connect.", "flink.")
+_SERVICE_PREFIXES: Final = tuple(kind.prefix for kind in KINDS.values())
 USED: Final = frozenset((*_USED.split(), *(prefix + name for prefix in _SERVICE_PREFIXES for name in _OF_SERVICES)))
 """What logctl itself acts on."""
 

@@ -1,4 +1,4 @@
-"""The schema registry, Connect cluster and Flink gateway of a session: their addresses, logins and clients.
+"""The HTTP services of a session, such as a schema registry: their addresses, logins and clients.
 
 The address comes from the first of these that names one; several URLs are separated by commas:
 
@@ -19,8 +19,9 @@ from urllib.parse import urlsplit
 
 from logctl.admin.contexts.properties import Given, MergedProperties, from_file, from_flags, tls_settings
 from logctl.admin.contexts.property_names import ALIASES
-from logctl.admin.contexts.service_kinds import CONNECT, FLINK, KINDS, REGISTRY, NoService, ServiceKind
+from logctl.admin.contexts.service_kinds import KINDS, NoService
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings, of_context
+from logctl.admin.plugins import ServiceKind
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import UsageError
@@ -72,19 +73,25 @@ def find_service(cluster: Cluster, kind: ServiceKind, deadline: Deadline) -> Jso
 
 
 def served_cluster_id(cluster: Cluster, kind: ServiceKind, deadline: Deadline) -> str | None:
-    """The id of the Kafka cluster that the service belongs to, without a request to a broker. A registry may serve
-    several clusters, and need not report an id: the context's id counts for a registry that the context names."""
+    """The id of the Kafka cluster that the service belongs to, without a request to a broker. The context's id counts
+    for a shared service that the context names."""
     target, connection_settings = _origin(cluster)
     expected = None if connection_settings.context is None else connection_settings.context.cluster_id
     service = service_of(cluster, kind, deadline)
-    if kind is FLINK:  # a gateway belongs to no Kafka cluster
+    if kind.is_shared and (expected is None or service_settings(kind, target, connection_settings).of_context):
         return expected
-    if kind is REGISTRY and (expected is None or service_settings(kind, target, connection_settings).of_context):
-        return expected
-    found = service.call("GET", "/" if kind is CONNECT else "/v1/metadata/id", deadline).document
-    for key in ("kafka_cluster_id",) if kind is CONNECT else ("scope", "clusters", "kafka-cluster"):
-        found = found.get(key) if isinstance(found, dict) else None
-    return found if isinstance(found, str) else expected
+    return reported_cluster_id(service, kind, deadline) or expected
+
+
+def reported_cluster_id(service: JsonService, kind: ServiceKind, deadline: Deadline) -> str | None:
+    """Ask the service for the id of its Kafka cluster. Returns None if the service reports none."""
+    if not kind.cluster_id_at:
+        return None
+    path, *keys = kind.cluster_id_at
+    value = service.call("GET", path, deadline).document
+    for key in keys:
+        value = value.get(key) if isinstance(value, dict) else None
+    return value if isinstance(value, str) else None
 
 
 def service_settings(
@@ -122,7 +129,7 @@ def overriding_urls(target: ClusterTarget) -> dict[str, str]:
 
 def _overriding(kind: ServiceKind, target: ClusterTarget) -> tuple[str, ...]:
     return (
-        parse_urls(kind, getattr(target, kind.name) or "")
+        parse_urls(kind, target.services.get(kind.name) or "")
         or _urls_in(kind, _of_kind(kind, from_flags(target.properties)))
         or parse_urls(kind, "" if target.is_temporary or target.is_mirror_side else os.environ.get(kind.variable, ""))
     )

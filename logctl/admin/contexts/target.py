@@ -13,7 +13,8 @@ The current context holds only when nothing else names a cluster. Properties: th
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from types import MappingProxyType
 from typing import TYPE_CHECKING, NamedTuple, NoReturn
 
 from logctl.client.connections import Client, parse_addresses, refuse_credentials
@@ -28,8 +29,8 @@ if TYPE_CHECKING:
 
 
 class ClusterTarget(NamedTuple):
-    """The cluster that the flags name, and how to connect to it; None where not given. `registry`, `connect`, `flink`:
-    the URLs of its services (services.py). `broker_optional`: the command can work with a service alone.
+    """The cluster that the flags name, and how to connect to it; None where not given. `services`: the URLs of its
+    HTTP services, by name (services.py). `broker_optional`: the command can work with a service alone.
     `is_temporary`: a demo or a rehearsal, which must not reach the services that the environment names.
     `is_mirror_side`: one of a command's two clusters, to which neither -X nor the environment's services apply."""
 
@@ -37,11 +38,9 @@ class ClusterTarget(NamedTuple):
     context: str | None = None
     command_config: str | None = None
     properties: Sequence[str] = ()
-    registry: str | None = None
-    connect: str | None = None
+    services: Mapping[str, str] = MappingProxyType({})
     broker_optional: bool = False
     is_temporary: bool = False
-    flink: str | None = None
     is_mirror_side: bool = False
 
 

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
-from logctl.admin.contexts.service_kinds import REGISTRY, AmbiguousService, LocalServiceDown
+from logctl.admin.contexts.service_kinds import KINDS, AmbiguousService, LocalServiceDown
 from logctl.admin.contexts.services import find_service
 from logctl.admin.records.decoding import PayloadDecoder
 from logctl.admin.records.masks import Masked, parse_masks
@@ -27,7 +27,8 @@ class RecordView(NamedTuple):
         """Use the session's registry from now on, if it has one. Nothing is sent to it. Raises UsageError."""
         if not self.schemas.has_registry:
             with suppress(AmbiguousService, LocalServiceDown):  # records can be shown without their schemas
-                self.schemas.use_registry(find_service(session.cluster, REGISTRY, session.deadline), session.timeout_s)
+                registry = find_service(session.cluster, KINDS["registry"], session.deadline)
+                self.schemas.use_registry(registry, session.timeout_s)
         return self
 
 

@@ -9,7 +9,7 @@ from logctl.admin.access import acls, quotas, users
 from logctl.admin.access.acl_rules import Filter
 from logctl.admin.access.quotas import DEFAULT, Quota, exact
 from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe
-from logctl.admin.contexts.service_kinds import CONNECT, REGISTRY
+from logctl.admin.contexts.service_kinds import KINDS
 from logctl.admin.contexts.services import find_service
 from logctl.admin.state.files import SERVICE_KINDS, OwnerScope, RulePattern
 from logctl.admin.topics.service_topics import local_service_topics, service_content
@@ -62,7 +62,10 @@ def _of_service(
     """`is_optional`: a cluster may lack the service, and a service that fails does not stop the export. The file then
     has neither the section nor its scope."""
     try:
-        if is_optional and find_service(cluster, REGISTRY if kind == "schemas" else CONNECT, deadline) is None:
+        if (
+            is_optional
+            and find_service(cluster, KINDS["registry" if kind == "schemas" else "connect"], deadline) is None
+        ):
             return {}
         from logctl.admin.state.service_export import export_connectors, export_schemas
 

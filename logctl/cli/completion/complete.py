@@ -181,6 +181,7 @@ def _ask(kind: str, target: dict[str, str]) -> list[str]:
     from logctl.common.errors import LogctlError
 
     flags: dict[str, Any] = {**target, "broker_optional": True}
+    flags["services"] = {name: flags.pop(name) for name in ("registry", "connect") if name in target}
     try:
         with open_session(ClusterTarget(**flags), _ASK_S) as session:
             return _KINDS[kind](session)

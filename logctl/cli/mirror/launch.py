@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any, Final
 import typer
 
 from logctl.admin.contexts.record_settings import record_settings
-from logctl.admin.contexts.service_kinds import REGISTRY
 from logctl.admin.contexts.services import service_settings
 from logctl.admin.contexts.session import session_with
 from logctl.admin.contexts.target import mirror_side
@@ -27,6 +26,7 @@ from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.group_rules import GroupVerdict
 from logctl.services.mirror.model.instance_status import MirrorProblem
 from logctl.services.mirror.server.settings import MirrorSettings, MirrorSource, MirrorTiming
+from logctl.services.registry.plugin import REGISTRY
 
 if TYPE_CHECKING:
     from logctl.services.mirror.admin.schemas import SchemaCopier
@@ -75,7 +75,7 @@ def _resolve(launch: ServiceLaunch, options: Mapping[str, Any], name: str, side:
     registry = options.get(f"{side}-registry")
     if registry is not None and not options.get("schemas"):
         raise UsageError(f"--{side}-registry requires --schemas")
-    call = launch.call(mirror_side(options[name])._replace(registry=registry), writes=writes)
+    call = launch.call(mirror_side(options[name])._replace(services={REGISTRY.name: registry or ""}), writes=writes)
     service_settings(REGISTRY, call.target, call.connection_settings)  # refuses an invalid URL
     if record_settings(call.target, call.connection_settings).masks:
         raise Declined(

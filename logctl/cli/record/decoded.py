@@ -10,7 +10,6 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
 from logctl.admin.contexts.record_settings import record_settings
-from logctl.admin.contexts.service_kinds import REGISTRY
 from logctl.admin.contexts.services import service_of
 from logctl.admin.records.masks import MASK
 from logctl.admin.records.record_view import record_view
@@ -18,6 +17,7 @@ from logctl.admin.records.schemas import SchemaUnavailable
 from logctl.admin.records.text import DecodedJson, Undecodable
 from logctl.admin.wording import counted
 from logctl.common.errors import PartialFailure
+from logctl.services.registry.plugin import REGISTRY
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

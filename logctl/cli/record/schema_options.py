@@ -94,9 +94,9 @@ def record_encoder(
 
     @cache
     def schemas() -> RecordSchemas:
-        from logctl.admin.contexts.service_kinds import REGISTRY
         from logctl.admin.contexts.services import service_of
         from logctl.admin.records.schemas import RecordSchemas
+        from logctl.services.registry.plugin import REGISTRY
 
         found = RecordSchemas()
         found.use_registry(service_of(session.cluster, REGISTRY, session.renewed().deadline), session.timeout_s)

@@ -26,11 +26,13 @@ from __future__ import annotations
 import inspect
 from collections.abc import Callable, Collection
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Annotated, Any, Final, NamedTuple
 
 import typer
 
+from logctl.admin.contexts.service_kinds import KINDS
 from logctl.admin.listings.listing import Listing, View
+from logctl.admin.plugins import service_commands
 from logctl.cli.shell import options, output
 from logctl.cli.shell.output import Format, Layout
 from logctl.common.errors import UsageError
@@ -55,27 +57,13 @@ CONNECTION_FLAGS: Final[Flags] = {
     "timeout": (options.Timeout, options.DEFAULT_TIMEOUT),
 }
 _RECORD_TIMEOUT: Final[Flags] = {"timeout": (options.RecordTimeout, options.DEFAULT_TIMEOUT)}
-_SERVICE_FLAGS: Final[Flags] = {
-    "registry_url": (options.RegistryUrl, None),
-    "connect_url": (options.ConnectUrl, None),
-    "flink_url": (options.FlinkUrl, None),
-}
-_SERVICE_USERS: Final = {
-    "registry_url": ("schema", "record", "sql", "query", "audit", "playbook", "state", "cluster health"),
-    "connect_url": ("connector", "audit", "playbook", "state", "cluster health"),
-    "flink_url": ("sql", "query"),
-}
-"""The flag of a service -> the nouns and commands that have it."""
 _NAMING_CLUSTER: Final = {
     "bootstrap": "--bootstrap-server",
     "context": "--context",
     "command_config": "--command-config",
-    "mirror_target": "--to",
-    "registry_url": "--registry",
-    "connect_url": "--connect",
-    "flink_url": "--flink",
+    "to_cluster": "--to",
+    **{f"{name}_url": f"--{name}" for name in KINDS},
 }
-_BROKER_OPTIONAL: Final = ("schema", "connector")
 _STORE_LISTINGS: Final = ("tier list", "tier restore")
 """Without a topic these read only an object store."""
 _SHOWING: Final[Flags] = {
@@ -303,11 +291,15 @@ def with_flags(
     that the noun has, and this command does not use."""
     name = getattr(command, "catalogue_name", "")
     noun = name.partition(" ")[0] or command.__module__.removeprefix("logctl.cli.").partition(".")[0]
+    service = service_commands().get(noun)
+    to_names = service.to_names if service and name else ""
     if "bootstrap" in flags:
-        offered = [flag for flag, users in _SERVICE_USERS.items() if name in users or noun in users]
-        flags = flags | {flag: _SERVICE_FLAGS[flag] for flag in offered if flag not in without}
-        if name.startswith("mirror "):
-            flags = {"mirror_target": (options.MirrorTarget, None), **flags}
+        for kind in KINDS.values():
+            if (name in kind.flag_of or noun in kind.flag_of) and f"{kind.name}_url" not in without:
+                flags = flags | {f"{kind.name}_url": _text_flag(f"--{kind.name}", kind.metavar, kind.flag_help)}
+        if to_names:
+            text = f"{to_names[0].upper()}{to_names[1:]}: a context, or HOST:PORT,... Use instead of -C or -b."
+            flags = {"to_cluster": _text_flag("--to", "CLUSTER", text), **flags}
     own = list(inspect.signature(command).parameters.values())[1:]
     # Typer asks for evaluated annotations; those of the session and of the answer exist for type checkers alone.
     annotations = {
@@ -320,7 +312,8 @@ def with_flags(
     def shown(**given: Any) -> int | None:
         common = {name: given.pop(name) for name in flags}
         lists_store = name in _STORE_LISTINGS and given.get("topic") is None and not common.get("plan_file")
-        return run(common | {"broker_optional": noun in _BROKER_OPTIONAL or lists_store}, given)
+        broker_optional = lists_store or (service is not None and not service.needs_broker)
+        return run(common | {"broker_optional": broker_optional, "to_names": to_names}, given)
 
     shown.__name__, shown.__doc__, shown.__module__ = command.__name__, command.__doc__, command.__module__
     parameters = [one.replace(kind=_KEYWORD) for one in own] + added
@@ -334,6 +327,10 @@ def with_flags(
 _KEYWORD: Final = inspect.Parameter.KEYWORD_ONLY
 
 
+def _text_flag(flag: str, metavar: str, text: str) -> tuple[Any, None]:
+    return Annotated[str | None, typer.Option(flag, metavar=metavar, help=text)], None
+
+
 def target_of(common: dict[str, Any], data: Path | str | None = None) -> ClusterTarget:
     """The cluster that the flags name. A data folder stands for the nodes that run there, unless another flag names a
     cluster."""
@@ -344,8 +341,8 @@ def target_of(common: dict[str, Any], data: Path | str | None = None) -> Cluster
     for name, flag in _NAMING_CLUSTER.items():
         if common.get(name) == "":  # an unset variable must not select the default cluster
             raise UsageError(f"the value of {flag} is empty", f"give {flag} a value, or leave {flag} out")
-    if common.get("mirror_target") is not None:
-        common = _with_mirror_target(common)
+    if common.get("to_cluster") is not None:
+        common = _with_to_cluster(common)
     bootstrap = common["bootstrap"]
     if data is not None and not (bootstrap or common["context"] or common["command_config"] or common["properties"]):
         from logctl.local.local_nodes import addresses_in
@@ -359,14 +356,12 @@ def target_of(common: dict[str, Any], data: Path | str | None = None) -> Cluster
         common["context"],
         common["command_config"],
         tuple(common["properties"] or ()),
-        common.get("registry_url"),
-        common.get("connect_url"),
-        common["broker_optional"],
-        flink=common.get("flink_url"),
+        services={name: url for name in KINDS if (url := common.get(f"{name}_url"))},
+        broker_optional=common["broker_optional"],
     )
 
 
-def _with_mirror_target(common: dict[str, Any]) -> dict[str, Any]:
+def _with_to_cluster(common: dict[str, Any]) -> dict[str, Any]:
     """--to takes precedence over the environment, and is refused beside -b or -C."""
     import os
 
@@ -375,10 +370,10 @@ def _with_mirror_target(common: dict[str, Any]) -> dict[str, Any]:
     for name, flag, variable in (("bootstrap", "-b", "LOGCTL_BOOTSTRAP_SERVER"), ("context", "-C", "LOGCTL_CONTEXT")):
         if common[name] and common[name] != os.environ.get(variable):
             raise UsageError(
-                f"--to and {flag} both name the mirror's target cluster, so they cannot be combined",
+                f"--to and {flag} both name {common['to_names']}, so they cannot be combined",
                 f"give either --to or {flag}, not both",
             )
-    named = named_cluster(common["mirror_target"])
+    named = named_cluster(common["to_cluster"])
     return common | {"bootstrap": named.bootstrap, "context": named.context}
 
 

@@ -28,14 +28,6 @@ ContextName = Annotated[
         help="Context to use; `logctl context list` lists the contexts.",
     ),
 ]
-MirrorTarget = Annotated[
-    str | None,
-    typer.Option(
-        "--to",
-        metavar="CLUSTER",
-        help="The mirror's target cluster: a context, or HOST:PORT,... Use instead of -C or -b.",
-    ),
-]
 CommandConfig = Annotated[
     str | None,
     typer.Option("--command-config", metavar="FILE", help="File of client properties, as for Apache Kafka's tools."),
@@ -47,32 +39,6 @@ Properties = Annotated[
         "--command-property",
         metavar="NAME=VALUE",
         help="A client property, by its Apache Kafka name. May be repeated.",
-    ),
-]
-RegistryUrl = Annotated[
-    str | None,
-    typer.Option(
-        "--registry",
-        metavar="URL,...",
-        help="URL of the schema registry. "
-        "Default: LOGCTL_REGISTRY_URL, the context's schema.registry.url, or a local registry.",
-    ),
-]
-ConnectUrl = Annotated[
-    str | None,
-    typer.Option(
-        "--connect",
-        metavar="URL,...",
-        help="URLs of the Kafka Connect workers. "
-        "Default: LOGCTL_CONNECT_URL, the context's connect.url, or a local worker.",
-    ),
-]
-FlinkUrl = Annotated[
-    str | None,
-    typer.Option(
-        "--flink",
-        metavar="URL",
-        help="Flink SQL gateway. Default: LOGCTL_FLINK_URL, the context's flink.url, or a local gateway.",
     ),
 ]
 Timeout = Annotated[

@@ -68,9 +68,9 @@ def run_command(
       logctl sql run --detach
       logctl sql run -C prod --state-dir /var/lib/logctl-sql --memory 2GiB
     """
-    from logctl.admin.contexts.service_kinds import REGISTRY
     from logctl.admin.contexts.services import service_settings
     from logctl.common import folders
+    from logctl.services.registry.plugin import REGISTRY
     from logctl.services.sql.model.packages import require_sql_packages
 
     require_sql_packages()

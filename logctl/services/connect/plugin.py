@@ -1,8 +1,38 @@
 """What Kafka Connect adds to the suite."""
 
-from logctl.admin.plugins import Plugin, ResourceKind, ServiceCheck
+from logctl.admin.plugins import Plugin, ResourceKind, ServiceCheck, ServiceCommand, ServiceKind, ViewEntry
+
+CONNECT = ServiceKind(
+    name="connect",
+    title="Connect cluster",
+    prefix="connect.",
+    example_url="http://connect:8083",
+    flag_help="URLs of the Kafka Connect workers. "
+    "Default: LOGCTL_CONNECT_URL, the context's connect.url, or a local worker.",
+    flag_of=("connector", "audit", "playbook", "state", "cluster health"),
+    in_remedies_of=("connector",),
+    cluster_id_at=("/", "kafka_cluster_id"),
+    local_identity="group",
+)
 
 PLUGIN = Plugin(
+    commands=(
+        ServiceCommand("connect", "Run services", shell="logctl.cli.connect.connect"),
+        ServiceCommand(
+            "connector",
+            "Schemas and connectors",
+            catalogue="logctl.admin.catalogue.connector",
+            shell="logctl.cli.connector",
+            needs_broker=False,
+        ),
+    ),
+    views={
+        "connectors": ViewEntry("connectors", ("cn",), "Connectors with their tasks, lag and causes of failures."),
+        "connector-settings": ViewEntry(
+            "connector_settings", (), "Show a connector's settings and stack traces.", {"": "connectors"}
+        ),
+    },
+    address=CONNECT,
     resources=(
         ResourceKind(
             "connector",

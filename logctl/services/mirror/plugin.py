@@ -1,8 +1,28 @@
 """What the mirror adds to the suite."""
 
-from logctl.admin.plugins import Plugin, ResourceKind, ServiceCheck
+from logctl.admin.plugins import Plugin, ResourceKind, ServiceCheck, ServiceCommand, ViewEntry
 
 PLUGIN = Plugin(
+    commands=(
+        ServiceCommand(
+            "mirror",
+            "Run services",
+            catalogue="logctl.admin.catalogue.mirror",
+            shell="logctl.cli.mirror.mirror",
+            to_names="the mirror's target cluster",
+        ),
+    ),
+    views={
+        "mirrors": ViewEntry(
+            "mirrors", (), "Mirrors that copy to this cluster, with state, delay and stopped partitions."
+        ),
+        "mirror-partitions": ViewEntry(
+            "mirror_partitions", (), "A mirror's partitions, with the reason if copying stopped.", {"": "mirrors"}
+        ),
+        "mirror-groups": ViewEntry(
+            "mirror_groups", (), "Mirrored groups, with their source and target offsets.", {"": "mirrors"}
+        ),
+    },
     resources=(
         ResourceKind(
             "mirror",

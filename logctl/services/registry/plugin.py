@@ -1,8 +1,35 @@
 """What the schema registry adds to the suite."""
 
-from logctl.admin.plugins import Plugin, ResourceKind, ServiceCheck
+from logctl.admin.plugins import Plugin, ResourceKind, ServiceCheck, ServiceCommand, ServiceKind, ViewEntry
+
+REGISTRY = ServiceKind(
+    name="registry",
+    title="schema registry",
+    prefix="schema.registry.",
+    example_url="http://registry:8081",
+    flag_help="URL of the schema registry. "
+    "Default: LOGCTL_REGISTRY_URL, the context's schema.registry.url, or a local registry.",
+    flag_of=("schema", "record", "sql", "query", "audit", "playbook", "state", "cluster health"),
+    in_remedies_of=("schema", "record"),
+    cluster_id_at=("/v1/metadata/id", "scope", "clusters", "kafka-cluster"),
+    is_shared=True,
+    local_identity="topic",
+)
 
 PLUGIN = Plugin(
+    commands=(
+        ServiceCommand("registry", "Run services", shell="logctl.cli.registry"),
+        ServiceCommand(
+            "schema", "Schemas and connectors", catalogue="logctl.admin.catalogue.schema", needs_broker=False
+        ),
+    ),
+    views={
+        "subjects": ViewEntry("subjects", ("schemas",), "Subjects of the schema registry with their latest schemas."),
+        "versions": ViewEntry(
+            "subject_versions", (), "The schema versions of a subject, with their differences.", {"": "subjects"}
+        ),
+    },
+    address=REGISTRY,
     resources=(
         ResourceKind(
             "subject",

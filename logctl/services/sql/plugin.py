@@ -1,8 +1,28 @@
 """What SQL adds to the suite."""
 
-from logctl.admin.plugins import Plugin, ResourceKind, ServiceCheck
+from logctl.admin.plugins import Plugin, ResourceKind, ServiceCheck, ServiceCommand, ServiceKind, ViewEntry
+
+FLINK = ServiceKind(
+    name="flink",
+    title="Flink SQL gateway",
+    prefix="flink.",
+    example_url="http://flink:8083",
+    flag_help="Flink SQL gateway. Default: LOGCTL_FLINK_URL, the context's flink.url, or a local gateway.",
+    flag_of=("sql", "query"),
+    metavar="URL",
+)
 
 PLUGIN = Plugin(
+    commands=(
+        ServiceCommand("flink", "Run services", shell="logctl.cli.flink"),
+        ServiceCommand("sql", "SQL", shell="logctl.cli.sql.sql"),
+        ServiceCommand("query", "SQL", catalogue="logctl.admin.catalogue.query"),
+    ),
+    views={
+        "sql": ViewEntry("sql", (), "Query the records of topics with SQL."),
+        "queries": ViewEntry("queries", (), "Continuous SQL queries with state, lag, and late and unreadable records."),
+    },
+    address=FLINK,
     resources=(
         ResourceKind(
             "stream",

@@ -219,7 +219,7 @@ def test_a_service_that_is_down_is_a_cause_but_closes_no_gate(logctl, bootstrap)
     code, found = health(logctl, "--registry", url, "--connect", url)
     down = [cause["title"] for cause in found["causes"] if cause["kind"] == "service-down"]
     assert (code, down) == (1, ["The schema registry does not answer", "The Connect cluster does not answer"])
-    with open_session(ClusterTarget(bootstrap, registry=url, connect=url), 60) as session:
+    with open_session(ClusterTarget(bootstrap, services={"registry": url, "connect": url}), 60) as session:
         assert url not in repr([checks.find(session.cluster, (), session.deadline)])
         facts = observed(session, ["health", "causes"])
     for cause in facts["causes"]:  # another test's stopped group has a remedy that repeats --registry

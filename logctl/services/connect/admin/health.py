@@ -7,12 +7,12 @@ from typing import Any, Final
 
 from logctl.admin.causes.evidence import Unexplained
 from logctl.admin.causes.model import Cause, cause, change_remedy, read_remedy
-from logctl.admin.contexts.service_kinds import CONNECT
 from logctl.admin.nodes.findings import HealthFinding, Severity
 from logctl.admin.nodes.health import ClusterView
 from logctl.admin.wording import counted
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.services.connect.plugin import CONNECT
 
 _CONNECTOR: Final = "connector "
 _CONNECTORS_SHOWN: Final = 10

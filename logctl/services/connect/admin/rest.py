@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import quote, unquote
 
 from logctl.admin.contexts.record_settings import listed_words
-from logctl.admin.contexts.service_kinds import CONNECT
 from logctl.admin.contexts.services import service_of
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
@@ -16,6 +15,7 @@ from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, Op
 from logctl.security.secrets import Secret
 from logctl.services.connect.model.masked_texts import masked_text
 from logctl.services.connect.model.masking import MaskingRules
+from logctl.services.connect.plugin import CONNECT
 
 if TYPE_CHECKING:
     from logctl.security.http_json import JsonResponse

@@ -11,10 +11,10 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from urllib.parse import quote, urlencode
 
-from logctl.admin.contexts.service_kinds import REGISTRY
 from logctl.admin.contexts.services import service_of
 from logctl.client.deadline import Backoff, Deadline
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, UsageError
+from logctl.services.registry.plugin import REGISTRY
 
 if TYPE_CHECKING:
     from logctl.client.routing import Cluster

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from logctl.admin.causes.services import NO_WRITES
-from logctl.admin.contexts.service_kinds import REGISTRY
 from logctl.admin.nodes.findings import HealthFinding, Severity
 from logctl.admin.nodes.health import ClusterView
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.services.registry.admin.client import registry_of
+from logctl.services.registry.plugin import REGISTRY
 
 
 def registry_findings(

@@ -7,13 +7,13 @@ from collections.abc import Collection, Iterator, Mapping
 from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.contexts.service_kinds import FLINK
 from logctl.admin.contexts.services import service_of
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import Cancelled, DeadlineExceeded, LogctlError, OperationFailed, UsageError
 from logctl.security.http_json import JsonService
 from logctl.security.secrets import HIDDEN
+from logctl.services.sql.plugin import FLINK
 
 LEAST_STATEMENT_S: Final = 180.0
 """The least time for Flink to plan and start a job. The first statement of a JVM takes most of it on a busy machine."""

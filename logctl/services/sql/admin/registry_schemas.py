@@ -7,11 +7,11 @@ from collections.abc import Callable, Collection, Sequence
 from functools import cached_property, lru_cache
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.contexts.service_kinds import REGISTRY
 from logctl.admin.contexts.services import service_of
 from logctl.admin.records.schemas import RecordSchemas, UnknownSubject, UnusableSchema
 from logctl.common.errors import OperationFailed
 from logctl.schemas.codecs.codec import RegisteredCodec
+from logctl.services.registry.plugin import REGISTRY
 from logctl.services.sql.model.continuous.plan import DataFormat, SqlColumn
 from logctl.services.sql.model.formats.column_types import ColumnType, row_type
 from logctl.services.sql.model.formats.rules import ANONYMOUS_KEY, ANONYMOUS_VALUE, is_unwrapped

@@ -50,7 +50,7 @@ def client(registry):
 
 @pytest.fixture
 def schemas(registry):
-    with open_session(ClusterTarget(registry=registry.url, broker_optional=True), 30) as session:
+    with open_session(ClusterTarget(services={"registry": registry.url}, broker_optional=True), 30) as session:
         yield registry_schemas(session)
 
 
@@ -276,7 +276,7 @@ def test_a_missing_subject_has_no_columns(schemas):
 
 
 def test_a_registry_that_is_away_is_no_fault_of_a_record(database):
-    target = ClusterTarget(registry=f"http://127.0.0.1:{free_port()}", broker_optional=True)
+    target = ClusterTarget(services={"registry": f"http://127.0.0.1:{free_port()}"}, broker_optional=True)
     relation = relation_of({"A": "BIGINT"}, value_format="AVRO")
     with open_session(target, 0.2) as session, pytest.raises(Unreachable):
         decoded(database, relation, [b"\0\0\0\0\1\2"], schemas=registry_schemas(session))

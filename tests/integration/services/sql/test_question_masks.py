@@ -57,7 +57,7 @@ def target():
         plain = [b'{"card": "4111", "n": 1}', b'{"card": "4111", "card": "4111", "n": 2}', b'{"card": "4111']
         for topic, values in (("av", avro_values(client)), ("pb", protobuf_values(client)), ("plain", plain)):
             fill(node.bootstrap_servers, topic, [(None, value) for value in values])
-        yield ClusterTarget(node.bootstrap_servers, registry=registry.url)
+        yield ClusterTarget(node.bootstrap_servers, services={"registry": registry.url})
 
 
 def answered(target, text, *masks, declared=lambda name: None, strict=False):

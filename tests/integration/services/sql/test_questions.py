@@ -264,7 +264,7 @@ def test_schemas_give_the_types_and_may_evolve(address):
         key = AvroSerializer(client, '{"type": "record", "name": "K", "fields": [{"name": "id", "type": "int"}]}')
         stored_key = key({"id": 1}, SerializationContext("avro", "key"))
         fill(address, "avro", [(stored_key, value) for _, value in with_middle(old, new) + documents([old[:7]])])
-        with open_session(ClusterTarget(address, registry=registry.url), 30) as session:
+        with open_session(ClusterTarget(address, services={"registry": registry.url}), 30) as session:
             found, [notice] = answered(session, 'SELECT sum(price), max("at"), max(rate), max(_key) FROM avro')
             assert found == [(datum["price"] * 201, datetime(2026, 1, 1), float("inf"), '{"id":1}')]
             assert "offset 201" in notice

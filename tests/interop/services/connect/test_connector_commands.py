@@ -136,7 +136,7 @@ def test_the_dashboards_command_line_enters_the_journal_without_its_settings(log
     logctl("connector", "apply", vault(tmp_path, "typed", "stopped"))
     task = ChangeTask(find("connector", "set"))
     arguments = {"connector": "typed", "settings": {"combination": "hunter3"}}
-    with open_session(ClusterTarget(worker.bootstrap, connect=worker.url), PATIENCE_S) as session:
+    with open_session(ClusterTarget(worker.bootstrap, services={"connect": worker.url}), PATIENCE_S) as session:
         list(task.maker(arguments, task.command_line(arguments))(session).events(Answer(yes=True)))
     assert worker.get("/connectors/typed/config")["combination"] == "hunter3"
     assert '"command":"logctl connector set"' in Journal().path.read_text()

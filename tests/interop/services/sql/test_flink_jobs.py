@@ -224,7 +224,7 @@ def test_a_question_has_the_answer_of_duckdb(site: Site, events: list[OracleEven
 def test_a_push_query_fails_with_its_topic_and_does_not_create_it_again(site: Site) -> None:
     fill(site.address, "brief", [(None, b'{"n": 1}')])
     site.logctl("sql", "--yes", "CREATE STREAM brief (n INT) WITH (KAFKA_TOPIC='brief', VALUE_FORMAT='JSON')")
-    target = ClusterTarget(site.address, flink=site.flink.url)
+    target = ClusterTarget(site.address, services={"flink": site.flink.url})
     options = SqlOptions(engine="flink", from_beginning=True)
     with (
         open_session(target, PATIENCE_S) as session,

@@ -15,7 +15,7 @@ from logctl.admin.changes.operation import Plan, refuse_other_services
 from logctl.admin.changes.plan_files import plan_from
 from logctl.admin.changes.snapshot import Snapshot
 from logctl.admin.contexts import contexts
-from logctl.admin.contexts.service_kinds import CONNECT, REGISTRY, NoService
+from logctl.admin.contexts.service_kinds import NoService
 from logctl.admin.contexts.services import parse_urls, service_of
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.admin.records.record_view import record_view
@@ -23,6 +23,8 @@ from logctl.client.deadline import Deadline
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable, UsageError
 from logctl.local.services import LocalService, claimed_name, publish_service, withdraw_service
 from logctl.security.http_json import JsonService
+from logctl.services.connect.plugin import CONNECT
+from logctl.services.registry.plugin import REGISTRY
 
 ANN = "Basic YW5uOnB3"
 
@@ -48,9 +50,9 @@ def test_the_login_of_a_context_goes_only_to_its_own_urls(kind, monkeypatch):
     with scripted_http(lambda _: (200, {})) as own, scripted_http(lambda _: (200, {})) as other:
         save_context({f"{kind.prefix}url": own.url, f"{kind.prefix}basic.auth.user.info": "ann:pw"})
         get(kind)
-        get(kind, **{kind.name: f"{own.url}/"})
-        get(kind, **{kind.name: other.url})
-        get(kind, **{kind.name: f"{other.url},{own.url}"})
+        get(kind, services={kind.name: f"{own.url}/"})
+        get(kind, services={kind.name: other.url})
+        get(kind, services={kind.name: f"{other.url},{own.url}"})
         get(kind, properties=[f"{kind.prefix}url={other.url}"])
         monkeypatch.setenv(kind.variable, other.url)
         get(kind)
@@ -64,7 +66,7 @@ def test_decoding_records_does_not_use_the_login_for_another_registry():
     with scripted_http(lambda _: (404, b"{}")) as own, scripted_http(lambda _: (404, b"{}")) as other:
         save_context({"schema.registry.url": own.url, "basic.auth.user.info": "ann:pw"})
         for url in (None, other.url):
-            with open_session(ClusterTarget(registry=url, broker_optional=True), 30) as session:
+            with open_session(ClusterTarget(services={"registry": url}, broker_optional=True), 30) as session:
                 record_view().connect(session).decoder.decode(b"\0\0\0\0\1x")
     assert [request.authorization for request in (*own.requests, *other.requests)] == [ANN, None]
 
@@ -72,7 +74,7 @@ def test_decoding_records_does_not_use_the_login_for_another_registry():
 def test_a_refusal_explains_a_withheld_login():
     save_context({"connect.url": "http://own:8083", "connect.basic.auth.user.info": "ann:pw"})
     with scripted_http(lambda _: (401, b"<html>")) as other, pytest.raises(AccessDenied) as refusal:
-        get(CONNECT, connect=other.url)
+        get(CONNECT, services={"connect": other.url})
     withheld = (
         f"the {CONNECT.title} login from context prod was not sent: it applies only to the connect.url "
         "set there, and another URL is in use"
@@ -94,7 +96,7 @@ def test_a_client_certificate_goes_only_to_the_contexts_urls(tmp_path):
         save_context({"connect.url": server.url, "connect.ssl.ca.location": str(authority.trust), **login})
         assert get(CONNECT).ok
         with pytest.raises(Unreachable):
-            get(CONNECT, connect=f"{server.url}/other")
+            get(CONNECT, services={"connect": f"{server.url}/other"})
     assert len(server.requests) == 1
 
 
@@ -230,7 +232,7 @@ def test_a_change_whose_response_is_lost_is_not_sent_again_but_a_read_is():
 )
 def test_responses_of_other_servers_are_errors(response, error, message):
     with scripted_http(lambda _: response) as server, pytest.raises(error, match=message):
-        get(CONNECT, connect=server.url)
+        get(CONNECT, services={"connect": server.url})
 
 
 def test_a_plan_is_refused_for_a_service_at_other_urls():

@@ -176,6 +176,6 @@ def test_a_silent_worker_points_to_its_brokers():
     ],
 )
 def test_a_remedy_has_the_flags_that_its_command_takes(words, command):
-    target = ClusterTarget(context="pl", properties=["a=b"], registry="http://r", connect="http://c")
+    target = ClusterTarget(context="pl", properties=["a=b"], services={"registry": "http://r", "connect": "http://c"})
     found = cause("service-down", "warning", "", "", "", remedies=[read_remedy("", words.split())])
     assert with_target_flags([found], target)[0]["remedies"][0]["command"] == f"logctl {command}"

@@ -97,7 +97,7 @@ def test_a_change_is_repeated_during_a_rebalance():
 def test_a_change_that_is_never_seen_times_out():
     """The clock of the deadline advances with the worker's requests."""
     with scripted_http(OneConnector(obeys=False)) as worker:
-        target = ClusterTarget(connect=worker.url, broker_optional=True)
+        target = ClusterTarget(services={"connect": worker.url}, broker_optional=True)
         with open_session(target, 30) as session:
             deadline = Deadline(1000, lambda: 100.0 * len(worker.requests))
             outcomes = ACTIONS["pause"](session.cluster, {"name": "a"}, deadline, False)

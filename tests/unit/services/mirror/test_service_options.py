@@ -9,7 +9,6 @@ import pytest
 from support.command_runner import run_command
 
 from logctl.admin.contexts.local_services import restart_hint
-from logctl.admin.contexts.service_kinds import REGISTRY
 from logctl.admin.contexts.services import service_of
 from logctl.admin.contexts.session import session_with
 from logctl.admin.contexts.target import mirror_side, resolve_connection
@@ -18,6 +17,7 @@ from logctl.cli.mirror.run_options import merged_options, requested_definition
 from logctl.local.services import LocalService
 from logctl.services.mirror.model.names import MAX_SLOTS, state_topics
 from logctl.services.mirror.server.membership import SlotAssignment
+from logctl.services.registry.plugin import REGISTRY
 
 CLUSTERS = ("--from", "127.0.0.1:1", "--to", "127.0.0.1:2")
 
