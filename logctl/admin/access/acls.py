@@ -10,7 +10,6 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.access.acl_rules import Filter, Rule, code_of, ineffective, rule_from, word_of
-from logctl.admin.access.sql_service import SERVICE_PRINCIPAL, open_definitions_warnings, reach_warnings
 from logctl.admin.changes.acl_ranges import RANGES, unmatched_ranges
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
@@ -21,6 +20,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.names import or_near
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
+from logctl.services.sql.admin.service_rights import SERVICE_PRINCIPAL, open_definitions_warnings, reach_warnings
 from logctl.wire import errors
 
 EVERY: Final = Resource("acl", "*")

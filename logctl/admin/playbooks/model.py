@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.playbooks.expressions import Expression
-from logctl.admin.playbooks.sql_check import SqlQuestion
 from logctl.admin.wording import first_paragraph
+from logctl.services.sql.admin.playbook_check import SqlQuestion
 
 STOP: Final = "stop"
 ROLLBACK: Final = "rollback"

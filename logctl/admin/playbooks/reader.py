@@ -47,8 +47,8 @@ from logctl.admin.playbooks.model import (
 )
 from logctl.admin.playbooks.parameters import TYPES, converted
 from logctl.admin.playbooks.retries import read_retries
-from logctl.admin.playbooks.sql_check import ROWS, SqlQuestion, read_question
 from logctl.common.errors import UsageError
+from logctl.services.sql.admin.playbook_check import ROWS, SqlQuestion, read_question
 
 _NAME: Final = re.compile(r"[a-z][a-z0-9-]*")
 _VARIABLE: Final = re.compile(r"[a-z][a-z0-9_]*")

@@ -15,9 +15,9 @@ from logctl.admin.playbooks.model import MACHINE, CheckStep, LoopStep, RemoteSte
 from logctl.admin.playbooks.projection import Projection
 from logctl.admin.playbooks.remote_nodes import NodeAccess
 from logctl.admin.playbooks.secret_values import evaluate, secrets_in
-from logctl.admin.playbooks.sql_check import ROWS, question_rows
 from logctl.common.errors import OperationFailed
 from logctl.security.secrets import HIDDEN
+from logctl.services.sql.admin.playbook_check import ROWS, question_rows
 
 
 class PlaybookVariables:

@@ -21,7 +21,7 @@ PLUGIN = Plugin(
         ServiceCommand(
             "connector",
             "Schemas and connectors",
-            catalogue="logctl.admin.catalogue.connector",
+            catalogue="logctl.services.connect.admin.catalogue",
             shell="logctl.cli.connector",
             needs_broker=False,
         ),

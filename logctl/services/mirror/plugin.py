@@ -7,7 +7,7 @@ PLUGIN = Plugin(
         ServiceCommand(
             "mirror",
             "Run services",
-            catalogue="logctl.admin.catalogue.mirror",
+            catalogue="logctl.services.mirror.admin.catalogue",
             shell="logctl.cli.mirror.mirror",
             to_names="the mirror's target cluster",
         ),

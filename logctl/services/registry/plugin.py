@@ -20,7 +20,7 @@ PLUGIN = Plugin(
     commands=(
         ServiceCommand("registry", "Run services", shell="logctl.cli.registry"),
         ServiceCommand(
-            "schema", "Schemas and connectors", catalogue="logctl.admin.catalogue.schema", needs_broker=False
+            "schema", "Schemas and connectors", catalogue="logctl.services.registry.admin.catalogue", needs_broker=False
         ),
     ),
     views={

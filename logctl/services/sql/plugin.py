@@ -16,7 +16,7 @@ PLUGIN = Plugin(
     commands=(
         ServiceCommand("flink", "Run services", shell="logctl.cli.flink"),
         ServiceCommand("sql", "SQL", shell="logctl.cli.sql.sql"),
-        ServiceCommand("query", "SQL", catalogue="logctl.admin.catalogue.query"),
+        ServiceCommand("query", "SQL", catalogue="logctl.services.sql.admin.catalogue"),
     ),
     views={
         "sql": ViewEntry("sql", (), "Query the records of topics with SQL."),

@@ -18,13 +18,6 @@ from logctl.admin.access import acls
 from logctl.admin.access.access_settings import ALLOW_WITHOUT_ACL, AuthorizerSettings, read_settings
 from logctl.admin.access.acl_explanations import AccessCase, explain
 from logctl.admin.access.acl_rules import ANYWHERE, Filter, Rule, code_of, rule_from
-from logctl.admin.access.sql_service import (
-    SERVICE_PRINCIPAL,
-    SERVICE_USER,
-    definition_writers,
-    open_condition,
-    open_definitions_warnings,
-)
 from logctl.admin.access.users import list_users
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Undo
@@ -35,6 +28,13 @@ from logctl.client.names import legal
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.services.sql.admin.definition_store import read_definitions
+from logctl.services.sql.admin.service_rights import (
+    SERVICE_PRINCIPAL,
+    SERVICE_USER,
+    definition_writers,
+    open_condition,
+    open_definitions_warnings,
+)
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QUERY_PREFIX, QueryDefinition, SqlDefinitions
 from logctl.services.sql.model.status import STATUS_TOPIC
 from logctl.wire import errors

@@ -10,7 +10,6 @@ from logctl.admin.access.access_settings import ALLOW_WITHOUT_ACL, AuthorizerSet
 from logctl.admin.access.acl_rules import Filter
 from logctl.admin.access.acls import list_rules
 from logctl.admin.access.secured_folder import login_properties, new_password, write_login
-from logctl.admin.access.sql_service import SERVICE_USER, open_definitions_warnings
 from logctl.admin.access.users import AlterUser, CreateUser, Credential, list_users
 from logctl.admin.changes.snapshot import observe
 from logctl.admin.contexts.session import ClusterTarget, open_session
@@ -29,6 +28,7 @@ from logctl.services.sql.admin.query_rights import (
     service_rule,
     service_rules,
 )
+from logctl.services.sql.admin.service_rights import SERVICE_USER, open_definitions_warnings
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC
 from logctl.services.sql.model.status import ELECTION_GROUP, STATUS_TOPIC, query_group
 

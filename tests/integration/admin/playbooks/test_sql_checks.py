@@ -11,8 +11,8 @@ from support.clusters.node import running_node
 from support.command_runner import CommandResult, run_command
 
 from logctl.admin.contexts.session import ClusterTarget, open_session
-from logctl.admin.playbooks.sql_check import question_rows
 from logctl.common.errors import Cancelled
+from logctl.services.sql.admin.playbook_check import question_rows
 
 HEAD = "name: trial\ndescription: For a test.\nparameters:\n  who: {type: text, description: A name., default: x}\n"
 ORDERS = b'{"customer": "alice", "amount": 3}\n{"customer": "o\'neil", "amount": 5}\n'

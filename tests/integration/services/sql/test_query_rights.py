@@ -10,9 +10,9 @@ from support.clients.sql_statements import LARGE, ORDERS, TOTALS, SqlOperator
 
 from logctl.admin.access.access_settings import AuthorizerSettings
 from logctl.admin.access.acl_rules import Rule
-from logctl.admin.access.sql_service import SERVICE_PRINCIPAL, reach_warnings
 from logctl.embedded import Node
 from logctl.services.sql.admin.query_rights import ClusterAccess, missing_rules, service_rule, service_rules
+from logctl.services.sql.admin.service_rights import SERVICE_PRINCIPAL, reach_warnings
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC
 
 AUTHOR = "User:ANONYMOUS"

@@ -6,8 +6,8 @@ import pytest
 
 from logctl.admin.playbooks.expressions import template
 from logctl.admin.playbooks.reader import read_playbook
-from logctl.admin.playbooks.sql_check import read_question
 from logctl.common.errors import UsageError
+from logctl.services.sql.admin.playbook_check import read_question
 
 HEAD = "name: trial\ndescription: For a test.\nparameters:\n  who: {type: text, description: A name., default: x}\n"
 
