@@ -11,7 +11,7 @@ from typing import Any
 
 import yaml
 
-from logctl.admin.contexts import inventory
+from logctl.admin.contexts import inventory_fields
 from logctl.common.errors import UsageError
 from logctl.common.files.yaml_text import compose
 
@@ -69,7 +69,7 @@ class _Reader:
     def _machines(self, node: yaml.Node, what: str) -> dict[str, Fields]:
         found = {}
         for name, (key, value) in self._mapping(node, what).items():
-            expected = inventory.check_node_name(name)
+            expected = inventory_fields.check_node_name(name)
             if expected:
                 raise self._wrong(key, f"{what}: {name!r} cannot be the name of a node", f"use only {expected}")
             found[name] = {} if _is_empty(value) else self._machine(value, f"{what}.{name}")
@@ -78,12 +78,12 @@ class _Reader:
     def _machine(self, node: yaml.Node, what: str) -> Fields:
         """The fields of one machine of the inventory, checked and still as text."""
         fields = self._mapping(node, what)
-        self._known(fields, (*inventory.FIELDS, "settings"), what)
+        self._known(fields, (*inventory_fields.FIELDS, "settings"), what)
         values: Fields = {}
         for field, (_, value) in fields.items():
             if field == "settings":
                 values[field] = self._settings(value, f"{what}.{field}")
-            elif field in inventory.LIST_FIELDS:
+            elif field in inventory_fields.LIST_FIELDS:
                 values[field] = self._list(value, field, f"{what}.{field}")
             else:
                 values[field] = self._field(value, field, f"{what}.{field}")
@@ -91,14 +91,14 @@ class _Reader:
 
     def _field(self, node: yaml.Node, field: str, what: str) -> str:
         text = self._text(node, what).lower() if field == "sudo" else self._text(node, what)
-        if expected := inventory.FIELDS[field](text):
+        if expected := inventory_fields.FIELDS[field](text):
             raise self._wrong(node, f"{what} must be {expected}, not {text!r}")
         return text
 
     def _list(self, node: yaml.Node, field: str, what: str) -> list[str]:
         items = node.value if isinstance(node, yaml.SequenceNode) else [node]
         texts = [self._field(item, field, what) for item in items]
-        if fault := inventory.check_list(field, texts):
+        if fault := inventory_fields.check_list(field, texts):
             raise self._wrong(node, f"{what} {fault}")
         return texts
 
@@ -107,7 +107,7 @@ class _Reader:
         for name, (key, value) in self._mapping(node, what).items():
             settings[name] = self._text(value, f"{what}.{name}")
             try:
-                inventory.check_setting(name, settings[name])
+                inventory_fields.check_setting(name, settings[name])
             except UsageError as error:
                 raise self._wrong(key, f"{what}: {error.message}", error.hint) from None
         return settings

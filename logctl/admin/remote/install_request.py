@@ -11,7 +11,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from logctl.admin.access.secured_folder import ADMIN
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe
 from logctl.admin.contexts.contexts import Context, command_config_of
-from logctl.admin.contexts.inventory import RemoteHost, hosts_of, refuse_secret, select
+from logctl.admin.contexts.inventory import RemoteHost, hosts_of, select
+from logctl.admin.contexts.inventory_fields import refuse_secret
 from logctl.admin.nodes.voters import tolerance
 from logctl.admin.remote.executable import executable_at
 from logctl.admin.remote.formatting import formatting_of, with_loss

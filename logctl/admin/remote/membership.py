@@ -17,7 +17,8 @@ import hashlib
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from logctl.admin.contexts.inventory import ROLES, RemoteHost
+from logctl.admin.contexts.inventory import RemoteHost
+from logctl.admin.contexts.inventory_fields import ROLES
 from logctl.admin.nodes.features import list_features
 from logctl.admin.nodes.quorum import Quorum, describe_quorum
 from logctl.admin.nodes.voters import ALIVE_MS
