@@ -65,9 +65,9 @@ def in_unit_of(name: str, other: str, text: str) -> str:
 
 def _whole(name: str, text: str, value: float | None, unit: str, what: str, hint: str) -> str:
     if value is None:
-        raise UsageError(f"{name}: {text!r} is not {what}", hint)
+        raise UsageError(f"{text!r} is not {what}", hint, where=name)
     if value != int(value):
-        raise UsageError(f"{name}: {text!r} is {value:.15g} {unit}, but must be a whole number of {unit}", hint)
+        raise UsageError(f"{text!r} is {value:.15g} {unit}, but must be a whole number of {unit}", hint, where=name)
     return str(int(value))
 
 

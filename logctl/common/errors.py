@@ -1,7 +1,8 @@
 """The one family of failures an operator can meet.
 
-Each class exists because somebody acts differently on it. `message` says what happened, `hint` what to do next.
-Exit codes are the command line's contract and live in `cli/exits`; Kafka's own error codes live in `wire/errors`.
+Each class exists because a caller acts differently on it. `message` says what happened, `hint` what to do next; both
+are for the operator, and code decides by the class and the other fields.
+Exit codes are the command line's contract and live in `cli/shell/exits`; Kafka's own error codes live in `wire/errors`.
 Mistakes of our own are assertions and are not caught.
 """
 
@@ -9,15 +10,18 @@ from __future__ import annotations
 
 
 class LogctlError(Exception):
-    """Base of everything an operator is told about. `hint` may be empty, and so may `kafka_name` and
-    `kafka_message`: Kafka's own name of the error and the broker's sentence, when a broker gave them."""
+    """The base of all failures that an operator sees. `message` is `reason` after `where`, if that names a line, a
+    setting or the like. `hint` may be empty. `kafka_name` and `kafka_message` are Kafka's name of the error and the
+    broker's sentence, when a broker gave them."""
 
     kafka_name = ""
     kafka_message = ""
 
-    def __init__(self, message: str, hint: str = "") -> None:
-        super().__init__(message)
-        self.message = message
+    def __init__(self, message: str, hint: str = "", *, where: str = "") -> None:
+        self.message = f"{where}: {message}" if where else message
+        super().__init__(self.message)
+        self.reason = message
+        self.where = where
         self.hint = hint
 
 

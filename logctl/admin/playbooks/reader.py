@@ -365,11 +365,10 @@ def _value(field: PlaybookField, scope: _Scope) -> Any:
 
 
 def _text(field: PlaybookField, scope: _Scope) -> Template | str:
+    text = field.text()
     try:
-        found = template(field.text(), field.where)
+        found = template(text, field.where)
     except UsageError as error:
-        if error.message.startswith(field.where):
-            raise
         field.refuse(error.message, error.hint)
     for piece in found.pieces if isinstance(found, Template) else ():
         if isinstance(piece, Expression):
@@ -396,11 +395,10 @@ def _question(field: PlaybookField, scope: _Scope) -> SqlQuestion:
 
 
 def _condition(field: PlaybookField, scope: _Scope) -> Expression:
+    text = field.text()
     try:
-        found = expression(field.text(), field.where)
+        found = expression(text, field.where)
     except UsageError as error:
-        if error.message.startswith(field.where):
-            raise
         field.refuse(error.message, error.hint)
     _check_names(found, field, scope)
     return found

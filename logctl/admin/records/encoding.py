@@ -84,11 +84,12 @@ class PartEncoder:
             encoder = self._chosen or PayloadEncoder(self._schemas(), SchemaChoice(id=schema_id))
         except UnusableSchema as error:
             hint = "if the schema id comes from another registry, choose a schema with --encode or --encode-key"
-            raise UsageError(f"line {number}: {error.message}", hint) from None
+            raise UsageError(error.message, hint, where=f"line {number}") from None
         if not data:
             hint = f"to write an empty record {self._part} as null, give --null-value ''"
-            raise UsageError(f"line {number}: the {self._part} is empty, but encoding with a schema needs JSON", hint)
+            reason = f"the {self._part} is empty, but encoding with a schema needs JSON"
+            raise UsageError(reason, hint, where=f"line {number}")
         try:
             return encoder.encode(data, getattr(data, "message", ""))
         except ValueError as error:
-            raise UsageError(f"line {number}: {encoder.misfit(self._part, error)}") from None
+            raise UsageError(encoder.misfit(self._part, error), where=f"line {number}") from None

@@ -299,7 +299,7 @@ def _setting(name: str, value: Value) -> str:
     try:
         return plain_setting(name, text)
     except UsageError as error:
-        raise value.wrong(error.message.removeprefix(f"{name}: "), error.hint) from None
+        raise value.wrong(error.reason, error.hint) from None
 
 
 def _rules(value: Value) -> list[Rule]:

@@ -67,7 +67,7 @@ class Source(NamedTuple):
         try:
             return record if self.encode is None else self.encode(record, 1)
         except UsageError as error:
-            raise UsageError(f"{source_name(name)}: {error.message.removeprefix('line 1: ')}") from None
+            raise UsageError(error.reason, where=source_name(name)) from None
 
     def _parsed(self, lines: list[bytes], number: int, name: str, first: int) -> Iterator[list[tuple[Parsed, int]]]:
         """The records of the lines; those before a malformed line are handed over before its error is raised. `first`:
