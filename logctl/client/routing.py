@@ -110,8 +110,9 @@ class Metadata(NamedTuple):
 
 def _refuse_to_ask(purpose: str) -> str:
     raise UsageError(
-        f"{purpose}: a secret is needed, but this command cannot prompt for one",
+        "a secret is needed, but this command cannot prompt for one",
         "give the secret's source as env:NAME or file:PATH",
+        where=purpose,
     )
 
 

@@ -97,8 +97,7 @@ def _password(given: LoginProperties) -> SaslLogin:
             password = Secret(given.ask(f"password of {user}"))
         except UsageError as error:
             hint = f"set sasl.password to {WAYS}"
-            reason = error.message.removeprefix(f"password of {user}: ")
-            raise UsageError(f"no password was given for user {user}: {reason}", hint) from None
+            raise UsageError(f"no password was given for user {user}: {error.reason}", hint) from None
     return Login(given.mechanism, user, password, is_token=given.options.get("tokenauth", "").lower() == "true")
 
 

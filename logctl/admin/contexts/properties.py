@@ -204,8 +204,9 @@ def parse_properties(pairs: Iterable[str]) -> ClientProperties:
 
 def _refuse_prompt(purpose: str) -> str:
     raise UsageError(
-        f"{purpose}: a secret is needed, but this command cannot prompt for one",
+        "a secret is needed, but this command cannot prompt for one",
         "give the secret's source as env:NAME or file:PATH",
+        where=purpose,
     )
 
 

@@ -87,7 +87,7 @@ def refuse_empty_variables(what: str) -> None:
 
 def refuse_to_ask(purpose: str) -> NoReturn:
     """For work without an operator, such as completion. Raises UsageError."""
-    raise UsageError(f"{purpose}: a secret is needed, but this command cannot prompt for one")
+    raise UsageError("a secret is needed, but this command cannot prompt for one", where=purpose)
 
 
 def resolve_connection(target: ClusterTarget, ask: Ask = refuse_to_ask) -> ConnectionSettings:

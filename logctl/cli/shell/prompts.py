@@ -33,7 +33,7 @@ def ask_unseen(purpose: str) -> str:
     """What is typed at the terminal, which does not show it; asked once in a process. stdin may be something else: the
     terminal itself is read. Raises UsageError where there is none."""
     if not (sys.stderr.isatty() and _has_terminal()):
-        raise UsageError(f"{purpose}: there is no terminal in which to ask for this secret")
+        raise UsageError("there is no terminal in which to ask for this secret", where=purpose)
     return _read_unseen(f"{purpose} (not shown): ", purpose)
 
 
