@@ -43,7 +43,7 @@ def compile_source(text: str, references: Mapping[str, Any]) -> list[FileDescrip
         generated = _run_protoc(name, sources | {name: prefix + text})
         return [_descriptor_in(code) for _, code in generated]
     except _protoc_compiler.ProtocErrors as errors:
-        raise InvalidSchema(_first_error(errors.errors(), name, prefix.count("\n"))) from None
+        raise _first_error(errors.errors(), name, prefix.count("\n")) from None
     except DecodeError:
         raise InvalidSchema("the `option` values in the Protobuf schema are nested too deeply") from None
 
@@ -56,15 +56,16 @@ def _imported_sources(imports: dict[str, int], references: Mapping[str, Any]) ->
         if name in sources:
             continue
         if not _is_relative_path(name):
-            raise InvalidSchema(f'line {line}: the import "{shortened(name)}" must be a relative path without . or ..')
+            reason = f'the import "{shortened(name)}" must be a relative path without . or ..'
+            raise InvalidSchema(reason, where=f"line {line}")
         if name in references and name != OPTIONS_FILE:
             sources[name], inner = references[name].text, references[name].file.dependency
         elif name in BUILT_IN_FILES:
             sources[name], inner = _built_in(name)
         else:
             raise InvalidSchema(
-                f'line {line}: the import "{shortened(name)}" is not among the references; '
-                "add a schema reference with that name"
+                f'the import "{shortened(name)}" is not among the references; add a schema reference with that name',
+                where=f"line {line}",
             )
         pending += [(other, line) for other in inner]
     return sources
@@ -112,10 +113,11 @@ def _descriptor_in(code: bytes) -> FileDescriptorProto:
     return FileDescriptorProto.FromString(ast.literal_eval(found[1].decode()))
 
 
-def _first_error(errors: list[Any], name: str, added_lines: int) -> str:
+def _first_error(errors: list[Any], name: str, added_lines: int) -> InvalidSchema:
     error = errors[0]
     file_name = error.filename.decode(errors="replace")
     problem = shortened(error.message.decode(errors="replace"), 400)
     if file_name != name:
-        return f'in the import "{shortened(file_name)}": {problem}'
-    return f"line {error.line + 1 - added_lines}, column {error.column + 1}: {problem}" if error.line >= 0 else problem
+        return InvalidSchema(f'in the import "{shortened(file_name)}": {problem}')
+    where = f"line {error.line + 1 - added_lines}, column {error.column + 1}" if error.line >= 0 else ""
+    return InvalidSchema(problem, where=where)

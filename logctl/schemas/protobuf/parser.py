@@ -76,8 +76,7 @@ def _compile_descriptor(text: str, references: Mapping[str, Schema]) -> list[Fil
         return compile_source(source, references)
     except InvalidSchema as error:
         # The line is one of a text that the sender has never seen.
-        message = re.sub(r"^line \d+(, column \d+)?:", "in the Protobuf descriptor:", error.message)
-        raise InvalidSchema(message) from None
+        raise InvalidSchema(error.reason, where=error.where and "in the Protobuf descriptor") from None
 
 
 def _decode(text: str) -> FileDescriptorProto:

@@ -96,7 +96,7 @@ class _Scanner:
             self.statement.append(token)
 
     def invalid(self, problem: str) -> InvalidSchema:
-        return InvalidSchema(f"line {self.line}: {problem}")
+        return InvalidSchema(problem, where=f"line {self.line}")
 
     def _check_string(self, literal: str) -> None:
         """protoc would log such an option to stderr, and no client could read it."""
