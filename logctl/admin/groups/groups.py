@@ -210,6 +210,12 @@ def _explain_unknown(
         )
 
 
+class UnknownGroup(OperationFailed):
+    """The cluster has no group of the name `group`."""
+
+    group = ""
+
+
 def unknown_group(name: str, existing: Mapping[str, GroupOverview] | Iterable[str]) -> LogctlError:
     """The refusal for a group that does not exist, with names that look alike."""
     listed = existing.get(name) if isinstance(existing, Mapping) else None
@@ -217,4 +223,6 @@ def unknown_group(name: str, existing: Mapping[str, GroupOverview] | Iterable[st
         return OperationFailed(f"group {name} is of type {listed.kind}, which logctl cannot describe on this cluster")
     near = near_names(name, existing)
     hint = f"did you mean the group {' or '.join(near)}?" if near else "run `logctl group list` to list the groups"
-    return OperationFailed(f"group {name} does not exist", hint)
+    error = UnknownGroup(f"group {name} does not exist", hint)
+    error.group = name
+    return error

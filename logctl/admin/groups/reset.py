@@ -275,6 +275,10 @@ def _existing(cluster: Cluster, places: Sequence[TopicPartition], deadline: Dead
     return tuple(at for at in places if at in there)
 
 
+class UnknownPartition(UsageError):
+    """The topic has no partition with the given number."""
+
+
 def _partitions(
     cluster: Cluster, topics: Iterable[tuple[str, tuple[int, ...] | None]], deadline: Deadline
 ) -> Iterable[TopicPartition]:
@@ -289,6 +293,8 @@ def _partitions(
     for name, numbers in wanted:
         for number in range(counts[name]) if numbers is None else numbers:
             if number >= counts[name]:
-                raise UsageError(f"topic {name} has partitions 0 to {counts[name] - 1}; {number} is not one of them")
+                raise UnknownPartition(
+                    f"topic {name} has partitions 0 to {counts[name] - 1}; {number} is not one of them"
+                )
             found[name, number] = None
     return found

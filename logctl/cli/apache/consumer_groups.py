@@ -185,7 +185,7 @@ def _describe(session: Session, given: GivenOptions) -> None:
     try:
         found = lag_of_groups(session.cluster, GroupSelection(names), session.deadline, times=False)
     except OperationFailed as error:
-        raise _unknown(error, names) from error
+        raise _unknown(error) from error
     verbose = "verbose" in given
     for lag in found.groups:
         _print_idle_or_moving(lag.group)
@@ -196,16 +196,17 @@ def _describe(session: Session, given: GivenOptions) -> None:
         elif lag.partitions:
             _print_offsets(lag, verbose)
     for failure in found.failures.values():
-        raise _unknown(failure, names)
+        raise _unknown(failure)
 
 
-def _unknown(error: LogctlError, names: Iterable[str]) -> LogctlError:
-    """Apache's sentence for a group that does not exist; any other error as it is."""
-    for name in names:
-        if error.message == f"group {name} does not exist":
-            java = "org.apache.kafka.common.errors.GroupIdNotFoundException"
-            return ScriptFailure(f"{java}: Group {name} not found.", java)
-    return error
+def _unknown(error: LogctlError) -> LogctlError:
+    """Return Apache's error for a group that does not exist, and any other error as it is."""
+    from logctl.admin.groups.groups import UnknownGroup
+
+    if not isinstance(error, UnknownGroup):
+        return error
+    java = "org.apache.kafka.common.errors.GroupIdNotFoundException"
+    return ScriptFailure(f"{java}: Group {error.group} not found.", java)
 
 
 def _print_idle_or_moving(group: Group) -> None:

@@ -111,16 +111,15 @@ def _is_live(state: State) -> bool:
 def _request(session: Session, given: GivenOptions, name: str) -> ResetGroups:
     """Look up the offsets meant. Raises ScriptFailure for times and partitions that there are not."""
     from logctl.admin.changes.registry import find
+    from logctl.admin.groups.reset import UnknownPartition
 
     request: Any = find("group", "reset").operation(_arguments(given, name))
     request.check()
     try:
         found: ResetGroups = request.resolve(session)
-    except LogctlError as error:
-        if "is not one of them" in error.message:
-            places = ", ".join(text.replace(":", "-") for text in given.texts("topic"))
-            raise ScriptFailure(f'The partitions "{places}" do not exist', _NO_TOPIC) from error
-        raise
+    except UnknownPartition as error:
+        partitions = ", ".join(text.replace(":", "-") for text in given.texts("topic"))
+        raise ScriptFailure(f'The partitions "{partitions}" do not exist', _NO_TOPIC) from error
     return found
 
 

@@ -58,6 +58,10 @@ _COLLISION: Final = (
 )
 
 
+class _NoBootstrapServer(Misused):
+    """The only complaint that Apache's script prints without a heading."""
+
+
 def run(given: GivenOptions) -> int:
     actions = given.one_of(_ACTIONS)
     if len(actions) != 1:
@@ -69,7 +73,7 @@ def run(given: GivenOptions) -> int:
 
 
 def failed(error: LogctlError) -> int:
-    if isinstance(error, Misused) and "must be specified" in error.message:
+    if isinstance(error, _NoBootstrapServer):
         print(error.message, file=sys.stderr)
         return 1
     print(f"Error while executing topic command : {sentence(error)}")
@@ -80,7 +84,7 @@ def failed(error: LogctlError) -> int:
 def _check(given: GivenOptions, action: str) -> None:
     """What goes with what. Raises Misused."""
     if "bootstrap-server" not in given:
-        raise Misused("--bootstrap-server must be specified", with_options=False)
+        raise _NoBootstrapServer("--bootstrap-server must be specified", with_options=False)
     if action in ("create", "delete", "alter"):
         given.need("topic")
     if action == "alter":
