@@ -3,17 +3,24 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterable, Mapping
-from typing import Any, Final, NamedTuple
+from typing import Any, NamedTuple
 
 from logctl.admin.changes.operation import Change, Step
 from logctl.admin.changes.snapshot import Resource, State
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.common.errors import LogctlError
+from logctl.common.errors import Declined, LogctlError, OperationFailed
 
 Outcomes = Mapping[Resource, LogctlError | None]
 """What became of each resource of a step: None where it was done."""
-NOT_STARTED: Final = "the plan step was not started"
+
+
+class StepLeftOut(OperationFailed):
+    """A step was not started, because an earlier step has failed."""
+
+
+class GateRefusal(Declined):
+    """A step was not started, because its health checks did not pass."""
 
 
 class ExplainedOutcomes(dict[Resource, LogctlError | None]):

@@ -28,16 +28,17 @@ from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from typing import Any, Final, Protocol
 
 from logctl.admin.changes.events import (
-    NOT_STARTED,
     Action,
     Event,
     ExplainedOutcomes,
     GateClosed,
+    GateRefusal,
     HandedOver,
     ItemDone,
     ItemFailed,
     Outcomes,
     PlanBegun,
+    StepLeftOut,
     StepStarted,
     Unwritten,
     Verified,
@@ -278,9 +279,9 @@ class _Run:
         is_reported = False
         while sentences := self._findings(step):
             if self._halt is None and (first or self._deadline.expired):
-                refusal = f"{NOT_STARTED} ({step.sentence}); reason: {'; '.join(sentences)}"
+                refusal = f"the plan step was not started ({step.sentence}); reason: {'; '.join(sentences)}"
                 hint = f"run `logctl audit resume` once these health checks pass: {', '.join(step.gates)}"
-                self._halt = Declined(refusal, hint)
+                self._halt = GateRefusal(refusal, hint)
             if self._halt is not None:
                 return
             if not is_reported:
@@ -328,8 +329,8 @@ class _Run:
     def _leave_out(self, step: Step, reason: LogctlError) -> Iterator[Event]:
         for resource in about(self._plan, step):
             if resource not in self._failed and resource not in self._left.settled:
-                error = reason if reason is self._halt else OperationFailed(f"{NOT_STARTED}: {step.sentence}: {reason}")
-                yield self._note_failure(resource, error)
+                left_out = StepLeftOut(f"the plan step was not started: {step.sentence}: {reason}")
+                yield self._note_failure(resource, reason if reason is self._halt else left_out)
 
     def _take(self, number: int, step: Step) -> Iterator[Event]:
         resources = about(self._plan, step)
@@ -423,7 +424,7 @@ class _Run:
             message = f"the rolling operation was not completed on {len(failed)} of {changes} nodes"
             raise PartialFailure(message, [errors[0].message], errors[0].hint)
         if len(failed) == changes:
-            kinds = {type(error) for error in errors}
+            kinds = {Declined if isinstance(error, GateRefusal) else type(error) for error in errors}
             kind = kinds.pop() if len(kinds) == 1 else OperationFailed
             raise _joined(kind, [str(error) for error in errors])
         raise PartialFailure(f"{len(failed)} of {changes} changes failed", sentences)

@@ -46,9 +46,8 @@ def held(place: TopicPartition) -> Resource:
     return Resource("replicas", place_text(place))
 
 
-def cancelled_sentence(partition: str) -> str:
-    """The failure of a move that another client has cancelled."""
-    return f"the reassignment of {partition} was cancelled"
+class MoveCancelled(OperationFailed):
+    """Another client has cancelled the reassignment of a partition."""
 
 
 def arguments_of(targets: Iterable[TargetReplicas]) -> dict[str, Any]:

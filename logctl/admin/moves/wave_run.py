@@ -30,7 +30,7 @@ from logctl.admin.moves.facts import present_room_bytes
 from logctl.admin.moves.gates import disk_gate
 from logctl.admin.moves.monitor import MoveMonitor, RunningMoves
 from logctl.admin.moves.owned_throttles import WaveThrottle
-from logctl.admin.moves.reassignments import cancelled_sentence, held, partitions_now, reassign, targets_in, under_way
+from logctl.admin.moves.reassignments import MoveCancelled, held, partitions_now, reassign, targets_in, under_way
 from logctl.admin.topics.elections import elect
 from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import counted
@@ -135,7 +135,7 @@ class _WaveRun:
         """The controller learns only with the broker's next heartbeat that a cordon is removed."""
         patience, backoff = self._deadline.at_most(_HEARTBEATS_S), Backoff()
         self._outcomes = reassign(self._cluster, self._targets, self._deadline)
-        while not patience.expired and any("cordoned" in str(error) for error in self._outcomes.values()):
+        while not patience.expired and any(map(_is_cordon_refusal, self._outcomes.values())):
             backoff.pause(patience)
             self._outcomes = reassign(self._cluster, self._targets, self._deadline)
         self._open = {place for place, error in self._outcomes.items() if error is None}
@@ -186,7 +186,7 @@ class _WaveRun:
             if place not in found or set(found[place].replicas) == set(self._targets[place]):
                 self._open.remove(place)
             elif time.monotonic() - self._ended_s.setdefault(place, time.monotonic()) >= _METADATA_LAG_S:
-                self._outcomes[place] = OperationFailed(cancelled_sentence(place_text(place)))
+                self._outcomes[place] = MoveCancelled(f"the reassignment of {place_text(place)} was cancelled")
                 self._open.remove(place)
 
     def _adjust(self, seen: RunningMoves) -> None:
@@ -210,3 +210,8 @@ class _WaveRun:
 
 
 ACTIONS: Final = {"move": move}
+
+
+def _is_cordon_refusal(error: LogctlError | None) -> bool:
+    """Return whether the controller refused a cordoned broker, for which it has no error code of its own."""
+    return error is not None and "cordoned" in error.kafka_message

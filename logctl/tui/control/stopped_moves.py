@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING
 
-from logctl.admin.changes.events import NOT_STARTED, ItemFailed
+from logctl.admin.changes.events import GateRefusal, ItemFailed, StepLeftOut
 from logctl.admin.listings.units import rate_text
 from logctl.tui.control.effects import amount
 
@@ -31,7 +31,7 @@ def moves_left(session: Session, partitions: Iterable[TopicPartition], waiting: 
 
 def cancelled_moves(failures: Sequence[ItemFailed]) -> int:
     """How many moves another job or client has cancelled; 0 if anything else has failed too."""
-    from logctl.admin.moves.reassignments import cancelled_sentence
+    from logctl.admin.moves.reassignments import MoveCancelled
 
-    own = [failure for failure in failures if not failure.error.message.startswith(NOT_STARTED)]
-    return len(own) if all(failure.error.message == cancelled_sentence(failure.resource.name) for failure in own) else 0
+    errors = [failure.error for failure in failures if not isinstance(failure.error, GateRefusal | StepLeftOut)]
+    return len(errors) if all(isinstance(error, MoveCancelled) for error in errors) else 0
