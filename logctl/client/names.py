@@ -44,12 +44,16 @@ def refuse_patterns(names: Iterable[str], flag: str = "--matching") -> None:
             )
 
 
+class MisspelledTopic(OperationFailed):
+    """A topic does not exist, and the hint suggests topics with similar names."""
+
+
 def unknown_topics(names: Sequence[str], existing: Sequence[str]) -> OperationFailed:
     """The refusal for topics that do not exist, with names that look alike."""
     what = f"topic {names[0]} does not exist" if len(names) == 1 else f"topics do not exist: {', '.join(names)}"
     near = near_names(names[0], existing)
     if near:
-        return OperationFailed(what, f"did you mean the topic {' or '.join(near)}?")
+        return MisspelledTopic(what, f"did you mean the topic {' or '.join(near)}?")
     create = f"; to create a new topic, run `logctl topic create {names[0]}`" if legal(names[0]) else ""
     return OperationFailed(what, f"list the topics with `logctl topic list`{create}")
 

@@ -15,7 +15,7 @@ from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic, obse
 from logctl.admin.topics.changes import CreateTopic
 from logctl.admin.wording import counted
 from logctl.client.deadline import now_ms
-from logctl.client.names import check_name
+from logctl.client.names import MisspelledTopic, check_name
 from logctl.client.positions import ranges
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.services.sql.admin import new_queries
@@ -359,7 +359,7 @@ class _DefinitionDraft:
         try:
             new_queries.existing_topic(self._session, name)
         except OperationFailed as error:
-            near = f"{error.hint} Otherwise " if error.hint.endswith("?") else ""
+            near = f"{error.hint} Otherwise " if isinstance(error, MisspelledTopic) else ""
             raise OperationFailed(error.message, f"{near}add PARTITIONS to WITH (...) to create the topic") from None
 
     def _warn_about_used_topic(self, sink: SqlRelation, topic: Topic) -> None:

@@ -9,7 +9,7 @@ from sqlglot import exp
 
 from logctl.services.sql.model.continuous.plan import AggregateFunction, SqlExpression
 from logctl.services.sql.model.ksql.casts import refusal_at, string_literal, unified
-from logctl.services.sql.model.ksql.refusals import QUESTION_HINT, name_hint, refusal
+from logctl.services.sql.model.ksql.refusals import QUESTION_HINT, refusal, spelling_hint
 from logctl.services.sql.model.ksql.signatures import FunctionForm as Form
 from logctl.services.sql.model.ksql.text_functions import TEXT_FUNCTIONS
 from logctl.services.sql.model.ksql.time_functions import TIME_FUNCTIONS
@@ -45,8 +45,8 @@ def call_function(
     if name in ("WINDOWSTART", "WINDOWEND"):
         raise refusal(node, f"{name} is a column, not a function.", f"Write {name} without parentheses.")
     if name not in FUNCTIONS:
-        hint = name_hint(_KSQL_NAMES.get(name, name), [*FUNCTIONS, *AGGREGATES], "functions")
-        hint = hint if hint.endswith("?") else "docs/ksql.md lists the supported SQL functions."
+        hint = spelling_hint(_KSQL_NAMES.get(name, name), [*FUNCTIONS, *AGGREGATES], "functions")
+        hint = hint or "docs/ksql.md lists the supported SQL functions."
         raise refusal(node, f"The function {name} is not supported.", hint)
     arguments = compile_all(node.expressions)
     for form in FUNCTIONS[name]:

@@ -29,13 +29,21 @@ def position_of(node: exp.Expr) -> TextPosition:
     return next((part.meta["position"] for part in node.dfs() if "position" in part.meta), TextPosition())
 
 
-def name_hint(name: str, known: Iterable[str], plural: str) -> str:
-    """The nearest of the known names, or a list of them."""
+def spelling_hint(name: str, known: Iterable[str], plural: str) -> str:
+    """Return a hint that suggests the nearest of the known names; empty if none is near."""
     names = {candidate.upper(): candidate for candidate in known}
-    if close := difflib.get_close_matches(name.upper()[:100], names, n=1, cutoff=0.7):
-        nearest = names[close[0]]
-        kind = " or ".join(word.removesuffix("s") for word in plural.split(" and "))
-        written = nearest if nearest == close[0] else f"`{nearest}`, in backticks"
-        return f"Did you mean the {kind} {written}?"
-    listed = ", ".join(list(names.values())[:_LISTED_NAMES]) + (", ..." if len(names) > _LISTED_NAMES else "")
-    return f"The {plural} are: {listed}." if names else f"There are no {plural}."
+    if not (close := difflib.get_close_matches(name.upper()[:100], names, n=1, cutoff=0.7)):
+        return ""
+    nearest = names[close[0]]
+    kind = " or ".join(word.removesuffix("s") for word in plural.split(" and "))
+    written = nearest if nearest == close[0] else f"`{nearest}`, in backticks"
+    return f"Did you mean the {kind} {written}?"
+
+
+def name_hint(name: str, known: Iterable[str], plural: str) -> str:
+    """Return a hint with the nearest of the known names, or with a list of them."""
+    names = list({candidate.upper(): candidate for candidate in known}.values())
+    listed = ", ".join(names[:_LISTED_NAMES]) + (", ..." if len(names) > _LISTED_NAMES else "")
+    return spelling_hint(name, names, plural) or (
+        f"The {plural} are: {listed}." if names else f"There are no {plural}."
+    )

@@ -16,7 +16,7 @@ from logctl.services.sql.model.ksql import type_rules as types
 from logctl.services.sql.model.ksql.expression_parser import identifier
 from logctl.services.sql.model.ksql.expressions import compile_expression
 from logctl.services.sql.model.ksql.functions import AGGREGATES
-from logctl.services.sql.model.ksql.refusals import name_hint, refusal
+from logctl.services.sql.model.ksql.refusals import name_hint, refusal, spelling_hint
 
 PSEUDO_COLUMNS: Final = {"ROWTIME": "BIGINT", "ROWPARTITION": "INTEGER", "ROWOFFSET": "BIGINT"}
 WINDOW_COLUMNS: Final = {"WINDOWSTART": "BIGINT", "WINDOWEND": "BIGINT"}
@@ -86,12 +86,13 @@ class RowScope:
 
     def _unknown(self, node: exp.Column) -> UsageError:
         inputs = self.inputs_of(node)
-        hint = name_hint(node.name, [name for each in inputs for name in each.column_types], "columns")
+        columns = [name for each in inputs for name in each.column_types]
+        hint = name_hint(node.name, columns, "columns")
         if node.name in WINDOW_COLUMNS:
             hint = f"{node.name} needs a WINDOW clause, and is allowed only in SELECT or HAVING, outside aggregates."
         elif node.name == "ROWKEY":
             hint = "Declare the key as a column with KEY or PRIMARY KEY, and use that column's name."
-        elif node.name != node.name.upper() and not hint.endswith("?"):
+        elif node.name != node.name.upper() and not spelling_hint(node.name, columns, "columns"):
             hint += " Double quotes enclose a name; a string needs single quotes."
         names = " or ".join(dict.fromkeys(each.relation.name for each in inputs))
         return refusal(node, f"There is no column {node.name} in {names}.", hint)
