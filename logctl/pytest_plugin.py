@@ -105,7 +105,7 @@ def _delete(node: Node, name: str) -> None:
     try:
         node.delete_topic(name)
     except OperationFailed as failure:
-        if "UNKNOWN_TOPIC_OR_PARTITION" not in failure.message:
+        if failure.kafka_name != "UNKNOWN_TOPIC_OR_PARTITION":
             raise
 
 
