@@ -13,7 +13,7 @@ from random import randrange
 from threading import Event, Thread
 from typing import TYPE_CHECKING, Final
 
-from logctl.common.errors import LogctlError, UsageError
+from logctl.common.errors import UsageError
 from logctl.common.ports import port_owner
 from logctl.engine.broker.metadata.broker_lifecycle import Stage
 from logctl.engine.broker.metadata.snapshot_policy import SnapshotTask
@@ -23,6 +23,7 @@ from logctl.engine.config.settings import ListenerAddress, Settings
 from logctl.engine.listeners.peer_access import PeerAccess
 from logctl.engine.listeners.prefixes import LISTENER_PREFIX
 from logctl.engine.log.disk import DiskFault
+from logctl.engine.network.acceptor import CannotListen
 from logctl.engine.network.busy_notice import BusyNotice
 from logctl.engine.network.event_loop import asyncio
 from logctl.engine.network.limits import limits_of
@@ -110,8 +111,9 @@ class RunningNode:
                 self._log_event("settings", f"controller listener {name} is not opened: the quorum has no other member")
         try:
             opened = self._server.start(self._loop, wanted, for_nodes if self._parts.is_clustered else None)
-        except UsageError as error:
-            raise _with_port_owner(error, settings) from error
+        except CannotListen as error:
+            used_by = f"; the port is used by {owner}" if error.port and (owner := port_owner(error.port)) else ""
+            raise UsageError(error.message + used_by, error.hint) from error
         self._is_listening = True
         ports = {name: port for name, _, port in opened}
         self._parts.addresses.own = tuple(
@@ -317,12 +319,3 @@ def _advertised(settings: Settings, bound: Sequence[ListenerAddress]) -> list[Li
         one._replace(host=one.host or socket.gethostname(), port=one.port or real.port)
         for one, real in zip(advertised, bound, strict=True)
     ]
-
-
-def _with_port_owner(error: UsageError, settings: Settings) -> LogctlError:
-    """Add the process that uses the port, when that can be found out."""
-    for listener in (*settings.listeners, *settings.controller_listeners):
-        owner = port_owner(listener.port) if f":{listener.port}" in error.message else ""
-        if owner:
-            return UsageError(f"{error.message}; the port is used by {owner}", error.hint)
-    return error

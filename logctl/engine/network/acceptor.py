@@ -94,6 +94,12 @@ class Acceptor:
             self._loop.add_reader(listening, self._accept, listening, self._listening[listening])
 
 
+class CannotListen(UsageError):
+    """The socket of a listener cannot be opened on `port`."""
+
+    port = 0
+
+
 def _cannot_listen(listener: ListenerAddress, problem: OSError, opened: Sequence[ListenerAddress]) -> UsageError:
     hint = f"check that this user may open the port of listener {listener.name}, and "
     hint += "that its host is an address of this machine"
@@ -101,4 +107,6 @@ def _cannot_listen(listener: ListenerAddress, problem: OSError, opened: Sequence
         hint = f"give listener {listener.name} another port: two listeners of this node have the same port"
     elif problem.errno == errno.EADDRINUSE:
         hint = f"stop the program that uses port {listener.port}, or give listener {listener.name} another port"
-    return UsageError(f"cannot listen on {listener.host}:{listener.port}: {problem.strerror or problem}", hint)
+    error = CannotListen(f"cannot listen on {listener.host}:{listener.port}: {problem.strerror or problem}", hint)
+    error.port = listener.port
+    return error
