@@ -31,11 +31,12 @@ _NUMBERS: Final = (("byte", ">b"), ("short", ">h"), ("int", ">i"), ("float", ">f
 
 class DecodedPayload(NamedTuple):
     """`form`: what it turned out to be, 'json'. `reason`: why it is not shown in the form that was asked for, or not
-    whole."""
+    whole. `fault`: the decoder's part of that reason."""
 
     form: str
     text: str
     reason: str = ""
+    fault: str = ""
 
 
 class PayloadDecoder:
@@ -53,7 +54,7 @@ class PayloadDecoder:
             return DecodedPayload(form, self._forms[form](self, data), _cut(data, form))
         except (ValueError, RecursionError) as error:
             shown = self._plain(data)
-            return shown._replace(reason=f"not shown as {form}: {_reason(error)}")
+            return shown._replace(reason=f"not shown as {form}: {_reason(error)}", fault=_reason(error))
 
     def has_schema(self, data: bytes) -> bool:
         """Whether a schema may describe the bytes; no registry is asked."""

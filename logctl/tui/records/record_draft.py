@@ -187,5 +187,4 @@ def check_schema(source: DraftSource, record: Record, decoder: PayloadDecoder) -
 
 
 def _why_not(data: bytes, decoder: PayloadDecoder) -> str:
-    found = decoder.decode(data, "schema")
-    return "" if found.form == "schema" else found.reason.removeprefix("not shown as schema: ")
+    return decoder.decode(data, "schema").fault
