@@ -62,11 +62,10 @@ def _undeclared(report: KindPlan, declared: Declared, kind: str, noun: str, exis
 # -- schemas -----------------------------------------------------------------------------------------------------------
 
 
-class _Adjusted(NamedTuple):
-    """An operation on subjects as part of a state file. `risk`: of all its steps."""
+class _Destructive(NamedTuple):
+    """An operation whose steps all count as destructive."""
 
     operation: Operation
-    risk: Risk | None = None
 
     def check(self) -> None:
         self.operation.check()
@@ -75,12 +74,8 @@ class _Adjusted(NamedTuple):
         return self.operation.wants()
 
     def plan(self, snapshot: Snapshot) -> Plan:
-        """A declared schema that is not its subject's latest version cannot be registered again: that is a warning."""
         plan = self.operation.plan(snapshot)
-        warnings = [text for text in plan.warnings if not text.endswith("has no versions yet")]
-        warnings += [note for note in plan.notes if "; the latest version is " in note]
-        steps = tuple(step if self.risk is None else step._replace(risk=self.risk) for step in plan.steps)
-        return plan._replace(steps=steps, warnings=tuple(warnings))
+        return plan._replace(steps=tuple(step._replace(risk=Risk.DESTRUCTIVE) for step in plan.steps))
 
 
 def _add_schemas(found: ServiceOperations, session: Session, declared: Declared, delete: bool) -> None:
@@ -93,14 +88,16 @@ def _add_schemas(found: ServiceOperations, session: Session, declared: Declared,
     next_versions: dict[str, int] = {}
     for subject in _referenced_first(subjects):
         if subject.compatibility is not None:
-            found.given.append(_Adjusted(SetRegistrySetting(COMPATIBILITY, subject.compatibility, (subject.name,))))
+            found.given.append(
+                SetRegistrySetting(COMPATIBILITY, subject.compatibility, (subject.name,), is_declared=True)
+            )
         if subject.source is None:
             continue
         references = (entry for entry in subject.source.references if entry.subject in next_versions)
         pending = frozenset(name for _, name, version in references if version in (-1, next_versions[name]))
         new_level = _new_level(registry, subject, level)
         register = RegisterSchema(subject.name, subject.source, subject.origin, level=new_level, pending=pending)
-        found.given.append(_Adjusted(register))
+        found.given.append(register._replace(is_declared=True))
         if subject.name in referenced:
             next_versions |= _next_version(session, register)
         session.deadline.renew()
@@ -109,7 +106,7 @@ def _add_schemas(found: ServiceOperations, session: Session, declared: Declared,
     if delete and extra:
         refusal = "subject {} is in no state file, but cannot be deleted: a schema in the state files refers to it"
         found.report.refused.extend(refusal.format(name) for name in extra if name in referenced)
-        found.taken.append(_Adjusted(DeleteSchemas(extra), Risk.DESTRUCTIVE))
+        found.taken.append(_Destructive(DeleteSchemas(extra)))
 
 
 def _targets(subject: DeclaredSubject) -> set[str]:

@@ -46,7 +46,7 @@ _Found = TypeVar("_Found")
 class RegisterSchema(NamedTuple):
     """`origin` names the schema in messages. For a plan with earlier steps: `level` is the level that they give the
     subject, and `pending` are the subjects that they register; a schema that refers to one of these is checked only by
-    the registry, when its step runs."""
+    the registry, when its step runs. `is_declared`: by a state file, which expects the schema to be the latest."""
 
     subject: str
     source: SchemaSource
@@ -54,6 +54,7 @@ class RegisterSchema(NamedTuple):
     normalize: bool = False
     level: str | None = None
     pending: frozenset[str] = frozenset()
+    is_declared: bool = False
 
     def check(self) -> None:
         check_subject(self.subject)
@@ -77,7 +78,8 @@ class RegisterSchema(NamedTuple):
         registered = verdict["registered"]
         if registered and registered[0] in state["stored"] and state["versions"][str(registered[0])] == LIVE:
             older = f"; the latest version is {latest}" if registered[0] != latest else ""
-            return Plan(title, notes=(f"{_has_schema(self.subject, *registered)}{older}",))
+            notes = (f"{_has_schema(self.subject, *registered)}{older}",)
+            return Plan(title, notes=notes, warnings=notes if older and self.is_declared else ())
         refuse_mode(snapshot, self.subject, (*READ_ONLY_MODES, IMPORT))
         if problems := verdict["problems"]:
             raise OperationFailed(

@@ -94,12 +94,14 @@ def import_mode(registry: SchemaRegistryClient, subject: str, afterwards: str | 
 
 class SetRegistrySetting(NamedTuple):
     """`setting`: COMPATIBILITY or MODE. The `value` None removes a subject's own setting. `subjects` None: the whole
-    registry. `force`: enter IMPORT although schemas exist."""
+    registry. `force`: enter IMPORT although schemas exist. `is_declared`: by a state file, which may set a subject's
+    level before its first schema."""
 
     setting: str
     value: str | None
     subjects: tuple[str, ...] | None
     force: bool = False
+    is_declared: bool = False
 
     def check(self) -> None:
         allowed = LEVELS if self.setting == COMPATIBILITY else MODES
@@ -133,7 +135,9 @@ class SetRegistrySetting(NamedTuple):
                 continue
             if self.setting == COMPATIBILITY:
                 refuse_mode(snapshot, subject)
-            if subject is not None and not observed(snapshot, Resource(SUBJECT, subject))["latest"]:
+            if subject is not None and not (
+                self.is_declared or observed(snapshot, Resource(SUBJECT, subject))["latest"]
+            ):
                 warnings.append(f"subject {subject} has no versions yet")
             inherited = (snapshot.states.get(GLOBAL) or {}).get(self.setting)
             risk = _risk(self.setting, before or inherited, self.value or inherited)
