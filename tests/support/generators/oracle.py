@@ -22,7 +22,7 @@ from support.java import compile_java, java_command
 from logctl.wire.schema import Field, Message, Struct
 
 TESTS = Path(__file__).parents[2]
-SOURCES = [TESTS / "interop" / "wire" / "oracle" / name for name in ("Oracle.java", "Frames.java")]
+SOURCES = [TESTS / "integration" / "wire" / "oracle" / name for name in ("Oracle.java", "Frames.java")]
 VECTORS = TESTS / "unit" / "wire" / "vectors.jsonl"
 
 
