@@ -1,6 +1,7 @@
 """What every test may rely on: which engine to test, no skip that nobody meant, and a home of its own.
 
     pytest --engine apache    the client and peer tests against Apache Kafka instead of logctl ("both" for both)
+    pytest --record-apache    ask Apache Kafka again for the answers that are recorded (support/recording.py)
     pytest --no-skips         a skipped test is a failure (continuous integration has everything a test needs)
 
 XDG_STATE_HOME and XDG_CONFIG_HOME name folders that no other test uses and that do not exist before somebody makes
@@ -37,11 +38,13 @@ MEANT_TO_BE_SKIPPED: tuple[str, ...] = (
 def pytest_addoption(parser: pytest.Parser) -> None:
     group = parser.getgroup("logctl")
     group.addoption("--engine", choices=("logctl", "apache", "both"), help="run the tests of clients on this engine")
+    group.addoption("--record-apache", action="store_true", help="replace the recorded answers of Apache Kafka")
     group.addoption("--no-skips", action="store_true", help="a skip whose reason is not on the list is a failure")
 
 
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "on_both: runs on a logctl node and on Apache Kafka unless --engine names one")
+    config.addinivalue_line("markers", "apache_alone: checks a test's expectations; runs with --engine apache or both")
     config.addinivalue_line("markers", "needs(feature, ...): only for clients that do not lack these")
     config.addinivalue_line("markers", "clusters(name, ...): the test runs on these clusters only")
     gc.set_threshold(50_000)
@@ -79,6 +82,12 @@ def pytest_collection() -> Generator[None, object, object]:
     finally:
         gc.freeze()
         gc.enable()
+
+
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    if config.getoption("--engine") not in ("apache", "both"):
+        config.hook.pytest_deselected(items=[item for item in items if item.get_closest_marker("apache_alone")])
+        items[:] = [item for item in items if not item.get_closest_marker("apache_alone")]
 
 
 class Folder(pytest.Package):

@@ -64,8 +64,6 @@ from support.fixtures.clients import MakeTopic, create_topic
 from logctl.wire.compression import NAMES
 from logctl.wire.records import iter_batches, read_header
 
-pytestmark = pytest.mark.on_both
-
 
 def test_every_test_in_the_table_exists() -> None:
     named = re.findall(r"([\w/]+\.py)::(\w+)", __doc__)

@@ -127,7 +127,6 @@ def scene(node: Node, kind: Kind, producer: Client, topic_name: str) -> Iterator
 
 
 @kinds()
-@pytest.mark.on_both
 def test_two_members_share_and_when_one_leaves_the_other_goes_on(scene: Scene) -> None:
     first = scene.join()
     scene.calm(first.assignment)

@@ -14,7 +14,6 @@ def group(topic_name: str) -> str:
     return f"group-of-{topic_name}"
 
 
-@pytest.mark.on_both
 @pytest.mark.parametrize("compression", [0, GZIP], ids=["plain", "gzip"])
 def test_what_it_sends_comes_back_through_a_group(bootstrap: str, topic: str, group: str, compression: int) -> None:
     messages = [{"key": f"k{n}", "value": f"value {n} é", "headers": {"n": str(n)}} for n in range(20)]

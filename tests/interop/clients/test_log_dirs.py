@@ -20,8 +20,6 @@ from support.waiting import wait_until
 
 from logctl.local import local_nodes
 
-pytestmark = pytest.mark.on_both
-
 
 def home(admin: KafkaAdminClient) -> dict[str, bool]:
     """Directories that hold partition 0 of the topic, and whether it is on its way into them."""
@@ -67,6 +65,7 @@ def moves_there_and_back(node: Node, dirs: list[str], progress: Callable[[], Non
         progress()
 
 
+@pytest.mark.on_both
 def test_logctl_moves_levels_and_follows_a_file(engine: str, tmp_path: Path) -> None:
     usual = local_nodes.log_dir_of(tmp_path, 1) if engine == "logctl" else tmp_path / "data"
     first, second = str(usual), str(tmp_path / "second")

@@ -84,7 +84,6 @@ def test_a_large_record_passes_whole(client: Client, bootstrap: str, make_topic:
     assert_same(read(client, bootstrap, topic, 2), [Message(noise), small])
 
 
-@pytest.mark.on_both
 def test_a_record_too_large_for_the_topic_is_refused_by_name(
     client: Client, bootstrap: str, make_topic: MakeTopic
 ) -> None:
@@ -97,7 +96,6 @@ def test_a_record_too_large_for_the_topic_is_refused_by_name(
     assert_same(read(client, bootstrap, topic, 2), [Message(b"fits"), Message(b"fits, too")])
 
 
-@pytest.mark.on_both
 def test_an_idempotent_producer_writes_each_record_once_in_order(client: Client, bootstrap: str, topic: str) -> None:
     messages = [Message(b"%d" % number, key=b"k") for number in range(2000)]
     produce(client, bootstrap, topic, messages, sending=Sending(idempotent=True, batch_bytes=1000, linger_ms=1))

@@ -15,8 +15,6 @@ from support.waiting import wait_until
 
 from logctl.wire.records import iter_batches, read_header
 
-pytestmark = pytest.mark.on_both
-
 SETTINGS = {
     "log.retention.check.interval.ms": "50",
     "log.initial.task.delay.ms": "0",

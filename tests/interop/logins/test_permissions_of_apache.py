@@ -6,6 +6,7 @@ import pytest
 from interop.logins.conftest import logged_in
 from support.fakes.live_server import Client
 from support.generators.permission_cases import ANN, CASES, HOST, REFUSALS, codes_in, request_of, right, situations
+from support.waiting import wait_until
 
 from logctl.wire.api import BY_NAME, OWN_KEYS
 from logctl.wire.messages.create_acls import AclCreation, CreateAclsRequest
@@ -13,7 +14,7 @@ from logctl.wire.messages.delete_acls import DeleteAclsFilter, DeleteAclsRequest
 from logctl.wire.messages.describe_acls import DescribeAclsRequest
 from logctl.wire.messages.metadata import MetadataRequest, MetadataRequestTopic
 
-pytestmark = pytest.mark.xdist_group("logins")
+pytestmark = [pytest.mark.apache_alone, pytest.mark.xdist_group("logins")]
 HERE = {ANN: "User:cat", HOST: "127.0.0.1"}
 """Ann has ACLs of other tests."""
 FOR_APACHE = {
@@ -26,17 +27,15 @@ FOR_APACHE = {
 
 @contextmanager
 def permitted(admin, entries):
-    def wait_until(present):
-        for one in entries:
-            while bool(admin.ask(DescribeAclsRequest(*one), 3).resources) != present:
-                pass
+    def are_listed():
+        return [bool(admin.ask(DescribeAclsRequest(*entry), 3).resources) for entry in entries]
 
-    entries = [[HERE.get(field, field) for field in one] for one in entries]
-    admin.ask(CreateAclsRequest(creations=[AclCreation(*one) for one in entries]), 3)
-    wait_until(present=True)
+    entries = [[HERE.get(field, field) for field in entry] for entry in entries]
+    admin.ask(CreateAclsRequest(creations=[AclCreation(*entry) for entry in entries]), 3)
+    wait_until(lambda: all(are_listed()), "the ACLs to be applied")
     yield
-    admin.ask(DeleteAclsRequest(filters=[DeleteAclsFilter(*one) for one in entries]), 3)
-    wait_until(present=False)
+    admin.ask(DeleteAclsRequest(filters=[DeleteAclsFilter(*entry) for entry in entries]), 3)
+    wait_until(lambda: not any(are_listed()), "the ACLs to be deleted")
 
 
 def orders_id(admin):

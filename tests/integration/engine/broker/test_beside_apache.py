@@ -2,19 +2,23 @@
 
 What may differ is left out: sentences, ids and addresses that each makes up, the time told with a duplicate, and null
 records, which Apache leaves without an answer.
+
+Apache Kafka's answers are recorded (support/recording.py). They depend on what earlier cases wrote: run the whole file.
 """
 
 from __future__ import annotations
 
 import struct
-from collections.abc import Iterator
-from contextlib import ExitStack
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, closing
+from pathlib import Path
 from typing import Any
 
 import pytest
-from support.clusters.engines import ENGINES, started
+from support.clusters.engines import Node, started
 from support.fakes.in_memory_broker import batch
 from support.fakes.live_server import Client
+from support.recording import Question, Recording, recorded
 from support.waiting import wait_until
 
 from logctl.wire import errors
@@ -35,8 +39,7 @@ from logctl.wire.primitives import ZERO_UUID
 from logctl.wire.records import HEADER, NewRecord, build_batch, read_header
 from logctl.wire.schema import Message
 
-pytestmark = pytest.mark.xdist_group("beside-apache")
-
+RECORDING = Path(__file__).with_name("apache_answers.jsonl")
 TOPICS = {
     "plain": {},
     "stamped": {"message.timestamp.type": "LogAppendTime"},
@@ -51,57 +54,71 @@ KEPT = {"log.retention.ms": "-1"}
 """Records of that time have expired, and Apache Kafka applies retention 30 s after its start."""
 
 
-class Pair:
-    """One connection to each engine; topics by the ids that each gave them."""
+class Connection:
+    """A connection to one engine, and the ids that the engine gave the topics."""
 
-    def __init__(self, ports: dict[str, int]) -> None:
-        self.ports = ports
-        self.clients: dict[str, Client] = {}
-        self.ids: dict[str, dict[str, bytes]] = {}
-        for engine in ports:
-            self.hang_up(engine)
-            self.ids[engine] = self._create(engine)
+    def __init__(self, node: Node) -> None:
+        self._port = int(node.address.rpartition(":")[2])
+        self._connect()
+        self._ids = self._create_topics()
 
-    def hang_up(self, engine: str) -> None:
-        if engine in self.clients:
-            self.clients[engine].close()
-        self.clients[engine] = Client(self.ports[engine])
-        self.clients[engine].sock.settimeout(5)
+    def _connect(self) -> None:
+        self.client = Client(self._port)
+        self.client.sock.settimeout(5)
+
+    def reconnect(self) -> None:
+        self.close()
+        self._connect()
 
     def close(self) -> None:
-        for client in self.clients.values():
-            client.close()
+        self.client.close()
 
-    def _create(self, engine: str) -> dict[str, bytes]:
+    def _create_topics(self) -> dict[str, bytes]:
         topics = [
             CreatableTopic(name, 2, 1, configs=[CreatableTopicConfig(*pair) for pair in configs.items()])
             for name, configs in TOPICS.items()
         ]
-        answer = self.clients[engine].ask(CreateTopicsRequest(topics, 20_000), 7)
-        assert {one.error_code for one in answer.topics} == {errors.NONE}
+        answer = self.client.ask(CreateTopicsRequest(topics, 20_000), 7)
+        assert {topic.error_code for topic in answer.topics} == {errors.NONE}
         for name in TOPICS:
             for partition in (0, 1):
-                wait_until(lambda: self._leads(engine, name, partition), f"a leader of {name}-{partition}")  # noqa: B023
-        return {one.name: one.topic_id for one in answer.topics}
+                wait_until(lambda: self._leads(name, partition), f"a leader of {name}-{partition}")  # noqa: B023
+        return {topic.name: topic.topic_id for topic in answer.topics}
 
-    def _leads(self, engine: str, topic: str, partition: int) -> bool:
-        answer = self.clients[engine].ask(list_offsets(-1, topic, partition), 9)
+    def _leads(self, topic: str, partition: int) -> bool:
+        answer = self.client.ask(list_offsets(-1, topic, partition), 9)
         return bool(answer.topics[0].partitions[0].error_code == errors.NONE)
 
-    def ask(self, body: Message, version: int) -> tuple[Any, Any]:
-        """The answers of both, as plain values; "closed" where the engine hung up."""
-        return tuple(self._ask(engine, body, version) for engine in ENGINES)  # type: ignore[return-value]
-
-    def _ask(self, engine: str, body: Message, version: int) -> Any:
-        ids = self.ids[engine]
-        by_id = {value: name for name, value in ids.items()}
-        request = _with_ids(body, ids, version)
+    def ask(self, body: Message, version: int) -> Any:
+        """Return the answer as a JSON value, or "closed" if the engine closed the connection."""
         try:
-            answer = self.clients[engine].ask(request, version)
+            answer = self.client.ask(_with_ids(body, self._ids, version), version)
         except (ConnectionError, TimeoutError) as error:
-            self.hang_up(engine)
+            self.reconnect()
             return "silence" if isinstance(error, TimeoutError) else "closed"
-        return _plain(answer, by_id)
+        return _plain(answer, {topic_id: name for name, topic_id in self._ids.items()})
+
+
+class Pair:
+    """Both engines. Only a live recording has a connection to Apache Kafka."""
+
+    def __init__(self, recording: Recording, ours: Connection, apache: Connection | None = None) -> None:
+        self._recording, self._ours, self._apache = recording, ours, apache
+
+    def run(self, question: Question, exchange: Callable[[Connection], Any]) -> tuple[Any, Any]:
+        """Return the result of the exchange with our node, and with Apache Kafka."""
+        return exchange(self._ours), self._recording.answer(question, lambda: exchange(self._apache))
+
+    def ask(self, body: Message, version: int) -> tuple[Any, Any]:
+        """Return our node's answer to the request, and Apache Kafka's."""
+        question = f"{type(body).__name__} v{version}", _encoded(body, version)
+        return self.run(question, lambda connection: connection.ask(body, version))
+
+
+def _encoded(body: Message, version: int) -> bytes:
+    """Return the request's bytes with topic ids that are the same in every run."""
+    ids = {name: bytes([number]) * 16 for number, name in enumerate(TOPICS, 1)}
+    return _with_ids(body, ids, version).encode(version)
 
 
 def _with_ids(body: Message, ids: dict[str, bytes], version: int) -> Message:
@@ -122,7 +139,7 @@ def _plain(value: Any, by_id: dict[bytes, str]) -> Any:
     if isinstance(value, list):
         return [_plain(item, by_id) for item in value]
     if isinstance(value, memoryview | bytes):
-        return by_id.get(bytes(value), bytes(value))
+        return by_id.get(bytes(value), value.hex())
     if not hasattr(value, "fields"):
         return value
     return {
@@ -135,15 +152,13 @@ def _plain(value: Any, by_id: dict[bytes, str]) -> Any:
 
 
 @pytest.fixture(scope="module")
-def pair(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Pair]:
-    with ExitStack() as stack:
-        ports = {}
-        for engine in ENGINES:
+def pair(pytestconfig: pytest.Config, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Pair]:
+    with recorded(pytestconfig, RECORDING, setup=[TOPICS, KEPT]) as recording, ExitStack() as stack:
+        connections = []
+        for engine in ("logctl", "apache") if recording.is_live else ("logctl",):
             node = stack.enter_context(started(engine, tmp_path_factory.mktemp(engine), KEPT))
-            ports[engine] = int(node.address.rpartition(":")[2])
-        pair = Pair(ports)
-        yield pair
-        pair.close()
+            connections.append(stack.enter_context(closing(Connection(node))))
+        yield Pair(recording, *connections)
 
 
 def produce(records: Any, topic: str = "plain", *, partition: int = 0, acks: int = -1) -> ProduceRequest:
@@ -278,13 +293,15 @@ def test_produce_in_versions_that_are_only_advertised(pair: Pair, version: int) 
     records = bytes(batch(b"a"))
     body = struct.pack(">hii", 1, 1000, 1) + b"\0\5plain" + struct.pack(">iii", 1, 0, len(records)) + records
     frame = struct.pack(">hhih", 0, version, 1, -1) + body
-    told = []
-    for engine in ENGINES:
-        client = pair.clients[engine]
-        client.sock.sendall(LENGTH.pack(len(frame)) + frame)
-        told.append(client.sock.recv(100))
-        pair.hang_up(engine)
-    assert told[0] == told[1]
+
+    def exchange(connection: Connection) -> str:
+        connection.client.sock.sendall(LENGTH.pack(len(frame)) + frame)
+        received = connection.client.sock.recv(100)
+        connection.reconnect()
+        return received.hex()
+
+    ours, apaches = pair.run((f"ProduceRequest v{version}", frame), exchange)
+    assert ours == apaches
 
 
 FETCHED = {
@@ -359,30 +376,33 @@ def _codes(answer: Any) -> dict[str, tuple[int, int]]:
 
 def test_a_session_from_beginning_to_end(filled: Pair) -> None:
     """Both sides are led through the same session, each by its own id."""
-    stories = []
-    for engine in ENGINES:
-        client, story = filled.clients[engine], []
-        first = client.ask(fetch(session_epoch=0, partition=1), 12)
-        session = first.session_id
-        steps = [
+
+    def forget(partition: int) -> list[ForgottenTopic]:
+        return [ForgottenTopic("plain", partitions=[partition])]
+
+    def steps(session: int) -> list[FetchRequest]:
+        return [
             FetchRequest(min_bytes=1, session_id=session, session_epoch=1),
             fetch(session_id=session, session_epoch=2),
             FetchRequest(min_bytes=1, session_id=session, session_epoch=3),
             FetchRequest(min_bytes=1, session_id=session, session_epoch=3),
-            FetchRequest(
-                session_id=session, session_epoch=4, forgotten_topics_data=[ForgottenTopic("plain", partitions=[0])]
-            ),
-            FetchRequest(
-                session_id=session, session_epoch=5, forgotten_topics_data=[ForgottenTopic("plain", partitions=[1])]
-            ),
+            FetchRequest(session_id=session, session_epoch=4, forgotten_topics_data=forget(0)),
+            FetchRequest(session_id=session, session_epoch=5, forgotten_topics_data=forget(1)),
             FetchRequest(session_id=session, session_epoch=6),
         ]
-        for step in [None, *steps]:
-            answer = first if step is None else client.ask(step, 12)
-            parts = [(topic.topic, part.partition_index) for topic in answer.responses for part in topic.partitions]
-            story.append((answer.error_code, answer.session_id == session, answer.session_id == 0, parts))
-        stories.append(story)
-    assert stories[0] == stories[1]
+
+    def exchange(connection: Connection) -> list[Any]:
+        first = connection.client.ask(opening, 12)
+        session, results = first.session_id, []
+        for answer in [first, *(connection.client.ask(step, 12) for step in steps(session))]:
+            parts = [[topic.topic, part.partition_index] for topic in answer.responses for part in topic.partitions]
+            results.append([answer.error_code, answer.session_id == session, answer.session_id == 0, parts])
+        return results
+
+    opening = fetch(session_epoch=0, partition=1)
+    requests = b"".join(request.encode(12) for request in [opening, *steps(1)])
+    ours, apaches = filled.run(("a fetch session", requests), exchange)
+    assert ours == apaches
 
 
 @pytest.mark.parametrize("version", range(1, 12))
