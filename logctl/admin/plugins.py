@@ -99,6 +99,10 @@ class ServiceCommand(NamedTuple):
     """The module with the noun's reads and changes (`changes/registry.py`)."""
     shell: str = ""
     """The module whose `register(app)` adds the word, if the shell has commands or flags of its own."""
+    actions: str = ""
+    """If the word itself is a command with --plan: the actions of its steps, as for `@change`."""
+    secret_verbs: tuple[str, ...] = ()
+    """The verbs whose arguments may hold a secret, and are left out of the journal."""
     needs_broker: bool = True
     to_names: str = ""
     """If the reads and changes take --to in place of -b or -C: what to call that cluster."""

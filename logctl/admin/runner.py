@@ -26,6 +26,7 @@ from logctl.admin.changes.snapshot import Resource, observe
 from logctl.admin.changes.state_check import Remaining, refuse_other_cluster, remaining
 from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import refuse_empty_variables
+from logctl.admin.plugins import service_commands
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import Cancelled, DeadlineExceeded, Declined, LogctlError, Unreachable, UsageError
@@ -266,9 +267,10 @@ def refuse(found: Ruling) -> None:
 
 
 def _journalled_command(command: str) -> str:
-    """The dashboard names a change by its whole command line. Any setting of a connector may hold a secret."""
+    """Return the command without arguments that may hold a secret: the dashboard gives the whole command line."""
     words = command.split()
-    return " ".join(words[:3]) if words[1:3] in (["connector", "set"], ["connector", "set-offsets"]) else command
+    service = service_commands().get(words[1]) if len(words) > 2 else None
+    return " ".join(words[:3]) if service and words[2] in service.secret_verbs else command
 
 
 def _only(plan: Plan, left: Remaining) -> Plan:

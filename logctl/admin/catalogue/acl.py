@@ -120,6 +120,7 @@ def acl_filter(wanted: Mapping[str, Any], pattern: str) -> Filter:
 
 
 @change(
+    actions="acl.grant",
     risk=Risk.DISRUPTIVE,
     example={"principal": ["User:alice"], "operation": ["read"], "topic": ["orders"]},
     restricted_by=("host", "deny_host"),
@@ -161,6 +162,7 @@ def grant(
 
 
 @change(
+    actions="acl.revoke",
     risk=Risk.DISRUPTIVE,
     example={"principal": ["User:alice"], "topic": ["orders"]},
     restricted_by=(("principal", "deny_principal"), ("host", "deny_host"), "operation", _RESOURCES, "permission"),
@@ -210,6 +212,7 @@ def revoke(
 
 
 @change(
+    actions="acl.grant acl.revoke",
     verb="preset producer",
     risk=Risk.DISRUPTIVE,
     example={"principal": ["User:alice"], "topic": ["orders"]},
@@ -242,6 +245,7 @@ def preset_producer(
 
 
 @change(
+    actions="acl.grant acl.revoke",
     verb="preset consumer",
     risk=Risk.DISRUPTIVE,
     example={"principal": ["User:bob"], "topic": ["orders"], "group": ["billing"]},
@@ -273,7 +277,7 @@ def preset_consumer(
     return preset_of(consumer_rules(principals, topic, group, spelt), remove)
 
 
-@change(risk=Risk.DISRUPTIVE, example={"file": "acls.yaml"})
+@change(actions="acl.grant", risk=Risk.DISRUPTIVE, example={"file": "acls.yaml"})
 def import_(
     file: Annotated[str, Argument("A YAML or JSON file with an `acls` list; '-' reads stdin.", "FILE")],
 ) -> Unresolved:

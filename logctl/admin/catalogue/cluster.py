@@ -346,7 +346,7 @@ def capabilities(
 # -- changes -----------------------------------------------------------------------------------------------------------
 
 
-@change(risk=Risk.DISRUPTIVE, example={"release": "4.3"})
+@change(actions="feature.update", risk=Risk.DISRUPTIVE, example={"release": "4.3"})
 def feature_upgrade(levels: Levels = None, *, release: Release = None) -> Operation:
     """Upgrade features to levels that every broker supports.
 
@@ -357,7 +357,7 @@ def feature_upgrade(levels: Levels = None, *, release: Release = None) -> Operat
     return ChangeFeatures(levels_wanted(levels or {}, release), RAISE, release is not None)
 
 
-@change(risk=Risk.DESTRUCTIVE, example={"levels": {"group.version": "0"}})
+@change(actions="feature.update", risk=Risk.DESTRUCTIVE, example={"levels": {"group.version": "0"}})
 def feature_downgrade(
     levels: Levels = None,
     *,
@@ -374,7 +374,7 @@ def feature_downgrade(
     return ChangeFeatures(wanted, LOWER_EVEN_SO if unsafe else LOWER, release is not None)
 
 
-@change(risk=Risk.DESTRUCTIVE, example={"features": ["group.version"]})
+@change(actions="feature.update", risk=Risk.DESTRUCTIVE, example={"features": ["group.version"]})
 def feature_disable(
     features: Annotated[
         tuple[str, ...], Argument("Names of the features to disable.", "FEATURE", also=("--feature",), also_adds=True)
@@ -391,7 +391,7 @@ def feature_disable(
     return ChangeFeatures(dict.fromkeys(features, 0), LOWER_EVEN_SO if unsafe else LOWER)
 
 
-@change(example={"node": 4, "listener": ["CONTROLLER://10.0.0.4:9093"]})
+@change(actions="voter.add", example={"node": 4, "listener": ["CONTROLLER://10.0.0.4:9093"]})
 def quorum_add(
     node: Annotated[int | None, Argument("Id of the observer that becomes a voter.", "NODE")] = None,
     *,
@@ -410,7 +410,7 @@ def quorum_add(
     return voter_to_add(node, listener, config, directory_id)
 
 
-@change(risk=Risk.DISRUPTIVE, example={"node": 4})
+@change(actions="voter.remove", risk=Risk.DISRUPTIVE, example={"node": 4})
 def quorum_remove(
     node: Annotated[int, Argument("Id of the voter to remove.", "NODE", also=("--controller-id",))],
     *,

@@ -54,7 +54,12 @@ def _status(session: Session, topics: Sequence[str], replicas: bool) -> View:
 # -- changes -----------------------------------------------------------------------------------------------------------
 
 
-@change(risk=Risk.DISRUPTIVE, example={"topics": ["prices"], "wait": True}, restricted_by=("partition",))
+@change(
+    actions="compaction.trigger compaction.hurry",
+    risk=Risk.DISRUPTIVE,
+    example={"topics": ["prices"], "wait": True},
+    restricted_by=("partition",),
+)
 def trigger(
     topics: Topics,
     *,
@@ -79,7 +84,7 @@ def trigger(
     return CompactNow(tuple(dict.fromkeys(topics)), numbers, wait)
 
 
-@change(example={"topics": ["prices"]}, restricted_by=("topics",))
+@change(actions="config.change", example={"topics": ["prices"]}, restricted_by=("topics",))
 def restore(topics: Topics = ()) -> Unresolved:
     """Restore the topic settings that an interrupted `logctl compact trigger` left changed.
 

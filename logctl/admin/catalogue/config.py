@@ -282,7 +282,9 @@ def _of_entities(build: Callable[..., Unresolved]) -> Callable[..., Unresolved]:
     return whole
 
 
-@change(risk=Risk.DESTRUCTIVE, example={"topic": ["orders"], "settings": {"retention.ms": "7d"}})
+@change(
+    actions="config.change", risk=Risk.DESTRUCTIVE, example={"topic": ["orders"], "settings": {"retention.ms": "7d"}}
+)
 @_of_entities
 def set_(
     named: Named,
@@ -309,7 +311,7 @@ def set_(
     return ChangeNamed(named, {**plain_settings(settings or {}), **dict.fromkeys(delete_config)}, add_config_file)
 
 
-@change(risk=Risk.DESTRUCTIVE, example={"topic": ["orders"], "settings": ["retention.ms"]})
+@change(actions="config.change", risk=Risk.DESTRUCTIVE, example={"topic": ["orders"], "settings": ["retention.ms"]})
 @_of_entities
 def unset(named: Named, settings: Names) -> Unresolved:
     """Reset settings to their default or inherited values.
@@ -321,7 +323,11 @@ def unset(named: Named, settings: Names) -> Unresolved:
     return ChangeNamed(named, dict.fromkeys(settings))
 
 
-@change(risk=Risk.DESTRUCTIVE, example={"topic": ["orders"], "settings": {"cleanup.policy": "compact"}})
+@change(
+    actions="config.change",
+    risk=Risk.DESTRUCTIVE,
+    example={"topic": ["orders"], "settings": {"cleanup.policy": "compact"}},
+)
 @_of_entities
 def append(named: Named, settings: Entries) -> Unresolved:
     """Add entries to list settings, such as cleanup.policy. Entries already present are skipped."""
@@ -332,7 +338,11 @@ def append(named: Named, settings: Entries) -> Unresolved:
     return ChangeNamed(named, {name: Append(entries(value)) for name, value in settings.items()})
 
 
-@change(risk=Risk.DESTRUCTIVE, example={"topic": ["orders"], "settings": {"cleanup.policy": "compact"}})
+@change(
+    actions="config.change",
+    risk=Risk.DESTRUCTIVE,
+    example={"topic": ["orders"], "settings": {"cleanup.policy": "compact"}},
+)
 @_of_entities
 def subtract(named: Named, settings: Entries) -> Unresolved:
     """Remove entries from list settings, such as cleanup.policy."""

@@ -327,7 +327,11 @@ def peek_(
 # -- changes -----------------------------------------------------------------------------------------------------------
 
 
-@change(risk=Risk.DISRUPTIVE, example={"groups": ["billing"], "topic": ["orders"], "to_earliest": True})
+@change(
+    actions="group.set_offsets",
+    risk=Risk.DISRUPTIVE,
+    example={"groups": ["billing"], "topic": ["orders"], "to_earliest": True},
+)
 def reset(
     groups: Groups = (),
     *,
@@ -377,6 +381,7 @@ def reset(
 
 
 @change(
+    actions="group.set_offsets",
     risk=Risk.DISRUPTIVE,
     example={"source": "billing", "target": "billing-canary"},
     restricted_by=(("topic", "topics_matching"),),
@@ -413,7 +418,7 @@ def clone_offsets(
     return CloneOffsets(source, target, topic, patterns=topics_matching)
 
 
-@change(risk=Risk.DESTRUCTIVE, example={"groups": ["billing-canary"]})
+@change(actions="group.delete", risk=Risk.DESTRUCTIVE, example={"groups": ["billing-canary"]})
 def delete(
     groups: Groups = (),
     *,
@@ -430,7 +435,7 @@ def delete(
     return DeleteChosen(ChosenGroups(groups, matching, all_groups), if_exists)
 
 
-@change(risk=Risk.DESTRUCTIVE, example={"group": "billing", "topic": ["orders"]})
+@change(actions="group.set_offsets", risk=Risk.DESTRUCTIVE, example={"group": "billing", "topic": ["orders"]})
 def delete_offsets(group: Group, *, topic: Topics = (), all_topics: AllTopics = False) -> Unresolved:
     """Delete a group's committed offsets in the given topics. Refused for a topic that the group is consuming.
 
@@ -442,7 +447,7 @@ def delete_offsets(group: Group, *, topic: Topics = (), all_topics: AllTopics = 
     return DeleteOffsets(group, topics_of(topic, all_topics) or ())
 
 
-@change(risk=Risk.DISRUPTIVE, example={"group": "billing", "everyone": True})
+@change(actions="member.remove", risk=Risk.DISRUPTIVE, example={"group": "billing", "everyone": True})
 def remove_members(
     group: Group,
     members: Annotated[

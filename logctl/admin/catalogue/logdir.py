@@ -89,6 +89,7 @@ def _replicas(session: Session, brokers: list[int], topics: list[str]) -> tuple[
 
 
 @change(
+    actions="replica-dir.move",
     risk=Risk.DISRUPTIVE,
     example={"partitions": ["orders:0"], "broker": 1, "to": "/data/2", "throttle": "50MiB"},
     restricted_by=("partitions",),

@@ -140,7 +140,7 @@ def describe(
 # -- changes -----------------------------------------------------------------------------------------------------------
 
 
-@change(risk=Risk.DISRUPTIVE, example={"node": 4, "throttle": "50MiB", "batch": 20})
+@change(actions="replicas.move", risk=Risk.DISRUPTIVE, example={"node": 4, "throttle": "50MiB", "batch": 20})
 def drain(
     node: Annotated[int, Argument("Id of the node to move all replicas off.", "NODE")],
     *,
@@ -168,7 +168,7 @@ def drain(
     return ContinuableMoves(with_cordon(title, node, True, drained) if cordon else drained)
 
 
-@change(risk=Risk.DISRUPTIVE, example={"node": 4, "throttle": "50MiB"})
+@change(actions="config.change replicas.move", risk=Risk.DISRUPTIVE, example={"node": 4, "throttle": "50MiB"})
 def undrain(
     node: Annotated[int, Argument("Id of the drained broker that may receive replicas again.", "NODE")],
     *,
@@ -190,7 +190,11 @@ def undrain(
     return ContinuableMoves(with_cordon(f"undrain node {node}", node, False, fill))
 
 
-@change(risk=Risk.DISRUPTIVE, example={"node": 4, "drain": True})
+@change(
+    actions="replicas.move voter.add voter.remove node.stop broker.forget node.set-aside",
+    risk=Risk.DISRUPTIVE,
+    example={"node": 4, "drain": True},
+)
 def decommission(
     node: Annotated[int, Argument("Id of the node to decommission.", "NODE", also=("--id",))],
     *,
@@ -216,7 +220,7 @@ def decommission(
     return ContinuableRequest(DecommissionHere(Decommission(node, drain, pace=pace), data))
 
 
-@change(risk=Risk.DISRUPTIVE, example={"node": 4, "throttle": "50MiB", "batch": 20})
+@change(actions="replicas.move", risk=Risk.DISRUPTIVE, example={"node": 4, "throttle": "50MiB", "batch": 20})
 def fill(
     node: Annotated[int, Argument("Id of the broker that receives the replicas.", "NODE")],
     *,
@@ -238,7 +242,7 @@ def fill(
     return ContinuableMoves(FillNode(node, pace_or_default(throttle, batch, per_broker, allow)))
 
 
-@change(risk=Risk.DISRUPTIVE, example={"node": 4})
+@change(actions="replicas.move partition.elect", risk=Risk.DISRUPTIVE, example={"node": 4})
 def demote(node: Annotated[int, Argument("Id of the broker that gives up partition leadership.", "NODE")]) -> Operation:
     """Move partition leadership off a broker, for example before maintenance. No replica is moved.
 
@@ -249,7 +253,7 @@ def demote(node: Annotated[int, Argument("Id of the broker that gives up partiti
     return DemoteNode(node)
 
 
-@change(example={"nodes": [2]})
+@change(actions="process.start", example={"nodes": [2]})
 def start(
     nodes: Annotated[tuple[int, ...], Argument("Ids of the local nodes to start.", "NODE")], *, data: Data = None
 ) -> Unresolved:
@@ -263,7 +267,7 @@ def start(
     return StartRequest(nodes, data)
 
 
-@change(risk=Risk.DISRUPTIVE, example={"rolling": True})
+@change(actions="restart.node service.restart", risk=Risk.DISRUPTIVE, example={"rolling": True})
 def restart(
     nodes: Annotated[
         tuple[str, ...], Argument("Ids of the nodes to restart, or names of their machines.", "NODE")
@@ -295,7 +299,9 @@ def restart(
     return RollingRestart(target, rolling, before)
 
 
-@change(risk=Risk.DISRUPTIVE, example={"to": "apache"}, restricted_by=("nodes",))
+@change(
+    actions="engine.switch program.replace", risk=Risk.DISRUPTIVE, example={"to": "apache"}, restricted_by=("nodes",)
+)
 def switch_engine(
     nodes: Annotated[
         tuple[str, ...],
@@ -322,7 +328,7 @@ def switch_engine(
     return EngineSwitch(RollingTarget(nodes, rolling_options(blocking, node_timeout), data), to, kafka_home)
 
 
-@change(risk=Risk.DISRUPTIVE, example={"rolling": True, "executable": "dist/logctl"})
+@change(actions="program.replace", risk=Risk.DISRUPTIVE, example={"rolling": True, "executable": "dist/logctl"})
 def upgrade(
     nodes: Annotated[
         tuple[str, ...], Argument("Ids of the nodes to upgrade, or names of their machines.", "NODE")
@@ -346,7 +352,7 @@ def upgrade(
     return Upgrade(target, rolling, executable, kafka_home)
 
 
-@change(risk=Risk.DISRUPTIVE, example={"stage": "allow"})
+@change(actions="security.store restart.node", risk=Risk.DISRUPTIVE, example={"stage": "allow"})
 def secure(
     stage: Annotated[
         Literal["allow", "prefer", "require"],
@@ -374,7 +380,11 @@ def secure(
     return SecureRequest(stage, RestartRequest((), RollingOptions(blocking), data))
 
 
-@change(risk=Risk.DISRUPTIVE, example={"nodes": ["kafka-1"], "executable": "dist/logctl"})
+@change(
+    actions="machine.install vote.add",
+    risk=Risk.DISRUPTIVE,
+    example={"nodes": ["kafka-1"], "executable": "dist/logctl"},
+)
 def install(
     nodes: Annotated[
         tuple[str, ...],
@@ -457,7 +467,12 @@ def diff(
     return view._replace(outcome="differs" if exit_code and view.items and not view.errors else "ok")
 
 
-@change(risk=Risk.DISRUPTIVE, example={"nodes": ["kafka-1"]}, restricted_by=("nodes",))
+@change(
+    actions="certificate.renew certificate.verify service.restart",
+    risk=Risk.DISRUPTIVE,
+    example={"nodes": ["kafka-1"]},
+    restricted_by=("nodes",),
+)
 def renew_certificates(
     nodes: Machines = (),
     *,

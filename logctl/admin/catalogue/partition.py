@@ -140,7 +140,7 @@ def moves(session: Session) -> Poll:
 # -- changes -----------------------------------------------------------------------------------------------------------
 
 
-@change(risk=Risk.DESTRUCTIVE, example={"preferred": True, "everywhere": True})
+@change(actions="partition.elect", risk=Risk.DESTRUCTIVE, example={"preferred": True, "everywhere": True})
 def elect(
     partitions: Places = (),
     *,
@@ -175,7 +175,11 @@ def elect(
     return Elect(kind, None if everywhere else parse_places(partitions))
 
 
-@change(risk=Risk.DISRUPTIVE, example={"partitions": ["orders:0"], "to": "2,3,1", "throttle": "50MiB"})
+@change(
+    actions="replicas.move",
+    risk=Risk.DISRUPTIVE,
+    example={"partitions": ["orders:0"], "to": "2,3,1", "throttle": "50MiB"},
+)
 def move(
     partitions: Places = (),
     *,
@@ -218,6 +222,7 @@ def move(
 
 
 @change(
+    actions="replicas.move",
     risk=Risk.DISRUPTIVE,
     example={"throttle": "50MiB", "batch": 20},
     replaced_by="reassign execute --balance bytes [--pin TOPIC]",
@@ -250,7 +255,7 @@ def balance(
     return ContinuableMoves(Reassign(goal, pace_or_default(throttle, batch, per_broker, allow)))
 
 
-@change(risk=Risk.DISRUPTIVE, example={"partitions": ["orders:0"], "to": 2})
+@change(actions="replicas.move partition.elect", risk=Risk.DISRUPTIVE, example={"partitions": ["orders:0"], "to": 2})
 def transfer_leader(
     partitions: Places,
     *,
@@ -265,7 +270,9 @@ def transfer_leader(
     return TransferLeader(parse_places(partitions), to)
 
 
-@change(risk=Risk.DISRUPTIVE, example={"partitions": ["orders:0"]}, replaced_by="reassign cancel")
+@change(
+    actions="move.cancel", risk=Risk.DISRUPTIVE, example={"partitions": ["orders:0"]}, replaced_by="reassign cancel"
+)
 def cancel_move(
     partitions: Places = (),
     *,
@@ -284,7 +291,7 @@ def cancel_move(
     return CancelMoves(None if everywhere else parse_places(partitions), allow)
 
 
-@change(risk=Risk.SAFE, example={}, replaced_by="reassign throttle clear --all")
+@change(actions="config.change", risk=Risk.SAFE, example={}, replaced_by="reassign throttle clear --all")
 def unthrottle() -> Unresolved:
     """Remove all replication throttles from brokers and topics.
 

@@ -102,6 +102,7 @@ def _found(session: Session, entity: Mapping[str, Any]) -> list[Quota]:
 
 
 @change(
+    actions="quota.change",
     risk=Risk.DISRUPTIVE,
     example={"limits": {"producer_byte_rate": "10MiB", "consumer_byte_rate": "20MiB"}, "user": "alice"},
     restricted_by=("user", "client"),
@@ -133,7 +134,11 @@ def set_(
     return ChangeQuota(subject, {key: parse_limit(key, text) for key, text in limits.items()})
 
 
-@change(example={"limits": ["producer_byte_rate"], "user": "alice"}, restricted_by=("user", "client"))
+@change(
+    actions="quota.change",
+    example={"limits": ["producer_byte_rate"], "user": "alice"},
+    restricted_by=("user", "client"),
+)
 def unset(
     limits: Annotated[tuple[str, ...], Argument("The quota limits to remove, such as producer_byte_rate.", "LIMIT")],
     *,
@@ -154,7 +159,7 @@ def unset(
     return ChangeQuota(subject, dict.fromkeys(limits))
 
 
-@change(risk=Risk.DISRUPTIVE, example={"file": "quotas.yaml"})
+@change(actions="quota.change", risk=Risk.DISRUPTIVE, example={"file": "quotas.yaml"})
 def import_(
     file: Annotated[str, Argument("A YAML or JSON file with a `quotas` list; '-' reads stdin.", "FILE")],
 ) -> Unresolved:

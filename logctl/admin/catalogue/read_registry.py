@@ -125,11 +125,21 @@ def read(
     verb: str = "",
     aliases: tuple[str, ...] = (),
     replaced_by: str = "",
+    actions: str = "",
 ) -> Callable[[Callable[..., View | Poll]], RegisteredRead]:
     """Register a function of a catalogue module as a read."""
     facts = fact if isinstance(fact, list) else [] if fact is None else [fact]
     return lambda function: RegisteredRead(
-        function, listing, example, watch, facts, shares, verb=verb, aliases=aliases, replaced_by=replaced_by
+        function,
+        listing,
+        example,
+        watch,
+        facts,
+        shares,
+        verb=verb,
+        aliases=aliases,
+        replaced_by=replaced_by,
+        actions=actions,
     )
 
 

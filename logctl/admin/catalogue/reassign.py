@@ -170,7 +170,11 @@ def show_throttles(session: Session) -> View:
 # -- changes -----------------------------------------------------------------------------------------------------------
 
 
-@change(risk=Risk.DISRUPTIVE, example={"drain": ["4"], "throttle": "50MiB"})
+@change(
+    actions="replicas.move replica-dir.move throttles.set throttles.restore",
+    risk=Risk.DISRUPTIVE,
+    example={"drain": ["4"], "throttle": "50MiB"},
+)
 def execute(
     file: Annotated[
         str | None,
@@ -241,7 +245,7 @@ def _brokers(texts: tuple[str, ...], option: str) -> tuple[int, ...]:
     return tuple(_number(part, option) for text in texts for part in text.split(","))
 
 
-@change(risk=Risk.DISRUPTIVE, example={}, restricted_by=("partitions",))
+@change(actions="move.cancel", risk=Risk.DISRUPTIVE, example={}, restricted_by=("partitions",))
 def cancel(partitions: Places = (), *, allow: Allow = ()) -> Operation:
     """Cancel running reassignments, and remove the throttles that logctl set for them.
 
@@ -254,7 +258,7 @@ def cancel(partitions: Places = (), *, allow: Allow = ()) -> Operation:
     return CancelMoves(parse_places(partitions) if partitions else None, allow)
 
 
-@change(risk=Risk.DISRUPTIVE, example={"reassignment": "last"})
+@change(actions="replicas.move", risk=Risk.DISRUPTIVE, example={"reassignment": "last"})
 def rollback(
     reassignment: Annotated[
         str,
@@ -277,7 +281,7 @@ def rollback(
     return ContinuableRequest(RollBack(reassignment, pace_of(throttle, batch, per_broker, allow)))
 
 
-@change(verb="throttle set", example={"rate": "100MiB"})
+@change(actions="config.change", verb="throttle set", example={"rate": "100MiB"})
 def set_throttle(
     rate: Annotated[str, Argument("The new throttle per broker, in bytes per second, such as 100MiB.", "RATE")],
 ) -> Unresolved:
@@ -293,7 +297,7 @@ def set_throttle(
     return ChangeThrottleRate(parse_rate(rate))
 
 
-@change(verb="throttle clear", example={})
+@change(actions="config.change throttles.restore", verb="throttle clear", example={})
 def clear_throttles(
     *,
     everything: Annotated[

@@ -12,7 +12,12 @@ if TYPE_CHECKING:
     from logctl.admin.changes.operation import Unresolved
 
 
-@change(risk=Risk.DESTRUCTIVE, example={"files": ["orders.yaml"]})
+@change(
+    actions="topic.create topic.add_partitions topic.delete config.change acl.grant acl.revoke quota.change "
+    "user.set user.delete replicas.move",
+    risk=Risk.DESTRUCTIVE,
+    example={"files": ["orders.yaml"]},
+)
 def apply(
     files: Annotated[
         tuple[str, ...],

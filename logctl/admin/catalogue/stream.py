@@ -83,7 +83,12 @@ def _described(session: Session, applications: Sequence[str]) -> DescribedApplic
 # -- changes -----------------------------------------------------------------------------------------------------------
 
 
-@change(risk=Risk.DESTRUCTIVE, example={"application": "word-count"}, restricted_by=("input_topic", "internal_topic"))
+@change(
+    actions="group.set_offsets topic.delete",
+    risk=Risk.DESTRUCTIVE,
+    example={"application": "word-count"},
+    restricted_by=("input_topic", "internal_topic"),
+)
 def reset(
     application: Annotated[
         str, Argument("The application.id of the Kafka Streams application.", "APPLICATION", also=("--application-id",))

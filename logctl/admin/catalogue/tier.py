@@ -62,7 +62,7 @@ def status(
     return status_view(session, topics, partitions=partitions)
 
 
-@read(VERIFIED_TIERS, example="\norders --read-all --tier /mnt/kafka-tier")
+@read(VERIFIED_TIERS, actions="repair.upload", example="\norders --read-all --tier /mnt/kafka-tier")
 def verify(
     session: Session,
     topics: TieredTopics = (),
@@ -96,7 +96,11 @@ def list_(session: Session, *, tier: _Store, tier_config: _StoreSettings = None)
 # -- changes -----------------------------------------------------------------------------------------------------------
 
 
-@change(risk=Risk.DESTRUCTIVE, example={"topics": ["orders"], "local_retention": "1d", "retention": "365d"})
+@change(
+    actions="tier.configure",
+    risk=Risk.DESTRUCTIVE,
+    example={"topics": ["orders"], "local_retention": "1d", "retention": "365d"},
+)
 def enable(
     topics: Topics,
     *,
@@ -131,7 +135,7 @@ def enable(
     return _for_each("enable", [EnableTier(topic, limits) for topic in dict.fromkeys(topics)])
 
 
-@change(risk=Risk.DESTRUCTIVE, example={"topics": ["orders"]})
+@change(actions="tier.configure config.change", risk=Risk.DESTRUCTIVE, example={"topics": ["orders"]})
 def disable(
     topics: Topics,
     *,
@@ -150,7 +154,7 @@ def disable(
     return _for_each("disable", [DisableTier(topic, delete) for topic in dict.fromkeys(topics)])
 
 
-@change(example={"topics": ["orders"]}, restricted_by=("topics",))
+@change(actions="repair.upload", example={"topics": ["orders"]}, restricted_by=("topics",))
 def repair(
     topics: TieredTopics = (),
     *,
@@ -171,7 +175,10 @@ def repair(
     return RepairRequest(topics, tier, tier_config or {}, read_all)
 
 
-@change(example={"topic": "orders", "tier": "/mnt/kafka-tier", "name": "orders-restored"})
+@change(
+    actions="restore.copy topic.create",
+    example={"topic": "orders", "tier": "/mnt/kafka-tier", "name": "orders-restored"},
+)
 def restore(
     topic: Annotated[
         str | None,

@@ -45,7 +45,7 @@ def list_(
 # -- changes -----------------------------------------------------------------------------------------------------------
 
 
-@change(example={"file": "job.properties", "lifetime": "12h", "renewer": ["User:scheduler"]})
+@change(actions="token.create", example={"file": "job.properties", "lifetime": "12h", "renewer": ["User:scheduler"]})
 def create(
     file: Annotated[str, Argument("A new file for the token's client properties, readable only by you.", "FILE")],
     *,
@@ -77,7 +77,7 @@ def create(
     return CreateToken(os.path.abspath(os.path.expanduser(file)), owner, renewer, _period_ms(lifetime), mechanism)
 
 
-@change(example={"token": "Xk3mJ0a2QeyT8uVw1bZc9A"})
+@change(actions="token.renew", example={"token": "Xk3mJ0a2QeyT8uVw1bZc9A"})
 def renew(
     token: TokenId,
     *,
@@ -99,7 +99,7 @@ def renew(
     return ChangeTokenExpiry("renew", token, _period_ms(period))
 
 
-@change(risk=Risk.DESTRUCTIVE, example={"token": "Xk3mJ0a2QeyT8uVw1bZc9A"})
+@change(actions="token.expire", risk=Risk.DESTRUCTIVE, example={"token": "Xk3mJ0a2QeyT8uVw1bZc9A"})
 def expire(
     token: TokenId,
     *,

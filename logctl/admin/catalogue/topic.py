@@ -226,7 +226,7 @@ def _descriptions(session: Session, meant: TopicSelection, faults: set[str], wit
 # -- changes -----------------------------------------------------------------------------------------------------------
 
 
-@change(example={"topics": ["orders"], "partitions": 6, "config": {"retention.ms": "7d"}})
+@change(actions="topic.create", example={"topics": ["orders"], "partitions": 6, "config": {"retention.ms": "7d"}})
 def create(
     topics: Topics,
     *,
@@ -257,7 +257,11 @@ def create(
     return each[0] if len(each) == 1 else CombinedOperation(f"create {len(each)} topics", tuple(each))
 
 
-@change(risk=Risk.DISRUPTIVE, example={"topic": "orders", "partitions": 12, "config": {"retention.ms": "7d"}})
+@change(
+    actions="topic.add_partitions config.change replicas.move",
+    risk=Risk.DISRUPTIVE,
+    example={"topic": "orders", "partitions": 12, "config": {"retention.ms": "7d"}},
+)
 def alter(
     topic: TopicName,
     *,
@@ -302,6 +306,7 @@ def alter(
 
 
 @change(
+    actions="replicas.move",
     risk=Risk.DISRUPTIVE,
     example={"topic": "orders", "factor": 3},
     replaced_by="topic alter --replication-factor",
@@ -333,7 +338,12 @@ def _change_replication_factor(
     return ContinuableMoves(Reassign(MoveGoal(factors={topic: factor}), pace))
 
 
-@change(risk=Risk.DISRUPTIVE, example={"topic": "orders", "total": 12}, replaced_by="topic alter --partitions")
+@change(
+    actions="topic.add_partitions",
+    risk=Risk.DISRUPTIVE,
+    example={"topic": "orders", "total": 12},
+    replaced_by="topic alter --partitions",
+)
 def add_partitions(
     topic: TopicName,
     total: Annotated[
@@ -358,7 +368,7 @@ def add_partitions(
     return AddPartitions(topic, total, parse_assignment(replica_assignment))
 
 
-@change(example={"source": "orders", "target": "orders-v2"})
+@change(actions="topic.create", example={"source": "orders", "target": "orders-v2"})
 def clone(
     source: Annotated[str, Argument("The topic to clone.", "SOURCE", missing="no topic was named")],
     target: Annotated[
@@ -396,7 +406,7 @@ def clone(
     return CloneFrom(wanted, elsewhere)
 
 
-@change(risk=Risk.DESTRUCTIVE, example={"topics": ["orders"], "before": "2026-01-31T12:00:00Z"})
+@change(actions="log.trim", risk=Risk.DESTRUCTIVE, example={"topics": ["orders"], "before": "2026-01-31T12:00:00Z"})
 def trim(
     topics: Places = (),
     *,
@@ -433,7 +443,7 @@ def trim(
     return TrimBefore(parse_places(topics), cut_of(before_offset, before))
 
 
-@change(risk=Risk.DESTRUCTIVE, example={"topics": ["orders"]})
+@change(actions="topic.delete", risk=Risk.DESTRUCTIVE, example={"topics": ["orders"]})
 def delete(
     topics: Annotated[tuple[str, ...], Argument("The names of the topics.", "TOPIC")] = (),
     *,

@@ -213,7 +213,9 @@ def _places(
 # -- changes -----------------------------------------------------------------------------------------------------------
 
 
-@change(risk=Risk.DESTRUCTIVE, example={"topic": "orders", "partition": 0, "start_offset": 42})
+@change(
+    actions="transaction.abort", risk=Risk.DESTRUCTIVE, example={"topic": "orders", "partition": 0, "start_offset": 42}
+)
 def abort(
     topic: Annotated[str, Argument("The topic of the hanging transaction.", "TOPIC", also=("--topic",))],
     *,
@@ -245,7 +247,12 @@ def abort(
     return AbortHanging(topic, partition, start_offset, force)
 
 
-@change(risk=Risk.DESTRUCTIVE, example={"transactional_id": "payments-1"}, aliases=("force-terminate",))
+@change(
+    actions="transaction.terminate",
+    risk=Risk.DESTRUCTIVE,
+    example={"transactional_id": "payments-1"},
+    aliases=("force-terminate",),
+)
 def terminate(
     transactional_id: Annotated[
         str,

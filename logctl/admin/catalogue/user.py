@@ -63,7 +63,7 @@ def list_(
 # -- changes -----------------------------------------------------------------------------------------------------------
 
 
-@change(example={"name": "alice", "password": "env:ALICE_PASSWORD"}, restricted_by=("mechanism",))
+@change(actions="user.set", example={"name": "alice", "password": "env:ALICE_PASSWORD"}, restricted_by=("mechanism",))
 def create(
     name: Name,
     *,
@@ -86,6 +86,7 @@ def create(
 
 
 @change(
+    actions="user.set",
     risk=Risk.DISRUPTIVE,
     example={"name": "alice", "password": "file:/run/secrets/alice"},
     restricted_by=("mechanism",),
@@ -110,7 +111,7 @@ def alter(
     return UserRequest(name, password, mechanism and mechanism.upper(), rounds)
 
 
-@change(risk=Risk.DESTRUCTIVE, example={"name": "alice"}, restricted_by=("mechanism",))
+@change(actions="user.delete", risk=Risk.DESTRUCTIVE, example={"name": "alice"}, restricted_by=("mechanism",))
 def delete(
     name: Name,
     *,

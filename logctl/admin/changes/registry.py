@@ -4,7 +4,7 @@ Theory of operation
 -------------------
 A change is a function in `catalogue/<noun>.py`, named after its verb. Its signature describes its arguments:
 
-    @change(risk=Risk.DESTRUCTIVE, example={"topics": ["orders"]})
+    @change(actions="topic.delete", risk=Risk.DESTRUCTIVE, example={"topics": ["orders"]})
     def delete(
         topics: Annotated[tuple[str, ...], Argument("The names of the topics.", "TOPIC")],
         *,
@@ -58,13 +58,17 @@ _LISTED_FIRST: Final = (
 class CatalogueEntry:
     """A function of the catalogue, with its name, description and arguments. The module gives the noun, and the
     function's name the verb, unless `verb` is given: 'preset producer'. `aliases`: hidden spellings of the verb.
-    `replaced_by`: the visible command for the same task; the entry then works as before, but is not listed."""
+    `replaced_by`: the visible command for the same task; the entry then works as before, but is not listed.
+    `actions`: those of the steps that the command plans, separated by spaces; a file for --plan must have one."""
 
-    def __init__(self, function: Callable[..., Any], verb: str, aliases: tuple[str, ...], replaced_by: str) -> None:
+    def __init__(
+        self, function: Callable[..., Any], verb: str, aliases: tuple[str, ...], replaced_by: str, actions: str
+    ) -> None:
         self.noun = _noun_of(function.__module__)
         self.verb = verb or function.__name__.strip("_").replace("_", "-")
         self.aliases = aliases
         self.replaced_by = replaced_by
+        self.actions = actions
         self._function = function
 
     @property
@@ -160,6 +164,7 @@ class RegisteredChange(CatalogueEntry):
 
 def change(
     *,
+    actions: str,
     example: Mapping[str, Any],
     risk: Risk = Risk.SAFE,
     verb: str = "",
@@ -169,7 +174,7 @@ def change(
 ) -> Callable[[Build], RegisteredChange]:
     """Register a function of a catalogue module as a change."""
     return lambda build: RegisteredChange(
-        build, risk, example, restricted_by, verb=verb, aliases=aliases, replaced_by=replaced_by
+        build, risk, example, restricted_by, verb=verb, aliases=aliases, replaced_by=replaced_by, actions=actions
     )
 
 

@@ -23,6 +23,7 @@ PLUGIN = Plugin(
             "Schemas and connectors",
             catalogue="logctl.services.connect.admin.catalogue",
             shell="logctl.cli.connector",
+            secret_verbs=("set", "set-offsets"),
             needs_broker=False,
         ),
     ),

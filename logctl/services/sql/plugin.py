@@ -15,7 +15,13 @@ FLINK = ServiceKind(
 PLUGIN = Plugin(
     commands=(
         ServiceCommand("flink", "Run services", shell="logctl.cli.flink"),
-        ServiceCommand("sql", "SQL", shell="logctl.cli.sql.sql"),
+        ServiceCommand(
+            "sql",
+            "SQL",
+            shell="logctl.cli.sql.sql",
+            actions="definition.edit definition.pause definition.resume "
+            "definition.submit_job definition.stop_job rows.insert",
+        ),
         ServiceCommand("query", "SQL", catalogue="logctl.services.sql.admin.catalogue"),
     ),
     views={

@@ -18,7 +18,8 @@ from support.generators import cli_page
 from support.killed_commands import CommandResult, Kill, KillableCommands
 
 from logctl.admin.changes.executor import action_named
-from logctl.cli.shell.plan_commands import ACTIONS
+from logctl.admin.changes.registry import changes
+from logctl.cli.shell.plan_commands import actions_of
 
 
 class Shell:
@@ -251,9 +252,9 @@ def test_every_command_with_a_plan_option_has_the_steps_actions() -> None:
         for command in (*cli_page.commands(), *cli_page.replaced_commands())
         if any("--plan" in option.opts for option in command.click.params)
     }
-    known = {action for actions in ACTIONS.values() for action in actions.split()}
-    assert with_plan == set(ACTIONS)
-    assert all(map(action_named, known))
+    assert [words for words in with_plan if not actions_of(words)] == []
+    assert {change.name for change in changes()} <= with_plan
+    assert all(action_named(action) for words in with_plan for action in actions_of(words))
 
 
 def test_a_plan_in_yaml_is_understood(shell: Shell, name: str) -> None:

@@ -156,7 +156,11 @@ def loggers(
 # -- changes -----------------------------------------------------------------------------------------------------------
 
 
-@change(risk=Risk.DISRUPTIVE, example={"files": ["orders-sink.json"]})
+@change(
+    actions="connector.create connector.update connector.pause connector.resume connector.stop",
+    risk=Risk.DISRUPTIVE,
+    example={"files": ["orders-sink.json"]},
+)
 def apply(
     files: Annotated[
         tuple[str, ...],
@@ -179,7 +183,11 @@ def apply(
     return ApplyConnectorFiles(files, name)
 
 
-@change(risk=Risk.DISRUPTIVE, example={"connector": "orders-sink", "settings": {"tasks.max": "4"}})
+@change(
+    actions="connector.update",
+    risk=Risk.DISRUPTIVE,
+    example={"connector": "orders-sink", "settings": {"tasks.max": "4"}},
+)
 def set_(
     connector: Name,
     settings: Annotated[Mapping[str, str], Argument("The connector settings to add or change.", "NAME=VALUE")] = _EMPTY,
@@ -198,7 +206,7 @@ def set_(
     return PatchSettings(connector, dict(settings), unset, pattern)
 
 
-@change(risk=Risk.DESTRUCTIVE, example={"connectors": ["orders-sink"]})
+@change(actions="connector.delete", risk=Risk.DESTRUCTIVE, example={"connectors": ["orders-sink"]})
 def delete(
     connectors: Names = (),
     *,
@@ -212,19 +220,19 @@ def delete(
     return Selected(DeleteConnectors(connectors, if_exists), matching)
 
 
-@change(risk=Risk.DISRUPTIVE, example={"matching": ["orders-*"]})
+@change(actions="connector.pause", risk=Risk.DISRUPTIVE, example={"matching": ["orders-*"]})
 def pause(connectors: Names = (), *, matching: Matching = ()) -> Unresolved:
     """Pause connectors. Their tasks stay assigned, and process no records."""
     return _set_state(connectors, matching, "paused")
 
 
-@change(example={"connectors": ["orders-sink"]})
+@change(actions="connector.resume", example={"connectors": ["orders-sink"]})
 def resume(connectors: Names = (), *, matching: Matching = ()) -> Unresolved:
     """Resume paused or stopped connectors."""
     return _set_state(connectors, matching, "running")
 
 
-@change(risk=Risk.DISRUPTIVE, example={"connectors": ["orders-sink"]})
+@change(actions="connector.stop", risk=Risk.DISRUPTIVE, example={"connectors": ["orders-sink"]})
 def stop(connectors: Names = (), *, matching: Matching = ()) -> Unresolved:
     """Stop connectors and shut their tasks down. Only the offsets of a stopped connector can be changed."""
     return _set_state(connectors, matching, "stopped")
@@ -237,7 +245,12 @@ def _set_state(names: tuple[str, ...], patterns: tuple[str, ...], state: str) ->
     return Selected(SetConnectorState(names, state), patterns)
 
 
-@change(risk=Risk.DISRUPTIVE, example={"failed": True}, restricted_by=(("connectors", "matching"), "task"))
+@change(
+    actions="connector.restart",
+    risk=Risk.DISRUPTIVE,
+    example={"failed": True},
+    restricted_by=(("connectors", "matching"), "task"),
+)
 def restart(
     connectors: Names = (),
     *,
@@ -261,7 +274,11 @@ def restart(
     return Selected(RestartConnectors(connectors, failed, tuple(sorted(set(map(int, task)))), no_tasks), patterns)
 
 
-@change(risk=Risk.DESTRUCTIVE, example={"connector": "orders-sink", "offsets": {"orders:0": "1500"}})
+@change(
+    actions="connector.set_offsets",
+    risk=Risk.DESTRUCTIVE,
+    example={"connector": "orders-sink", "offsets": {"orders:0": "1500"}},
+)
 def set_offsets(
     connector: Name,
     offsets: Annotated[
@@ -292,7 +309,7 @@ def set_offsets(
     return SetOffsets(connector, dict(offsets), partition, offset, file)
 
 
-@change(risk=Risk.DESTRUCTIVE, example={"connector": "orders-source"})
+@change(actions="connector.reset_offsets", risk=Risk.DESTRUCTIVE, example={"connector": "orders-source"})
 def reset_offsets(connector: Name) -> Operation:
     """Remove all offsets of a stopped connector, so that it starts as a new connector does."""
     from logctl.services.connect.admin.offsets import ChangeOffsets
@@ -300,7 +317,7 @@ def reset_offsets(connector: Name) -> Operation:
     return ChangeOffsets(connector)
 
 
-@change(example={"logger": "io.debezium", "level": "DEBUG"})
+@change(actions="connector.log_level", example={"logger": "io.debezium", "level": "DEBUG"})
 def log_level(
     logger: Annotated[str, Argument("The logger's name: a Java class, a Java package, or root.", "LOGGER")],
     level: Annotated[str, Argument("The new log level: OFF, FATAL, ERROR, WARN, INFO, DEBUG or TRACE.", "LEVEL")],

@@ -148,7 +148,12 @@ def verify(
 # -- changes -----------------------------------------------------------------------------------------------------------
 
 
-@change(risk=Risk.DESTRUCTIVE, example={"mirror": "old"}, restricted_by=("mirror",))
+@change(
+    actions="mirror.stop mirror.move_groups mirror.complete",
+    risk=Risk.DESTRUCTIVE,
+    example={"mirror": "old"},
+    restricted_by=("mirror",),
+)
 def failover(
     mirror: _Mirror = None,
     *,
@@ -177,7 +182,7 @@ def failover(
     return FailOverMirror(mirror, source, source_lost, quiet_period)
 
 
-@change(risk=Risk.DESTRUCTIVE, example={"topics": ["orders:3"]})
+@change(actions="mirror.resume", risk=Risk.DESTRUCTIVE, example={"topics": ["orders:3"]})
 def resume(
     topics: Annotated[
         tuple[str, ...],
@@ -195,7 +200,7 @@ def resume(
     return ResumeMirror(topics, mirror)
 
 
-@change(risk=Risk.DESTRUCTIVE, example={"mirror": "old"})
+@change(actions="mirror.delete", risk=Risk.DESTRUCTIVE, example={"mirror": "old"})
 def delete(
     mirror: Annotated[str, Argument("The name of the mirror.", "MIRROR")],
     *,

@@ -209,7 +209,7 @@ def export(
 # -- changes -----------------------------------------------------------------------------------------------------------
 
 
-@change(example={"subject": "orders-value", "file": "order.avsc"})
+@change(actions="schema.register", example={"subject": "orders-value", "file": "order.avsc"})
 def register(
     subject: _Subject,
     file: _SchemaFile,
@@ -229,7 +229,12 @@ def register(
     return RegisterFile(subject, file, file_format, parse_references(reference or {}), normalize)
 
 
-@change(risk=Risk.DESTRUCTIVE, example={"subjects": ["orders-value"], "version": 1}, restricted_by=("version",))
+@change(
+    actions="subject.delete",
+    risk=Risk.DESTRUCTIVE,
+    example={"subjects": ["orders-value"], "version": 1},
+    restricted_by=("version",),
+)
 def delete(
     subjects: _Subjects,
     *,
@@ -247,7 +252,7 @@ def delete(
     return DeleteSchemas(tuple(dict.fromkeys(subjects)), version, permanent, if_exists)
 
 
-@change(risk=Risk.DISRUPTIVE, example={"level": "FULL", "subjects": ["orders-value"]})
+@change(actions="registry.compatibility", risk=Risk.DISRUPTIVE, example={"level": "FULL", "subjects": ["orders-value"]})
 def compatibility(
     level: Annotated[
         Literal[_Level, "default"],
@@ -268,7 +273,7 @@ def compatibility(
     return _setting("compatibility", level, subjects, globally)
 
 
-@change(risk=Risk.DISRUPTIVE, example={"mode": "READONLY", "globally": True})
+@change(actions="registry.mode", risk=Risk.DISRUPTIVE, example={"mode": "READONLY", "globally": True})
 def mode(
     mode: Annotated[
         Literal["READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT", "default"],
@@ -299,7 +304,11 @@ def _setting(name: str, value: str, subjects: tuple[str, ...], globally: bool, f
     return SetRegistrySetting(name, None if value == "default" else value, subjects or None, force)
 
 
-@change(risk=Risk.DISRUPTIVE, example={"directory": "schemas"})
+@change(
+    actions="schema-import.run registry.compatibility registry.mode",
+    risk=Risk.DISRUPTIVE,
+    example={"directory": "schemas"},
+)
 def import_(
     directory: Annotated[
         str, Argument("A folder that `logctl schema export` wrote.", "DIR", missing="no folder of schemas was named")

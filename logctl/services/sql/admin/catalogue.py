@@ -55,6 +55,7 @@ def describe(session: Session, queries: _Patterns = ()) -> View:
 
 
 @change(
+    actions="definition.edit definition.submit_job definition.stop_job",
     risk=Risk.DESTRUCTIVE,
     example={"statement": "CREATE STREAM orders (id INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON')"},
 )
@@ -78,7 +79,7 @@ def apply(
     return ApplyStatements(statement, file, engine)
 
 
-@change(risk=Risk.DISRUPTIVE, example={"queries": ["totals"]})
+@change(actions="definition.pause", risk=Risk.DISRUPTIVE, example={"queries": ["totals"]})
 def pause(queries: _Queries = (), *, every: _All = False) -> Unresolved:
     """Pause continuous queries. A paused query keeps its state and its positions."""
     from logctl.services.sql.admin.control import PauseQueries, QuerySelection
@@ -86,7 +87,7 @@ def pause(queries: _Queries = (), *, every: _All = False) -> Unresolved:
     return PauseQueries(QuerySelection(queries, every), is_paused=True)
 
 
-@change(example={"queries": ["totals"]})
+@change(actions="definition.resume", example={"queries": ["totals"]})
 def resume(queries: _Queries = (), *, every: _All = False) -> Unresolved:
     """Resume paused queries from their positions."""
     from logctl.services.sql.admin.control import PauseQueries, QuerySelection
@@ -94,7 +95,7 @@ def resume(queries: _Queries = (), *, every: _All = False) -> Unresolved:
     return PauseQueries(QuerySelection(queries, every), is_paused=False)
 
 
-@change(risk=Risk.DESTRUCTIVE, example={"queries": ["totals"]})
+@change(actions="definition.edit definition.stop_job", risk=Risk.DESTRUCTIVE, example={"queries": ["totals"]})
 def terminate(
     queries: _Queries = (),
     *,
@@ -110,7 +111,11 @@ def terminate(
     return TerminateQueries(QuerySelection(queries, every), if_exists, keep_job)
 
 
-@change(risk=Risk.DESTRUCTIVE, example={"query": "totals", "start": "earliest"})
+@change(
+    actions="definition.edit definition.submit_job definition.stop_job",
+    risk=Risk.DESTRUCTIVE,
+    example={"query": "totals", "start": "earliest"},
+)
 def restart(
     query: Annotated[
         str, Argument("The id of the query, or the name of the stream or table that the query writes to.", "QUERY")
