@@ -9,10 +9,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
-from logctl.client.consumer import ConsumeOptions, Consumer, Notice
+from logctl.client.consumer import ConsumeOptions, Consumer
+from logctl.client.fetch_session import FetchCursor
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
-from logctl.common.errors import LogctlError, OperationFailed
+from logctl.client.span_reader import Notice, PartitionUnreadable, Portion, PositionMoved, WalkedBatch
+from logctl.common.errors import OperationFailed
 from logctl.wire.checksum import crc32c
 from logctl.wire.errors import WireError
 from logctl.wire.records import CRC_START, HEADER_BYTES, MAGIC, iter_batches, read_header
@@ -25,60 +27,25 @@ class Batches(NamedTuple):
     batches: list[memoryview]
 
 
-class PositionMoved(NamedTuple):
-    """What was to be read next is gone: reading goes on at `offset`."""
-
-    place: TopicPartition
-    offset: int
-    sentence: str
-
-
-class PartitionUnreadable(NamedTuple):
-    """The partition cannot be read on from `offset`."""
-
-    place: TopicPartition
-    offset: int
-    error: LogctlError
-
-
-Event = Batches | PositionMoved | PartitionUnreadable | Notice
-
-
 class BatchReader(Consumer):
     """Reads partitions batch by batch, from and to the positions that the options name; filters do not apply."""
 
     def __init__(self, cluster: Cluster, topics: Sequence[str], options: ConsumeOptions) -> None:
         super().__init__(cluster, topics, options)
-        self._events_aside: list[Event] = []
+        self._skips_unreadable = True
 
     def starts(self) -> dict[TopicPartition, tuple[int, int | None]]:
         """Where reading is, and where it stops, by partition."""
         return {partition: (cursor.offset, cursor.stop) for partition, cursor in self._cursors.items()}
 
-    def batches(self) -> Iterator[Event]:
-        """Everything from start to stop. Raises Unreachable or OperationFailed when errors last longer than the
+    def batches(self) -> Iterator[Batches | PositionMoved | PartitionUnreadable | Notice]:
+        """Yields everything from start to stop. Raises Unreachable or OperationFailed when errors last longer than the
         timeout."""
-        for event in self._events():
-            aside, self._events_aside = self._events_aside, []
-            yield from aside
-            yield event  # type: ignore[misc]  # what _unpack below yields in place of records
-        yield from self._events_aside
+        for event in self.events():
+            yield Batches(event.partition, event.batches) if isinstance(event, Portion) else event
 
-    def _absorb_one(self, cursor: Any, answer: Any) -> Any:
-        try:
-            return super()._absorb_one(cursor, answer)
-        except LogctlError as error:
-            self._events_aside.append(PartitionUnreadable(cursor.partition, cursor.offset, error))
-            cursor.stop = cursor.offset
-            return []
-
-    def _find_again(self, cursor: Any) -> None:
-        super()._find_again(cursor)
-        sentence = self._notices.pop().sentence if self._notices else ""
-        self._events_aside.append(PositionMoved(cursor.partition, cursor.offset, sentence))
-
-    def _walk(self, cursor: Any, answer: Any) -> list[memoryview]:
-        """All batches of an answer, for `_unpack`; the cursor ends up behind them."""
+    def _walk(self, cursor: FetchCursor, answer: Any) -> tuple[list[memoryview], list[WalkedBatch]]:
+        """Returns all batches of an answer; the cursor ends up behind them."""
         kept: list[memoryview] = []
         before = cursor.offset
         try:
@@ -90,10 +57,7 @@ class BatchReader(Consumer):
                 raise OperationFailed(f"the broker's fetch response has no readable record batch: {error}") from error
         if kept and cursor.offset == before:
             cursor.offset += 1
-        return kept
-
-    def _unpack(self, portion: Any) -> Iterator[Any]:
-        yield Batches(portion.cursor.partition, portion.batches)
+        return kept, []
 
 
 def _behind(batch: memoryview, stop: int | None) -> int:

@@ -1,8 +1,8 @@
 """Reads committed records as columns, many at a time: the input of SQL.
 
-Fetching, leader changes and retries are the consumer's. Fetched batches wait, still compressed, in a queue; a poll
-unpacks a bounded number of bytes from it, and the next Fetch is sent only when the queue was empty. Where a consumer
-gives a notice and goes on (offsets deleted, a topic created again), this reader raises.
+Fetched batches wait, still compressed, in a queue; a poll unpacks a bounded number of bytes from it, and the next Fetch
+is sent only when the queue was empty. Where a consumer gives a notice and goes on (offsets deleted, a log truncated, a
+topic created again), this reader raises.
 
 A Fetch waits at the broker no longer than the poll that sent it, so other requests on the same connection are not held
 up between polls.
@@ -10,19 +10,19 @@ up between polls.
 
 from __future__ import annotations
 
-import time
 from collections import deque
 from collections.abc import Mapping
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
-from logctl.client.consumer import ConsumeOptions, Consumer, UnreadableBatch, _Cursor, _Portion
+from logctl.client.consumer import partition_counts
 from logctl.client.deadline import Deadline
-from logctl.client.positions import TopicPartition, ranges
-from logctl.client.routing import Cluster, leaderless
-from logctl.common.errors import OperationFailed
+from logctl.client.fetch_session import FetchCursor, FetchOptions
+from logctl.client.positions import TopicPartition
+from logctl.client.read_errors import OffsetsGone, UnreadableBatch
+from logctl.client.routing import Cluster
+from logctl.client.span_reader import MAX_WAIT_S, Portion, SpanReader, fetch_options
 from logctl.wire import compression
 from logctl.wire.errors import WireError
-from logctl.wire.messages.fetch import FetchRequest
 from logctl.wire.record_chunk import RecordChunk, UnpackedBatch, chunk_of
 from logctl.wire.records import HEADER_BYTES, InvalidRecord, check_batch
 
@@ -31,33 +31,7 @@ _LEAST_BYTES: Final = 1100 << 10
 """Asked of one leader or partition, however many share `fetch_bytes`: a batch of the usual largest size fits."""
 _POLL_BYTES: Final = 8 << 20
 """Unpacked. A poll exceeds this, or a larger `fetch_bytes`, by one batch at most."""
-_LONGEST_WAIT_S: Final = 0.5
 _SMALLEST_RECORD_BYTES: Final = 7
-
-
-class OffsetsGone(OperationFailed):
-    """The partition does not hold offset `wanted`. It begins at `first`; `end` is given if it ends before `wanted`."""
-
-    def __init__(self, partition: TopicPartition, wanted: int, first: int, end: int | None = None) -> None:
-        where = f"partition {partition[1]} of {partition[0]}"
-        if end is None:
-            lost = f"offsets {wanted} to {first - 1} were deleted before they were read"
-            message = f"{where} begins at offset {first}: {lost}"
-        else:
-            message = f"{where} now ends at offset {end}, before the read position {wanted}: records were lost"
-        super().__init__(message, f"repeat the command to read the records that topic {partition[0]} holds now")
-        self.partition, self.wanted, self.first = partition, wanted, first
-
-
-class TopicCreatedAgain(OperationFailed):
-    """The offsets that were being read belong to a deleted topic of the same name."""
-
-    def __init__(self, topic: str) -> None:
-        super().__init__(
-            f"topic {topic} was deleted and created again while it was read",
-            f"repeat the command to read the newly created topic {topic}",
-        )
-        self.topic = topic
 
 
 class _QueuedBatches(NamedTuple):
@@ -68,7 +42,7 @@ class _QueuedBatches(NamedTuple):
     until: int
 
 
-class ChunkReader(Consumer):
+class ChunkReader(SpanReader):
     """`spans`: the first offset and the end of each partition; the end None follows the log. Keys or values that are
     not asked for are empty; `pads_json` is explained at `chunk_of`. `fetch_bytes` may be changed between polls. Nothing
     is sent before the first poll."""
@@ -85,40 +59,29 @@ class ChunkReader(Consumer):
         timeout_s: float = 30.0,
         fetch_bytes: int = FETCH_BYTES,
     ) -> None:
-        super().__init__(cluster, [topic for topic, _ in spans], ConsumeOptions(committed=True, timeout_s=timeout_s))
+        super().__init__(cluster, fetch_options(committed=True), timeout_s)
         self.positions: dict[TopicPartition, int] = {}
         """The offset behind the records that were returned, and behind markers and aborted batches."""
-        self.end_offsets: dict[TopicPartition, int] = {}
-        """The last stable offsets of the last responses. A partition is missing until its leader has responded."""
         self.fetch_bytes = fetch_bytes
         self._parts = {"with_keys": with_keys, "with_values": with_values, "with_headers": with_headers}
         self._parts["pads_json"] = pads_json
         self._queue: deque[_QueuedBatches] = deque()
-        self._paused: dict[str, list[_Cursor]] = {}
-        self._needs_metadata = False
+        self._paused_topics: set[str] = set()
+        self._unknown_topics: dict[str, None] = {}
         self._wait_s = 0.0
-        self._requests = 0
-        self._last_served: dict[TopicPartition, int] = {}
-        self._left_at_s = time.monotonic()
-        self._stable_before: dict[TopicPartition, int] = {}
         self._stops: dict[TopicPartition, int | None] = {}
         self.add(spans)
 
-    def add(self, spans: Mapping[TopicPartition, tuple[int, int | None]]) -> None:
+    def add(self, spans: Mapping[TopicPartition, tuple[int, int | None]], epoch: int = -1) -> None:
         """Read these partitions too. Partitions that are being read already are left as they are."""
-        for partition, (start, end) in spans.items():
-            if partition in self.positions:
-                continue
-            topic = partition[0]
-            self.topics = self.topics if topic in self.topics else (*self.topics, topic)
+        new = {partition: span for partition, span in spans.items() if partition not in self.positions}
+        super().add(new, epoch)
+        for partition, (start, end) in new.items():
             self.positions[partition], self._stops[partition] = start, end
-            if topic in self._paused:
-                self._paused[topic].append(_Cursor(partition, start, end))
-            else:
-                self._cursors[partition] = _Cursor(partition, start, end)
-            if topic in self._cluster.topic_ids:
-                self._topic_ids.setdefault(topic, self._cluster.topic_ids[topic])
-            self._needs_metadata |= partition not in self._cluster.leaders
+            if partition[0] in self._paused_topics:
+                self._paused.add(partition)
+            if partition not in self._cluster.leaders:
+                self._unknown_topics[partition[0]] = None
 
     @property
     def is_finished(self) -> bool:
@@ -126,120 +89,69 @@ class ChunkReader(Consumer):
 
     def pause(self, topic: str) -> None:
         """Return no records of the topic until `resume`."""
-        if topic not in self._paused:
-            partitions = [partition for partition in self._cursors if partition[0] == topic]
-            cursors = [self._cursors.pop(partition) for partition in partitions]
-            self._paused[topic] = [_Cursor(cursor.partition, cursor.offset, cursor.stop) for cursor in cursors]
+        self._paused_topics.add(topic)
+        self._paused.update(partition for partition in self._cursors if partition[0] == topic)
 
     def resume(self, topic: str) -> None:
-        self._cursors.update((cursor.partition, cursor) for cursor in self._paused.pop(topic, ()))
+        self._paused_topics.discard(topic)
+        self._paused = {partition for partition in self._paused if partition[0] != topic}
 
     def close(self) -> None:
-        """Responses that are still on their way are received and dropped with the cluster's next request."""
-        self._flying.clear()
+        super().close()
         self._queue.clear()
-        self._cursors.clear()
 
     def poll(self, max_wait_s: float) -> list[tuple[str, RecordChunk]]:
         """At most one chunk for each topic. Returns as soon as a position has moved, perhaps without records.
 
-        Raises OffsetsGone, TopicCreatedAgain, UnreadableBatch, AccessDenied, and Unreachable or OperationFailed when
-        errors last longer than the timeout."""
-        away_s = time.monotonic() - self._left_at_s
-        for flight in self._flying.values():
-            flight.deadline.extend(away_s)
-        try:
-            if self._needs_metadata:
-                self.partitions(Deadline(self._options.timeout_s))
-                self._needs_metadata = False
-            wait = Deadline(max_wait_s)
-            while not self._has_queued() and not self.is_finished:
-                self._fetch(wait)
-                if wait.expired:
-                    break
-            return self._take_chunks()
-        finally:
-            self._left_at_s = time.monotonic()
+        Raises OffsetsGone, and as `SpanReader.events`."""
+        if self._unknown_topics:
+            partition_counts(self._cluster, list(self._unknown_topics), Deadline(self._request_timeout_s))
+            self._unknown_topics.clear()
+        wait = Deadline(max_wait_s)
+        while not self._has_queued() and not self.is_finished:
+            self._wait_s = min(wait.left_s, MAX_WAIT_S)
+            self._turn()
+            if wait.expired:
+                break
+        return self._take_chunks()
 
     # -- fetching ------------------------------------------------------------------------------------------------------
 
     def _has_queued(self) -> bool:
-        return any(queued.partition[0] not in self._paused for queued in self._queue)
+        return any(queued.partition not in self._paused for queued in self._queue)
 
-    def _fetch(self, wait: Deadline) -> None:
-        if self._stale:
-            self._relearn()
-        self._wait_s = min(wait.left_s, _LONGEST_WAIT_S)
-        self._dispatch()
-        if not self._flying:
-            if self._leaderless:
-                self._note_failure(leaderless(self._leaderless))
-            else:
-                wait.pause(_LONGEST_WAIT_S)
-            return
-        calls = [flight.call for flight in self._flying.values()]
-        self._cluster.client.turn(calls, max(self._wait_s, 0.001))
-        if any(call.throttled_s for call in calls):
-            for flight in self._flying.values():
-                flight.deadline.renew()
-        for node in self._landed():
-            for cursor, _, until, batches in self._absorb(node):
-                end = until if cursor.stop is None else min(until, cursor.stop)
-                self._queue.append(_QueuedBatches(cursor.partition, deque(batches), end))
-        self._notices.clear()
-        if self._has_queued() and not self._stale and self._is_behind():
+    def _turn(self) -> None:
+        self._send()
+        self._receive(max(self._wait_s, 0.001))
+        for portion in (event for event in self._take_events() if isinstance(event, Portion)):
+            self._queue.append(_QueuedBatches(portion.partition, deque(portion.batches), portion.until))
+        if self._has_queued() and self._may_read_ahead() and self._is_behind():
             self._wait_s = 0.0
             self._dispatch()
 
     def _is_behind(self) -> bool:
-        return any(cursor.offset < self.end_offsets.get(partition, 0) for partition, cursor in self._cursors.items())
+        ends = self.end_offsets
+        return any(cursor.offset < ends.get(key, 0) for key, cursor in self._cursors.items() if key not in self._paused)
 
-    def _request(self, partitions: list[TopicPartition]) -> FetchRequest:
-        """A broker fills its response in the order of the request, so the partitions take turns at the front."""
-        self._requests += 1
-        partitions = sorted(partitions, key=lambda partition: self._last_served.get(partition, 0))
-        request = super()._request(partitions)
-        request.max_wait_ms = int(self._wait_s * 1000)
+    def _fetch_options(self, cursors: Mapping[TopicPartition, FetchCursor], *, is_complete: bool) -> FetchOptions:
         least_bytes = min(_LEAST_BYTES, self.fetch_bytes)
-        request.max_bytes = max(least_bytes, self.fetch_bytes // max(1, len(self._cluster.brokers)))
-        sharing = sum(self._stops[partition] is None for partition in partitions) or 1
-        for topic in request.topics:
-            for entry in topic.partitions:
-                entry.partition_max_bytes = max(least_bytes, request.max_bytes // sharing)
-        return request
+        max_bytes = max(least_bytes, self.fetch_bytes // max(1, len(self._cluster.brokers)))
+        following = sum(cursor.stop is None for cursor in cursors.values())
+        return FetchOptions(
+            max_bytes=max_bytes,
+            partition_bytes=max(least_bytes, max_bytes // max(1, following)),
+            max_wait_ms=int(self._wait_s * 1000),
+            committed=True,
+            uses_session=following > 0 and len(self._cursors) > 1,
+        )
 
-    def _absorb_one(self, cursor: _Cursor, answer: Any) -> list[_Portion]:
-        if not answer.error_code:
-            self._stable_before[cursor.partition] = self.end_offsets.get(cursor.partition, 0)
-            self.end_offsets[cursor.partition] = answer.last_stable_offset
-        portions = super()._absorb_one(cursor, answer)
-        if portions:
-            self._last_served[cursor.partition] = self._requests
-        return portions
-
-    def _pass_gap(self, cursor: _Cursor, answer: Any) -> list[_Portion]:
+    def _gap_limit(self, cursor: FetchCursor, end_before: int) -> int:
         """Without an end, only offsets that were stable before the request was sent count as removed by compaction."""
-        if cursor.stop is not None:
-            return super()._pass_gap(cursor, answer)
-        since = cursor.offset
-        cursor.offset = max(since, min(self._stable_before[cursor.partition], answer.last_stable_offset))
-        return [_Portion(cursor, since, cursor.offset, [])] if cursor.offset > since else []
+        return end_before if cursor.stop is None else cursor.stop
 
-    def _restart_recreated_topics(self) -> None:
-        for topic in self.topics:
-            now = self._cluster.topic_ids.get(topic)
-            if now is not None and self._topic_ids.setdefault(topic, now) != now:
-                raise TopicCreatedAgain(topic)
-
-    def _find_again(self, cursor: _Cursor) -> None:
-        deadline = Deadline(self._options.timeout_s)
-        self._cluster.refresh(deadline, self.topics)
-        self._restart_recreated_topics()
-        held = ranges(self._cluster, [cursor.partition], False, deadline)[cursor.partition]
-        if cursor.offset < held.first:
-            raise OffsetsGone(cursor.partition, cursor.offset, held.first)
-        if cursor.offset > held.end:
-            raise OffsetsGone(cursor.partition, cursor.offset, held.first, held.end)
+    def _on_expired(self, cursor: FetchCursor, first_offset: int) -> None:
+        if self._confirm_topic(cursor):
+            raise OffsetsGone(cursor.partition, cursor.offset, first_offset)
 
     # -- unpacking -----------------------------------------------------------------------------------------------------
 
@@ -247,7 +159,7 @@ class ChunkReader(Consumer):
         unpacked: dict[str, list[UnpackedBatch]] = {}
         reached: dict[TopicPartition, int] = {}
         left_bytes = max(_POLL_BYTES, self.fetch_bytes)
-        for queued in [queued for queued in self._queue if queued.partition[0] not in self._paused]:
+        for queued in [queued for queued in self._queue if queued.partition not in self._paused]:
             partition = queued.partition
             while queued.batches and left_bytes > 0:
                 batch = self._unpacked(queued)

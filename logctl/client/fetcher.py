@@ -26,6 +26,7 @@ from logctl.client.deadline import Deadline, now_ms
 from logctl.client.fetch_session import FetchCursor, FetchOptions, FetchSession
 from logctl.client.link import Call, Link, NotOffered, State
 from logctl.client.positions import TopicPartition, offsets_request
+from logctl.client.read_errors import read_refusal
 from logctl.client.routing import Cluster, Leader, Metadata, refusal
 from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable
 from logctl.wire import errors
@@ -434,8 +435,7 @@ class Fetcher(ABC, Generic[CursorT]):
                 self._truncated(cursor, end_offset, is_exact=False)
             else:
                 cursor.was_out_of_range = True
-                topic, number = cursor.partition
-                self._delay([cursor], refusal(f"partition {number} of {topic}", errors.OFFSET_OUT_OF_RANGE))
+                self._delay([cursor], read_refusal(cursor.partition, errors.OFFSET_OUT_OF_RANGE))
 
     def _list_offsets(self, node: int, cursors: list[CursorT], timestamp: int) -> list[tuple[CursorT, int]]:
         """Returns the first or end offsets at one leader. Partitions without an answer are delayed and left out."""

@@ -8,13 +8,13 @@ have no gaps.
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, Final
+from collections.abc import Mapping, Sequence
+from typing import Final
 
-from logctl.client.consumer import ConsumeOptions, Consumer, Delivered, UnreadableBatch
-from logctl.client.deadline import Deadline
 from logctl.client.positions import Range, TopicPartition
+from logctl.client.read_errors import UnreadableBatch
 from logctl.client.routing import Cluster
+from logctl.client.span_reader import Portion, SpanReader, fetch_options
 from logctl.wire.errors import WireError
 from logctl.wire.records import iter_records, read_header
 
@@ -22,48 +22,42 @@ _GROWTH: Final = 4
 
 
 def last_records_start(
-    cluster: Cluster, held: Mapping[TopicPartition, Range], count: int, options: ConsumeOptions
+    cluster: Cluster, held: Mapping[TopicPartition, Range], count: int, committed: bool, timeout_s: float
 ) -> dict[TopicPartition, int]:
     """The offset of the `count`th record before the end of each partition, or its first offset."""
     starts = {partition: end if end - first > count else first for partition, (first, end) in held.items()}
     lacking, window = dict.fromkeys(held, count), count
-    counting = ConsumeOptions(committed=options.committed, timeout_s=options.timeout_s, at_most=count)
     while ends := {
         partition: start for partition, start in starts.items() if lacking[partition] and start > held[partition].first
     }:
         starts |= {partition: max(held[partition].first, end - window) for partition, end in ends.items()}
-        counter = _OffsetCounter(cluster, {partition: lacking[partition] for partition in ends}, counting)
-        counter.take(list(ends), starts, Deadline(options.timeout_s), ends)
+        reader = SpanReader(cluster, fetch_options(committed=committed, count=count), timeout_s)
+        reader.add({partition: (starts[partition], end) for partition, end in ends.items()})
+        surplus = {partition: -lacking[partition] for partition in ends}
         try:
-            deque(counter.read(), maxlen=0)
+            offsets = _last_offsets(reader, surplus)
         except UnreadableBatch:
             break  # the batch lies behind `starts`, so the caller's reading reports it
-        for partition, surplus in counter.surplus.items():
-            lacking[partition] = max(0, -surplus)
-            if surplus >= 0:
-                starts[partition] = counter.offsets[partition][0][surplus]
+        for partition, more in surplus.items():
+            lacking[partition] = max(0, -more)
+            if more >= 0:
+                starts[partition] = offsets[partition][0][more]
         window *= _GROWTH
     return starts
 
 
-class _OffsetCounter(Consumer):
-    """Delivers nothing. `offsets`: those of the last batches that hold the wanted number of records; `surplus`: how
-    many more than wanted these are."""
-
-    def __init__(self, cluster: Cluster, wanted: Mapping[TopicPartition, int], options: ConsumeOptions) -> None:
-        super().__init__(cluster, [topic for topic, _ in wanted], options)
-        self.surplus = {partition: -count for partition, count in wanted.items()}
-        self.offsets: dict[TopicPartition, deque[Sequence[int]]] = {partition: deque() for partition in wanted}
-
-    def _unpack(self, portion: Any) -> Iterator[Delivered]:
-        partition = portion.cursor.partition
-        kept = self.offsets[partition]
+def _last_offsets(reader: SpanReader, surplus: dict[TopicPartition, int]) -> dict[TopicPartition, deque[Sequence[int]]]:
+    """Returns the offsets of the last batches that hold the wanted number of records. `surplus` begins at minus that
+    number, and ends as the number of further records in these batches."""
+    offsets: dict[TopicPartition, deque[Sequence[int]]] = {partition: deque() for partition in surplus}
+    for portion in (event for event in reader.events() if isinstance(event, Portion)):
+        partition, kept = portion.partition, offsets[portion.partition]
         for batch in portion.batches:
-            kept.append(_offsets(batch, portion.since, portion.cursor.stop))
-            self.surplus[partition] += len(kept[-1])
-            while self.surplus[partition] >= len(kept[0]):
-                self.surplus[partition] -= len(kept.popleft())
-        return iter(())
+            kept.append(_offsets(batch, portion.since, portion.until))
+            surplus[partition] += len(kept[-1])
+            while surplus[partition] >= len(kept[0]):
+                surplus[partition] -= len(kept.popleft())
+    return offsets
 
 
 def _offsets(batch: memoryview, first: int, end: int) -> Sequence[int]:

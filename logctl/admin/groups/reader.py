@@ -59,11 +59,12 @@ class GroupReader:
         """Join the group and get an assignment. Raises what `Consumer.open` does, and OperationFailed for a
         group that cannot be joined."""
         partitions = self._consumer.partitions(deadline)
-        self._consumer.is_member = self._member.join(deadline)
-        if not self._consumer.is_member:
+        if self._member.join(deadline):
+            self._consumer.assign([], {}, deadline)
+            if not self._consumer.waits_for_partitions:
+                self._wait_for_partitions(deadline)
+        else:
             self._take_all(partitions, deadline)
-        elif not self._consumer.waits_for_partitions:
-            self._wait_for_partitions(deadline)
         self._next_commit = Deadline(_COMMIT_EVERY_S)
         self._consumer.on_turn = self._poll
 

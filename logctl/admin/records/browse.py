@@ -28,10 +28,11 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from heapq import merge
 from typing import Final, NamedTuple
 
-from logctl.client.consumer import ConsumeOptions, Consumer, Delivered, Notice
+from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.deadline import Deadline
 from logctl.client.positions import END, Position, PositionKind, Range, TopicPartition, ranges, resolve
 from logctl.client.routing import Cluster
+from logctl.client.span_reader import Notice
 from logctl.common.errors import Cancelled, OperationFailed
 from logctl.wire.records import Record as Record  # the dashboard imports nothing from `wire`
 
@@ -120,9 +121,8 @@ class TopicScan(NamedTuple):
 
     def options(self, stop: Position | None = END, at_most: int | None = None) -> ConsumeOptions:
         partitions = None if self.partition is None else (self.partition,)
-        return ConsumeOptions(
-            stop=stop, partitions=partitions, at_most=at_most, timeout_s=max(1.0, self.deadline.timeout_s)
-        )
+        timeout_s = max(1.0, self.deadline.timeout_s)
+        return ConsumeOptions(stop=stop, partitions=partitions, at_most=at_most, timeout_s=timeout_s, rewinds=True)
 
     def check(self) -> None:
         """Raises Cancelled, and TopicRecreated by the metadata that was read last."""

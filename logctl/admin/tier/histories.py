@@ -10,8 +10,9 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from logctl.admin.tier import store_contents as contents
-from logctl.client.batch_reader import Batches, BatchReader, PartitionUnreadable
+from logctl.client.batch_reader import Batches, BatchReader
 from logctl.client.consumer import ConsumeOptions
+from logctl.client.span_reader import PartitionUnreadable
 from logctl.tier import objects
 from logctl.tier.other_records import differ
 from logctl.tier.store import ObjectDamaged

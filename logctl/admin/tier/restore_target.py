@@ -14,10 +14,11 @@ from typing import Any, NamedTuple
 from logctl.admin.tier.restore_batches import PlainBatch
 from logctl.admin.tier.restore_selection import PartitionSelection
 from logctl.admin.tier.restore_writer import SEQUENCE_MASK
-from logctl.client.batch_reader import Batches, BatchReader, PartitionUnreadable
+from logctl.client.batch_reader import Batches, BatchReader
 from logctl.client.consumer import ConsumeOptions
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.client.span_reader import PartitionUnreadable
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import Declined, OperationFailed
 from logctl.common.folders import state_home

@@ -211,6 +211,7 @@ def _consume_options(given: GivenOptions) -> ConsumeOptions:
         _limit(given, "max-messages"),
         _isolation(given) == "read_committed",
         idle_s=None if idle_ms is None else idle_ms / 1000,
+        rewinds=True,
     )
 
 

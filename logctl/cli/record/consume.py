@@ -273,6 +273,7 @@ def _options(
         isolation is Isolation.COMMITTED,
         session.timeout_s,
         idle_s=None if idle is None else parse_duration_s(idle),
+        rewinds=True,
     )
 
 

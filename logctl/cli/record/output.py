@@ -14,7 +14,8 @@ from logctl.admin.records.text import BatchWriter
 from logctl.admin.wording import counted
 from logctl.cli.shell import output
 from logctl.cli.shell.exits import Exit
-from logctl.client.consumer import ConsumeOptions, Consumer, Delivered, Notice
+from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
+from logctl.client.span_reader import Notice
 
 if TYPE_CHECKING:
     from logctl.admin.records.masks import Masked

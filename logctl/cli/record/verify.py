@@ -146,7 +146,7 @@ def verify_command(
     until = END if stop is None else parse_position(stop)
     options = ConsumeOptions(parse_position(start), until, chosen, timeout_s=session.timeout_s)
     lines = None if sent is None else _check_file(sent)
-    reader = BatchReader(session.cluster, topics_of(topics, named), options)
+    reader = BatchReader(session.cluster, topics_of(topics, named), options._replace(rewinds=True))
     reader.open(session.deadline)
     starts = reader.starts()
     checks = _verify(session, reader)
@@ -162,7 +162,8 @@ def verify_command(
 def _verify(session: Session, reader: BatchReader) -> dict[TopicPartition, PartitionCheck]:
     """Read everything, and keep an account of each partition."""
     from logctl.admin.records.verify import PartitionCheck
-    from logctl.client.batch_reader import Batches, PartitionUnreadable, PositionMoved
+    from logctl.client.batch_reader import Batches
+    from logctl.client.span_reader import PartitionUnreadable, PositionMoved
 
     places = reader.starts()
     compacted = _compacted(session, sorted({topic for topic, _ in places}))

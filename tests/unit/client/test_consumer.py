@@ -12,10 +12,11 @@ from support.fakes.scripted import SILENCE, ScriptedCluster
 from support.fakes.scripted_logs import ScriptedLogs
 
 from logctl.client.connections import Client, parse_addresses
-from logctl.client.consumer import ConsumeOptions, Consumer, Delivered, Notice
+from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.deadline import Deadline
 from logctl.client.positions import END, Position, PositionKind
 from logctl.client.routing import Cluster
+from logctl.client.span_reader import Notice
 from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable, UsageError
 from logctl.wire import errors
 from logctl.wire.messages.fetch import AbortedTransaction, FetchableTopicResponse, FetchResponse, PartitionData

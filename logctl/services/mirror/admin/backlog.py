@@ -7,21 +7,21 @@ batches between the offsets are fetched, and the counts in their headers are add
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from typing import Any, Final, NamedTuple
+from contextlib import suppress
+from typing import Final, NamedTuple
 
-from logctl.client.consumer import ConsumeOptions, Consumer, _Cursor, _Portion
 from logctl.client.deadline import Deadline
+from logctl.client.fetch_session import FetchOptions
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
+from logctl.client.span_reader import Portion, PositionMoved, SpanReader
 from logctl.common.errors import Cancelled, LogctlError
 from logctl.wire.errors import WireError
-from logctl.wire.messages.fetch import FetchRequest
 from logctl.wire.records import iter_records, read_header
 
 MAX_COUNTED_BYTES: Final = 16 << 20
 _MAX_COUNT_S: Final = 3.0
-_RESPONSE_BYTES: Final = 4 << 20
-_PARTITION_BYTES: Final = 1100 << 10
+_FETCH: Final = FetchOptions(max_bytes=4 << 20, partition_bytes=1100 << 10, committed=True)
 
 Spans = Mapping[TopicPartition, tuple[int, int]]
 """By partition, the first offset and the end. The end must not be above the last stable offset."""
@@ -35,48 +35,31 @@ class MirrorBacklog(NamedTuple):
     oldest_ms: int | None = None
 
 
-class _BacklogReader(Consumer):
-    """A partition that cannot be read keeps its cursor where the error occurred."""
+class _BacklogReader(SpanReader):
+    """`done`: up to where the records are counted. A partition that cannot be read stays where the error occurred."""
 
     def __init__(self, cluster: Cluster, spans: Spans, timeout_s: float) -> None:
-        super().__init__(cluster, [topic for topic, _ in spans], ConsumeOptions(committed=True, timeout_s=timeout_s))
-        self.is_member = True  # no other partition is read
-        self._cursors = {partition: _Cursor(partition, *span) for partition, span in spans.items()}
+        super().__init__(cluster, _FETCH, timeout_s, skips_unreadable=True)
+        self.add(spans)
         self.done = {partition: first for partition, (first, _) in spans.items()}
         self.counts = dict.fromkeys(spans, 0)
         self.oldest_ms: dict[TopicPartition, int] = {}
         self.size_bytes = 0
 
-    def _request(self, partitions: list[TopicPartition]) -> FetchRequest:
-        """Partitions without a record so far come first, so that each partition gets its oldest timestamp."""
-        request = super()._request(sorted(partitions, key=self.counts.__getitem__))
-        request.max_wait_ms, request.max_bytes = 0, _RESPONSE_BYTES
-        for topic in request.topics:
-            for entry in topic.partitions:
-                entry.partition_max_bytes = _PARTITION_BYTES
-        return request
-
-    def _absorb_one(self, cursor: _Cursor, answer: Any) -> list[_Portion]:
-        self.size_bytes += len(answer.records or b"")
-        try:
-            return super()._absorb_one(cursor, answer)
-        except LogctlError:
-            self._find_again(cursor)
-            return []
-
-    def _find_again(self, cursor: _Cursor) -> None:
-        del self._cursors[cursor.partition]
-
-    def _unpack(self, portion: _Portion) -> Iterator[Any]:
-        partition, stop = portion.cursor.partition, portion.cursor.stop
-        assert stop is not None
-        for batch in portion.batches:
-            count, first_ms = _count_batch(batch, portion.since, stop)
-            self.counts[partition] += count
-            if count and first_ms >= 0:
-                self.oldest_ms.setdefault(partition, first_ms)
-        self.done[partition] = min(stop, portion.until)
-        yield partition
+    def count(self) -> Iterator[None]:
+        """Yields after each event."""
+        for event in self.events():
+            if isinstance(event, PositionMoved):
+                self.drop([event.place])
+            elif isinstance(event, Portion):
+                self.size_bytes += sum(len(batch) for batch, _, _ in event.walked)
+                for batch in event.batches:
+                    count, first_ms = _count_batch(batch, event.since, event.until)
+                    self.counts[event.partition] += count
+                    if count and first_ms >= 0:
+                        self.oldest_ms.setdefault(event.partition, first_ms)
+                self.done[event.partition] = event.until
+            yield
 
 
 def _count_batch(batch: memoryview, first: int, end: int) -> tuple[int, int]:
@@ -103,11 +86,9 @@ def count_backlog(
             raise Cancelled("reached the time or size limit for counting the records that the mirror has not copied")
 
     reader.on_turn = check_limits
-    try:
-        for _ in reader.read():
+    with suppress(LogctlError):  # the result marks the counts that are incomplete
+        for _ in reader.count():
             pass
-    except LogctlError:
-        pass  # the result marks the counts that are incomplete
     unread = {partition: end - reader.done[partition] for partition, (_, end) in spans.items()}
     return {
         partition: MirrorBacklog(count + unread[partition], unread[partition] == 0, reader.oldest_ms.get(partition))
@@ -118,7 +99,7 @@ def count_backlog(
 def first_with_records(source: Cluster, spans: Spans, deadline: Deadline) -> TopicPartition | None:
     """A partition whose span has a committed record or cannot be read; None if there is no such partition."""
     reader = _BacklogReader(source, spans, deadline.left_s)
-    for _ in reader.read():
+    for _ in reader.count():
         if deadline.expired or any(reader.counts.values()):
             break
     with_records = (partition for partition, count in reader.counts.items() if count)

@@ -20,9 +20,9 @@ from contextlib import suppress
 from typing import Any, Final, NamedTuple, TypeVar
 
 from logctl.client.connections import Client
-from logctl.client.consumer import UnreadableBatch
 from logctl.client.deadline import Deadline
 from logctl.client.election import ElectionResult, GroupElection
+from logctl.client.read_errors import UnreadableBatch
 from logctl.client.routing import Cluster
 from logctl.client.topic_table import (
     TIMEOUT_S,

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Final
 
 import duckdb
 
-from logctl.client.chunk_reader import OffsetsGone
+from logctl.client.read_errors import OffsetsGone
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.services.sql.admin.adhoc_reads import QuestionReads
 from logctl.services.sql.admin.answer import SqlAnswer, SqlOptions, SqlRow
@@ -149,7 +149,7 @@ def _compute(
             pass
         except OffsetsGone as gone:
             deletions += 1
-            if gone.wanted >= gone.first or deletions > _MOST_DELETIONS or reads.options.strict:
+            if deletions > _MOST_DELETIONS or reads.options.strict:
                 raise
             reads.skip_deleted(gone)
 

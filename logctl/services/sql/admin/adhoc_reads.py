@@ -11,10 +11,11 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
-from logctl.client.chunk_reader import ChunkReader, OffsetsGone
+from logctl.client.chunk_reader import ChunkReader
 from logctl.client.deadline import Deadline
 from logctl.client.names import check_name, near_names, unknown_topics
 from logctl.client.positions import Position, PositionKind, Range, TopicPartition, list_offsets, ranges, resolve
+from logctl.client.read_errors import OffsetsGone
 from logctl.client.routing import refusal
 from logctl.common.errors import Cancelled, OperationFailed
 from logctl.services.sql.admin.answer import SqlOptions

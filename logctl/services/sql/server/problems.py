@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 
 import duckdb
 
-from logctl.client.chunk_reader import OffsetsGone, TopicCreatedAgain
+from logctl.client.read_errors import LogTruncated, OffsetsGone, TopicCreatedAgain
 from logctl.client.transaction_errors import ProducerFenced, TransactionAbortable
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
 from logctl.services.sql.model.definitions import QueryDefinition
@@ -39,7 +39,7 @@ def problem_of(error: Exception, query: QueryDefinition, folder: Path, principal
         error = error.cause
     if isinstance(error, QueryFailed):
         return QueryProblem(error.message, error.hint or restart_advice(query), is_final=True)
-    if isinstance(error, OffsetsGone | TopicCreatedAgain):
+    if isinstance(error, OffsetsGone | LogTruncated | TopicCreatedAgain):
         return QueryProblem(error.message, restart_advice(query), is_final=True)
     if isinstance(error, LogctlError):
         return _missing_right(error, query, principal or "PRINCIPAL") or _cluster_problem(error, query)

@@ -8,8 +8,9 @@ from confluent_kafka.admin import AdminClient
 from support.clients.filled_topics import fill
 
 from logctl.admin.contexts.session import ClusterTarget, open_session
-from logctl.client.chunk_reader import ChunkReader, OffsetsGone, TopicCreatedAgain
+from logctl.client.chunk_reader import ChunkReader
 from logctl.client.deadline import Deadline
+from logctl.client.read_errors import LogTruncated, OffsetsGone, TopicCreatedAgain
 from logctl.embedded import Node
 
 
@@ -77,14 +78,17 @@ def test_compressed_records_come_in_bounded_chunks(node, cluster):
     assert max(sizes) <= 20
 
 
-@pytest.mark.parametrize(("start", "message"), [(0, "offsets 0 to 1 were deleted"), (9, "now ends at offset 3")])
-def test_offsets_that_the_partition_lacks_raise(node, cluster, start, message):
+@pytest.mark.parametrize(
+    ("start", "error", "message"),
+    [(0, OffsetsGone, "offsets 0 to 1 were deleted"), (9, LogTruncated, "now ends at offset 3")],
+)
+def test_offsets_that_the_partition_lacks_raise(node, cluster, start, error, message):
     topic = node.create_topic(partitions=1)
     fill(node.bootstrap_servers, topic, [(None, b"v")] * 3)
     admin = AdminClient({"bootstrap.servers": node.bootstrap_servers})
     for deletion in admin.delete_records([TopicPartition(topic, 0, 2)]).values():
         deletion.result(30)
-    with pytest.raises(OffsetsGone, match=message):
+    with pytest.raises(error, match=message):
         values_until(ChunkReader(cluster, {(topic, 0): (start, None)}), lambda: False)
 
 

@@ -11,11 +11,12 @@ from unit.client.test_consumer import ScriptedLogs, cluster, logs  # noqa: F401 
 
 from logctl.admin.records.verify import FINDINGS_KEPT, PartitionCheck
 from logctl.client.aborted import batches_read
-from logctl.client.batch_reader import Batches, BatchReader, PositionMoved
+from logctl.client.batch_reader import Batches, BatchReader
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.consumer import ConsumeOptions
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.client.span_reader import PositionMoved
 from logctl.wire import errors
 from logctl.wire.checksum import crc32c
 from logctl.wire.messages.fetch import FetchableTopicResponse, FetchResponse, PartitionData

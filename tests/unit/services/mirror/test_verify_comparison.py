@@ -7,7 +7,7 @@ from itertools import groupby
 
 import pytest
 
-from logctl.client.consumer import UnreadableBatch
+from logctl.client.read_errors import UnreadableBatch
 from logctl.services.mirror.admin import verify_keys
 from logctl.services.mirror.admin.verify_comparison import MappedSpan, compare_partition
 from logctl.services.mirror.admin.verify_logs import ComparedBatch, EmptyUntil, LogCursor, LogStart
