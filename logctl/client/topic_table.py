@@ -14,15 +14,17 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import dataclass
 from typing import Final
 
 from logctl.client.admin.configs import Entity, describe_settings
-from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.deadline import Backoff, Deadline, boot_time_s, now_ms
 from logctl.client.names import check_name
-from logctl.client.positions import END, Position, list_offsets, ranges
+from logctl.client.positions import Range, list_offsets, ranges
 from logctl.client.producer import ProduceOptions, Producer
+from logctl.client.read_errors import LogTruncated, TopicCreatedAgain
 from logctl.client.routing import Cluster, refusal
+from logctl.client.span_reader import Portion, SpanReader, fetch_options
 from logctl.client.transaction_requests import NO_IDENTITY, TransactionRequests
 from logctl.client.transactions import TransactionalProducer
 from logctl.common.errors import Cancelled, OperationFailed, UsageError
@@ -102,7 +104,11 @@ def _count_partitions(cluster: Cluster, topic: str, topic_id: bytes | None, dead
 
 def _check_topic_id(cluster: Cluster, topic: str, topic_id: bytes | None) -> None:
     if topic_id is not None and cluster.topic_ids.get(topic, topic_id) != topic_id:
-        raise RecordsLost(f"topic {topic} was deleted and created again")
+        raise _created_again(topic)
+
+
+def _created_again(topic: str) -> RecordsLost:
+    return RecordsLost(f"topic {topic} was deleted and created again")
 
 
 def table_end(cluster: Cluster, topic: str, deadline: Deadline) -> int:
@@ -110,6 +116,47 @@ def table_end(cluster: Cluster, topic: str, deadline: Deadline) -> int:
     if (topic, 0) not in cluster.leaders:
         cluster.refresh(deadline, (topic,))
     return list_offsets(cluster, {(topic, 0): LATEST}, True, deadline)[topic, 0]
+
+
+@dataclass
+class TableCursor:
+    """The next offset of a topic with one partition, and the leader epoch of the batch before that offset. With the
+    epoch, a later read notices a truncation in between, also if the log has grown again."""
+
+    topic: str
+    committed: bool = True
+    offset: int = 0
+    epoch: int = -1
+
+    def read(
+        self, cluster: Cluster, held: Range, stop: int | None, timeout_s: float, on_turn: Callable[[], None]
+    ) -> Iterator[Sequence[Record] | None]:
+        """Yields the records of each batch up to `stop`, with the cursor behind them, and None when the partition was
+        disturbed. `held`: the log's start and high watermark. Raises RecordsLost, and as `SpanReader.events`."""
+        if held.end < self.offset:
+            raise self._lost_from(held.end)
+        reader = SpanReader(cluster, fetch_options(committed=self.committed), timeout_s)
+        reader.on_turn = on_turn
+        epoch = self.epoch if self.offset >= held.first else -1
+        reader.add({(self.topic, 0): (max(self.offset, held.first), stop)}, epoch)
+        try:
+            for event in reader.events():
+                if not isinstance(event, Portion):
+                    yield None
+                    continue
+                for records, header in reader.records(event):
+                    if records:
+                        self.offset, self.epoch = records[-1].offset + 1, header.leader_epoch
+                        yield records
+                self.offset, self.epoch = event.until, event.epoch
+        except LogTruncated as error:
+            raise self._lost_from(error.offset) from error
+        except TopicCreatedAgain as error:
+            raise _created_again(self.topic) from error
+
+    def _lost_from(self, offset: int) -> RecordsLost:
+        last = max(offset, self.offset - 1)
+        return RecordsLost(f"topic {self.topic} has lost the records from offset {offset} to {last}")
 
 
 class TableReader:
@@ -120,9 +167,9 @@ class TableReader:
     def __init__(self, topic: str, lifetime: Deadline, clock: Callable[[], float] = boot_time_s) -> None:
         self.topic = topic
         self.topic_id: bytes | None = None
-        self.position = 0
         self.start_offset = 0
         """When reading began."""
+        self._cursor = TableCursor(topic)
         self._live_offsets: dict[bytes, int] = {}
         """The last record of each key that has a value. Compaction removes none of them."""
         self._lifetime = lifetime
@@ -130,35 +177,31 @@ class TableReader:
         self._last_read_s = 0.0
         self._tombstone_retention_s = 0.0
 
+    @property
+    def position(self) -> int:
+        return self._cursor.offset
+
     def load(self, cluster: Cluster) -> Iterator[Record]:
         """All records from the beginning to the present end."""
-        self.position, self._last_read_s = 0, self._clock()
-        self._live_offsets = {}
-        consumer = self._open(cluster, END)
-        consumer.on_turn = lambda: self._check(cluster)
-        for event in consumer.read():
-            if isinstance(event, Delivered):
-                self._note_offsets(event.records)
-                yield from event.records
-        self.position = consumer.done.get((self.topic, 0), 0)
+        self._cursor, self._live_offsets, self._last_read_s = TableCursor(self.topic), {}, self._clock()
+        for records in self._read(cluster, lambda: self._check(cluster), to_end=True):
+            self._note_offsets(records or ())
+            yield from records or ()
 
     def follow(self, cluster: Cluster, on_progress: Callable[[Sequence[Record], int], None]) -> None:
         """Call `on_progress` with new records and the position behind them; at least once a second, with none.
 
         Returns when the partition was disturbed; call it again then. Raises TableOutdated."""
 
-        def advance(records: Sequence[Record], position: int) -> None:
+        def advance(records: Sequence[Record] = ()) -> None:
             self._check(cluster)
             self._note_offsets(records)
-            self.position = max(self.position, position)
             on_progress(records, self.position)
 
-        consumer = self._open(cluster, None)
-        consumer.on_turn = lambda: advance((), consumer.done.get((self.topic, 0), 0))
-        for event in consumer.read():
-            if not isinstance(event, Delivered):
+        for records in self._read(cluster, advance, to_end=False):
+            if records is None:
                 return
-            advance(event.records, event.records[-1].offset + 1)
+            advance(records)
 
     def inspect(self, cluster: Cluster, deadline: Deadline) -> None:
         """Raises UnsuitableTopic if the topic has changed since it was loaded. A trim is RecordsLost only if it has
@@ -176,20 +219,19 @@ class TableReader:
             elif record.key is not None:
                 self._live_offsets.pop(record.key, None)
 
-    def _open(self, cluster: Cluster, stop: Position | None) -> Consumer:
+    def _read(
+        self, cluster: Cluster, on_turn: Callable[[], None], *, to_end: bool
+    ) -> Iterator[Sequence[Record] | None]:
         deadline, partition = Deadline(TIMEOUT_S, whole=self._lifetime), (self.topic, 0)
         if self.topic_id is None:
             self._tombstone_retention_s = check_table(cluster, self.topic, None, deadline)
         else:
             _count_partitions(cluster, self.topic, self.topic_id, deadline)
         self.topic_id = cluster.topic_ids[self.topic]
-        self.start_offset, end = ranges(cluster, [partition], False, deadline)[partition]
-        if end < self.position:
-            raise RecordsLost(f"topic {self.topic} has lost the records from offset {end} to {self.position - 1}")
-        consumer = Consumer(cluster, [self.topic], ConsumeOptions(stop=stop, committed=True, timeout_s=TIMEOUT_S / 2))
-        consumer.is_member = True  # no other partition is read
-        consumer.take([partition], {partition: self.position}, deadline)
-        return consumer
+        held = ranges(cluster, [partition], False, deadline)[partition]
+        self.start_offset = held.first
+        stop = table_end(cluster, self.topic, deadline) if to_end else None
+        return self._cursor.read(cluster, held, stop, TIMEOUT_S / 2, on_turn)
 
     def _check(self, cluster: Cluster) -> None:
         if self._lifetime.cancelled:
