@@ -19,17 +19,17 @@ Other modules keep records under keys of their own: see `MirrorControl.with_pref
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from functools import cached_property
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
-from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.coordinators import Coordinators, GroupResult
 from logctl.client.deadline import Backoff, Deadline, now_ms
-from logctl.client.positions import END, TopicPartition, by_topic, ranges
+from logctl.client.positions import Range, TopicPartition, by_topic, ranges
 from logctl.client.producer import ProduceOptions, Producer
 from logctl.client.routing import Cluster, refusal
-from logctl.client.topic_table import RecordsLost, check_table, create_table
+from logctl.client.topic_table import RecordsLost, TableCursor, check_table, create_table
 from logctl.client.transaction_requests import NO_IDENTITY, TransactionRequests
 from logctl.common.errors import Cancelled, OperationFailed
 from logctl.services.mirror.model import names
@@ -140,11 +140,13 @@ class ControlReader:
         self._cluster = cluster
         self._topic = names.control_topic(name)
         self._topic_id: bytes | None = None
-        self._position = 0
+        self._cursor = TableCursor(self._topic, committed=False)
 
     def read(self, deadline: Deadline) -> MirrorControl:
         """Read to the present end. The result is the same object while nothing has changed, and has no records if the
-        topic does not exist. Raises RecordsLost if a topic that was read is gone, and the cluster's errors."""
+        topic does not exist. A truncated topic is read again from its beginning.
+
+        Raises RecordsLost if a topic that was read is gone, and the cluster's errors."""
         found = self._metadata(deadline)
         is_missing = found.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION
         if found.error_code and not is_missing:
@@ -154,11 +156,11 @@ class ControlReader:
         if is_missing:
             return self.control
         self._topic_id, partition = found.topic_id, (self._topic, 0)
-        first, end = ranges(self._cluster, [partition], False, deadline)[partition]
-        if end < self._position:
-            self.control, self._position = MirrorControl(self.control.name, {}), 0
-        if end > max(first, self._position):
-            self._fetch(max(first, self._position), deadline)
+        try:
+            self._fetch(ranges(self._cluster, [partition], False, deadline)[partition], deadline)
+        except RecordsLost:
+            self.control, self._cursor = MirrorControl(self.control.name, {}), TableCursor(self._topic, committed=False)
+            return self.read(deadline)
         return self.control
 
     def _metadata(self, deadline: Deadline) -> Any:
@@ -170,23 +172,22 @@ class ControlReader:
                 return found
             backoff.pause(patience)
 
-    def _fetch(self, start: int, deadline: Deadline) -> None:
+    def _fetch(self, held: Range, deadline: Deadline) -> None:
         def check_cancelled() -> None:
             if deadline.cancelled:
                 raise Cancelled(f"the read of topic {self._topic} was cancelled")
 
-        partition, records = (self._topic, 0), dict(self.control.records)
-        consumer = Consumer(self._cluster, [self._topic], ConsumeOptions(stop=END, timeout_s=deadline.left_s))
-        consumer.is_member, consumer.on_turn = True, check_cancelled  # no other partition is read
-        consumer.take([partition], {partition: start}, deadline)
-        for event in consumer.read():
-            for record in event.records if isinstance(event, Delivered) else ():
+        if held.end == max(held.first, self._cursor.offset):
+            return
+        cursor, records = replace(self._cursor), dict(self.control.records)
+        for batch in cursor.read(self._cluster, held, held.end, deadline.left_s, check_cancelled):
+            for record in batch or ():
                 key = bytes(record.key or b"").decode(errors="replace")
                 if record.value is None:
                     records.pop(key, None)
                 else:
                     records[key] = bytes(record.value)
-        self.control, self._position = MirrorControl(self.control.name, records), consumer.done.get(partition, start)
+        self.control, self._cursor = MirrorControl(self.control.name, records), cursor
 
 
 def read_control(cluster: Cluster, name: str, deadline: Deadline) -> MirrorControl:
