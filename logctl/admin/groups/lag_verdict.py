@@ -99,8 +99,6 @@ class LagVerdict(NamedTuple):
         return None if self.commit_rate is None or self.produce_rate is None else self.produce_rate - self.commit_rate
 
 
-_WITHIN_COMMITS: Final = "the group keeps up: its lag is at most the records produced in two of its commit intervals"
-"""There is no backlog, so a time to catch up would only measure the noise of the two rates."""
 _NO_COMMIT: Final = LagVerdict(None, "the group has no committed offset")
 _EMPTY: Final = LagVerdict("ok", "the partition has no records to read")
 _NO_END: Final = LagVerdict(None, "the partition's end offset is unknown")
@@ -123,7 +121,8 @@ def judge(window: Sequence[LagSample], known: LagFacts, patience_s: float = PATI
     commit_rate, produce_rate = _rates(whole)
     if commit_rate and (word == "stalled" or not (known.read or _is_self_assigned(whole, patience_s))):
         commit_rate = 0.0
-    catch_up_s = None if reason == _WITHIN_COMMITS else _catch_up_s(lag, commit_rate, produce_rate)
+    is_steady = word == "ok" and lag > 0 and _is_within_commits(whole, lag, produce_rate)
+    catch_up_s = None if is_steady else _catch_up_s(lag, commit_rate, produce_rate)
     never = word == "stopped" or (bool(lag) and word not in ("ok", None) and commit_rate is not None and not catch_up_s)
     interval_s = max(_gaps_s(whole), default=None)
     return LagVerdict(word, reason, commit_rate, produce_rate, catch_up_s, never, _still_s(whole), interval_s)
@@ -207,8 +206,8 @@ def _keeps_up(points: _Whole, lag: int) -> tuple[Word | None, str]:
     commit_rate, produce_rate = _rates(points)
     if commit_rate is None or produce_rate is None:
         return None, f"{counted(lag, 'record')} unread; a lag trend needs more samples"
-    if lag <= produce_rate * 2 * _rhythm_s(points):
-        return "ok", _WITHIN_COMMITS
+    if _is_within_commits(points, lag, produce_rate):
+        return "ok", "the group keeps up: its lag is at most the records produced in two of its commit intervals"
     empty = sum(point.lag == 0 for point in points)
     if empty * 2 >= len(points):
         return "ok", "the group keeps up: its lag is zero most of the time"
@@ -219,6 +218,11 @@ def _keeps_up(points: _Whole, lag: int) -> tuple[Word | None, str]:
     if len(points) < 3:
         return None, f"{counted(lag, 'record')} unread; a lag trend needs more samples"
     return "warning", f"the group is consuming, but its lag of {counted(lag, 'record')} is not shrinking"
+
+
+def _is_within_commits(points: _Whole, lag: int, produce_rate: float | None) -> bool:
+    """Return whether the lag is at most what is produced in two commit intervals."""
+    return produce_rate is not None and lag <= produce_rate * 2 * _rhythm_s(points)
 
 
 def _since_rewind(points: Sequence[_Point]) -> Sequence[_Point]:
