@@ -29,6 +29,8 @@ class Preview(NamedTuple):
 
     lines: list[str]
     tables: list[tuple[Sequence[Column], list[Mapping[str, Any]]]]
+    steps: Mapping[int, Step]
+    """The steps, by the index of their line."""
 
     def text(self, table: Callable[[Sequence[Column], list[Mapping[str, Any]]], str]) -> str:
         """One text; `table` draws the columns and rows of a table as the front end does."""
@@ -38,7 +40,9 @@ class Preview(NamedTuple):
 def preview(plan: Plan) -> Preview:
     """The steps of the plan, then the differences. Of a risky step it is said whether it can be undone."""
     lines = [*service_lines(plan), *plan.summary, *(f"{note}; nothing to do" for note in plan.notes)]
+    steps: dict[int, Step] = {}
     for step in plan.steps:
+        steps[len(lines)] = step
         lines += [step_line(step), *diff_lines(step), *_files(step)]
     lines += plan.impact
     rows: dict[str, list[Mapping[str, Any]]] = {}
@@ -52,7 +56,7 @@ def preview(plan: Plan) -> Preview:
             rows.setdefault(kind, []).extend(tabled)
         elif (differences := list(_difference(change))) or change.resource.name not in named:
             lines += [_heading(change), *differences]
-    return Preview(lines, [(_TABLES[kind].columns, found) for kind, found in rows.items()])
+    return Preview(lines, [(_TABLES[kind].columns, found) for kind, found in rows.items()], steps)
 
 
 def service_lines(plan: Plan) -> list[str]:
@@ -74,13 +78,16 @@ def _heading(change: Change) -> str:
 
 
 def step_line(step: Step) -> str:
-    """The step's sentence, what it waits for and what it risks."""
+    """Return the step's sentence, what it waits for and what it risks."""
+    return "".join(step_parts(step))
+
+
+def step_parts(step: Step) -> tuple[str, str]:
+    """Return the step's sentence with what it waits for, and the mark of its risk, which is empty for a safe step."""
     checks = "check" if len(step.gates) == 1 else "checks"
     gates = f" (once the cluster passes the health {checks} named {', '.join(step.gates)})" if step.gates else ""
-    if step.risk is Risk.SAFE:
-        return step.sentence + gates
-    way_back = "" if step.undo is not None else ", cannot be undone"
-    return f"{step.sentence}{gates} [{step.risk.name.lower()}{way_back}]"
+    undo = "" if step.undo is not None else ", cannot be undone"
+    return step.sentence + gates, "" if step.risk is Risk.SAFE else f" [{step.risk.name.lower()}{undo}]"
 
 
 def diff_lines(step: Step) -> list[str]:

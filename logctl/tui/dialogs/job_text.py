@@ -32,8 +32,6 @@ _STEP_ROLES: Final = {
     StepState.TAKEN_BACK: WARNING,
 }
 _DIFF: Final = re.compile(r" {2,4}([-+~])")
-_RISKY_STEP: Final = re.compile(r"(.*)( \[(disruptive|destructive)[a-z, ]*\])", re.DOTALL)
-_BROKER_SUMMARY: Final = re.compile(r"  broker \d+: replicas ")
 
 
 def refusal_of(job: Job) -> str:
@@ -124,15 +122,25 @@ def checklist_lines(checklist: Checklist) -> Iterator[Line]:
         yield from ([(f"    {sentence}", ALERT if role == ALERT else MUTED)] for sentence in step.sentences)
 
 
+def _stored_summary_role(line: str, without_brokers: bool) -> str | None:
+    """Return the colour of a line, or None to leave it out. Plan files store a reassignment's summary only as text."""
+    if without_brokers and re.match(r"  broker \d+: replicas ", line):
+        return None
+    return WARNING if line.startswith("risk: ") else ""
+
+
 def preview_lines(preview: Preview, *, without_brokers: bool = False) -> Iterator[Line]:
     """The preview of the shell in colours. `without_brokers`: a table shows the brokers before and after."""
-    for line in preview.lines:
-        if diff := _DIFF.match(line):
+    from logctl.admin.changes.preview import step_parts
+
+    for index, line in enumerate(preview.lines):
+        if (step := preview.steps.get(index)) and step.risk is not Risk.SAFE:
+            sentence, mark = step_parts(step)
+            yield [(sentence, ""), (mark, _RISK_ROLES[step.risk])]
+        elif diff := _DIFF.match(line):
             yield [(line.replace(" -> ", " → "), _DIFF_ROLES[diff[1]])]
-        elif risky := _RISKY_STEP.fullmatch(line):
-            yield [(risky[1], ""), (risky[2], _RISK_ROLES[Risk[risky[3].upper()]])]
-        elif not (without_brokers and _BROKER_SUMMARY.match(line)):
-            yield [(line, WARNING if line.startswith("risk: ") else "")]
+        elif (role := _stored_summary_role(line, without_brokers)) is not None:
+            yield [(line, role)]
     for columns, rows in preview.tables:
         titles, *table = text_table(columns, rows).splitlines()
         yield [(titles, MUTED)]

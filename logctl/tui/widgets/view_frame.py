@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Final
@@ -11,6 +10,7 @@ from textual.app import ComposeResult
 from textual.containers import Container, Vertical
 
 from logctl.admin.listings.text import neutral
+from logctl.tui.control.error_hints import denied_resource
 from logctl.tui.view import Page, ResourceView, named
 from logctl.tui.widgets.columns import ALERT, MUTED, STRONG, WARNING, shortened
 from logctl.tui.widgets.lines_view import ClickableLine, ClickTarget, LinesView, set_title
@@ -20,7 +20,6 @@ from logctl.tui.widgets.table import ItemTable
 
 _READ_SETTINGS: Final = ("configs", "compaction", "quotas")
 """The views whose rows need the describe-configs permission."""
-_REFUSAL: Final = re.compile(r"([A-Z_]+)_AUTHORIZATION_FAILED")
 _BORDER_LINES: Final = 2
 _BORDER_CELLS: Final = 4
 _DETAIL_FROM_LINES: Final = 16
@@ -134,12 +133,11 @@ def _problem(view: ResourceView) -> Sequence[Line] | None:
 
 
 def _missing_permission(view: ResourceView, source: str, message: str) -> Sequence[Line] | None:
-    """From the text of the error, which is all that a recording keeps."""
-    refusal = _REFUSAL.search(message)
-    if refusal is None:
+    """Return the lines that name the missing permission, or None for another error."""
+    if not (resource := denied_resource(message)):
         return None
     operation = "describe-configs" if view.name in _READ_SETTINGS and source == view.sources()[0].name else "describe"
-    missing = f"the user needs the {operation} permission on the {refusal[1].lower().replace('_', ' ')}"
+    missing = f"the user needs the {operation} permission on the {resource}"
     return [[("not permitted: ", f"{WARNING} {STRONG}"), (missing, WARNING)], [(message, MUTED)]]
 
 
