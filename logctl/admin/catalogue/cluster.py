@@ -266,7 +266,7 @@ def quorum(
 
     Replaces kafka-metadata-quorum describe --status and --replication.
     """
-    from logctl.admin.nodes.quorum import describe_quorum
+    from logctl.client.admin.quorum import describe_quorum
 
     quorum = describe_quorum(session.cluster, session.deadline)
     cluster_id = session.cluster.cluster_id or session.cluster.refresh(session.deadline).cluster_id

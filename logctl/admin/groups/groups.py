@@ -6,13 +6,13 @@ import fnmatch
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
-from logctl.client.admin.group_kinds import KINDS, Group
-from logctl.client.coordinator_faults import (
+from logctl.client.admin.coordinator_faults import (
     OFFSETS_TOPIC,
     group_coordinator_faults,
     leaders_of,
     listing_failures,
 )
+from logctl.client.admin.group_kinds import KINDS, Group
 from logctl.client.coordinators import Coordinators, newest
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.names import is_pattern, near_names

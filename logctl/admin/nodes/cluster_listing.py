@@ -13,7 +13,7 @@ from logctl.admin.wording import counted
 
 if TYPE_CHECKING:
     from logctl.admin.nodes.nodes import ClusterNode
-    from logctl.admin.nodes.quorum import Quorum, QuorumReplica
+    from logctl.client.admin.quorum import Quorum, QuorumReplica
     from logctl.client.capabilities import Compared, Offer
 
 

@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.wording import counted
-from logctl.client.coordinator_faults import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
+from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
 from logctl.client.deadline import Deadline
 from logctl.client.link import Address, NotOffered
 from logctl.client.routing import Cluster, refusal

@@ -43,16 +43,16 @@ from logctl.admin.changes.snapshot import Topic, topics_of
 from logctl.admin.moves.throttles import NO_THROTTLES, Throttles, replication_throttles
 from logctl.admin.nodes.damage import StorageFaults, read_storage_faults
 from logctl.admin.nodes.open_listeners import open_listeners
-from logctl.admin.nodes.quorum import Quorum, describe_quorum
 from logctl.admin.nodes.reuse import Reuse
 from logctl.admin.nodes.shared_settings import DifferingSetting, differing_settings, read_shared_settings
 from logctl.admin.topics.tier_status import TopicTier, tiered_topics
 from logctl.admin.transactions.blocking import BlockingTransaction, blocking_transactions
 from logctl.client.admin.cluster import fenced_brokers
 from logctl.client.admin.configs import Entity, describe_each
+from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, TRANSACTIONS_TOPIC, group_coordinator_faults
 from logctl.client.admin.log_dirs import BrokerLogDir, log_dir_from
+from logctl.client.admin.quorum import Quorum, describe_quorum
 from logctl.client.capabilities import need
-from logctl.client.coordinator_faults import OFFSETS_TOPIC, TRANSACTIONS_TOPIC, group_coordinator_faults
 from logctl.client.deadline import Deadline
 from logctl.client.link import Address
 from logctl.client.positions import TopicPartition

@@ -10,9 +10,9 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from logctl.admin.nodes.features import level_text, list_features
-from logctl.admin.nodes.quorum import describe_quorum
 from logctl.admin.nodes.voters import ALIVE_MS, parse_listener
 from logctl.client.admin.cluster import fenced_brokers
+from logctl.client.admin.quorum import describe_quorum
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster

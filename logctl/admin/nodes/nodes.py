@@ -13,9 +13,9 @@ from typing import NamedTuple
 from logctl.admin.changes.snapshot import ObservedStates, State
 from logctl.admin.nodes.features import METADATA_VERSION, release_of, supported_by
 from logctl.admin.nodes.health import ClusterView, look
-from logctl.admin.nodes.quorum import QuorumReplica
 from logctl.client.admin.cluster import fenced_brokers
 from logctl.client.admin.log_dirs import BrokerLogDir
+from logctl.client.admin.quorum import QuorumReplica
 from logctl.client.capabilities import ask_each
 from logctl.client.connections import Gathered
 from logctl.client.deadline import Deadline

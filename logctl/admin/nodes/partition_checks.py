@@ -15,7 +15,7 @@ from logctl.admin.nodes.findings import (
 from logctl.admin.nodes.health import ClusterView, missing
 from logctl.admin.nodes.rack_spread import crowded_partitions
 from logctl.admin.wording import counted
-from logctl.client.coordinator_faults import LOADING, OFFSETS_TOPIC
+from logctl.client.admin.coordinator_faults import LOADING, OFFSETS_TOPIC
 
 
 def offline_partitions(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:

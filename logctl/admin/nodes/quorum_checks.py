@@ -14,8 +14,8 @@ from logctl.admin.nodes.findings import (
     not_made,
 )
 from logctl.admin.nodes.health import ClusterView, unanswered
-from logctl.admin.nodes.quorum import Quorum, QuorumReplica
 from logctl.admin.wording import counted
+from logctl.client.admin.quorum import Quorum, QuorumReplica
 from logctl.client.link import NotOffered
 from logctl.client.routing import NeedsKRaft
 

@@ -24,10 +24,10 @@ from typing import Any, Final, NamedTuple, Protocol
 from logctl.admin.changes.events import Event, Progressed
 from logctl.admin.changes.snapshot import Topic, topic_from
 from logctl.admin.nodes.health import look
-from logctl.admin.nodes.quorum import Quorum, describe_quorum
 from logctl.admin.topics.hidden import hidden_text, hidden_topic_counts
 from logctl.admin.topics.min_isr import UNREADABLE, min_isr_for_checks
 from logctl.admin.wording import counted, listed
+from logctl.client.admin.quorum import Quorum, describe_quorum
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.link import Address, Link, NotOffered
 from logctl.client.routing import Cluster

@@ -23,8 +23,8 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
-from logctl.admin.nodes.quorum import Quorum, QuorumReplica, describe_quorum
 from logctl.admin.wording import counted
+from logctl.client.admin.quorum import Quorum, QuorumReplica, describe_quorum
 from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster, refusal

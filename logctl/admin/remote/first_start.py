@@ -11,10 +11,10 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from logctl.admin.contexts.inventory import RemoteHost
-from logctl.admin.nodes.quorum import describe_quorum
 from logctl.admin.remote.events import RemoteDone, RemoteFailed
 from logctl.admin.remote.joining import has_listening_server
 from logctl.admin.remote.nodes import RemoteNodes
+from logctl.client.admin.quorum import describe_quorum
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed

@@ -20,11 +20,11 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.contexts.inventory_fields import ROLES
 from logctl.admin.nodes.features import list_features
-from logctl.admin.nodes.quorum import Quorum, describe_quorum
 from logctl.admin.nodes.voters import ALIVE_MS
 from logctl.admin.remote.joining import has_listening_server
 from logctl.admin.remote.node_settings import BOOTSTRAP_SERVERS, STATIC_VOTERS, Settings
 from logctl.admin.remote.survey import MachineSurvey, SiteSurvey
+from logctl.client.admin.quorum import Quorum, describe_quorum
 from logctl.client.deadline import Deadline
 from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageError
 from logctl.wire.primitives import uuid_text

@@ -13,10 +13,10 @@ from logctl.admin.changes.operation import Plan, Risk
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe
 from logctl.admin.contexts.inventory import RemoteHost, inventory, select
 from logctl.admin.moves.held import held_by, summary
-from logctl.admin.nodes.quorum import Quorum, describe_quorum
 from logctl.admin.nodes.voters import ALIVE_MS
 from logctl.admin.remote.joining import has_listening_server
 from logctl.admin.topics.hidden import hidden_text, hidden_topic_counts
+from logctl.client.admin.quorum import Quorum, describe_quorum
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, Declined, LogctlError, Unreachable

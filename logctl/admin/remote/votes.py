@@ -13,11 +13,11 @@ from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.contexts.inventory import RemoteHost
-from logctl.admin.nodes.quorum import describe_quorum
 from logctl.admin.nodes.voters import add_voter, remove_voter
 from logctl.admin.remote.machines import machines_of
 from logctl.admin.remote.services import host_named
 from logctl.admin.remote.survey import survey_of
+from logctl.client.admin.quorum import describe_quorum
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed

@@ -16,7 +16,7 @@ from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.admin.nodes.quorum import Quorum, QuorumReplica
+    from logctl.client.admin.quorum import Quorum, QuorumReplica
 
 PURPOSE = """This tool describes kraft metadata quorum status.
 usage: kafka-metadata-quorum --bootstrap-server HOST:PORT {describe,add-controller,remove-controller} ..."""
@@ -74,7 +74,7 @@ def failed(error: LogctlError) -> int:
 
 
 def _describe(session: Session, given: GivenOptions) -> None:
-    from logctl.admin.nodes.quorum import describe_quorum
+    from logctl.client.admin.quorum import describe_quorum
 
     session.cluster.refresh(session.deadline)
     quorum = describe_quorum(session.cluster, session.deadline)

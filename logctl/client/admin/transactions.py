@@ -9,13 +9,13 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
-from logctl.client.capabilities import need
-from logctl.client.coordinator_faults import (
+from logctl.client.admin.coordinator_faults import (
     TRANSACTIONS_TOPIC,
     leaders_of,
     listing_failures,
     offline_coordinators,
 )
+from logctl.client.capabilities import need
 from logctl.client.coordinators import newest
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.link import Address

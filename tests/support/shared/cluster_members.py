@@ -8,7 +8,7 @@ from support.clusters.node import Node
 from support.fakes.controller import CLUSTER_ID
 from support.ports import free_port
 
-from logctl.admin.nodes.quorum import Quorum, describe_quorum
+from logctl.client.admin.quorum import Quorum, describe_quorum
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster

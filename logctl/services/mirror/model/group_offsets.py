@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from typing import Any, Final, Literal, NamedTuple
 
-from logctl.client.coordinator_faults import OFFSETS_TOPIC, group_coordinator_faults, leaders_of, listing_failures
+from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, group_coordinator_faults, leaders_of, listing_failures
 from logctl.client.coordinators import (
     CoordinatorAnswers,
     Coordinators,

@@ -13,7 +13,7 @@ from support.clusters.node import Node
 from support.clusters.real_cluster import running_nodes
 from support.waiting import wait_until
 
-from logctl.admin.nodes.quorum import Quorum, describe_quorum
+from logctl.client.admin.quorum import Quorum, describe_quorum
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.link import NotOffered

@@ -21,11 +21,11 @@ from logctl.admin.nodes.damage import LogDamage, StorageFaults, with_intact_copi
 from logctl.admin.nodes.findings import HealthFinding, Severity, verdict
 from logctl.admin.nodes.health import ClusterView, ReassignmentProgress
 from logctl.admin.nodes.health_monitor import HealthReport
-from logctl.admin.nodes.quorum import Quorum, QuorumReplica
 from logctl.admin.nodes.reuse import Reuse
 from logctl.cli.shell.output import Format, Layout, laid_out
 from logctl.client.admin.group_kinds import Member
 from logctl.client.admin.log_dirs import BrokerLogDir, LogDirReplica
+from logctl.client.admin.quorum import Quorum, QuorumReplica
 from logctl.client.link import Address
 from logctl.client.routing import ClusterBroker, refusal
 from logctl.common.errors import Unreachable

@@ -13,11 +13,11 @@ from logctl.admin.nodes.damage import LogDamage, StorageFaults
 from logctl.admin.nodes.findings import HealthFinding, Severity, verdict
 from logctl.admin.nodes.health import ClusterView, ReassignmentProgress, _watched
 from logctl.admin.nodes.open_listeners import open_listeners
-from logctl.admin.nodes.quorum import Quorum, QuorumReplica
 from logctl.admin.nodes.shared_settings import DifferingSetting
 from logctl.admin.transactions.blocking import BlockedPartition, BlockingTransaction
 from logctl.client.admin.log_dirs import BrokerLogDir
 from logctl.client.admin.log_dirs import LogDirReplica as HeldReplica
+from logctl.client.admin.quorum import Quorum, QuorumReplica
 from logctl.client.link import Address
 from logctl.client.routing import ClusterBroker, refusal
 from logctl.common.errors import AccessDenied, LogctlError, Unreachable, UsageError

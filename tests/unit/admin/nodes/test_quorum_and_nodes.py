@@ -8,7 +8,7 @@ import pytest
 from support.fakes.scripted import SILENCE, ScriptedCluster
 
 from logctl.admin.nodes.nodes import ClusterNode, list_nodes, observe_brokers
-from logctl.admin.nodes.quorum import Quorum, describe_quorum, quorum_from
+from logctl.client.admin.quorum import Quorum, describe_quorum, quorum_from
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.link import NotOffered

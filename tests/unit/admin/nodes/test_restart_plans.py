@@ -11,10 +11,10 @@ from logctl.admin.moves.held import every_partition
 from logctl.admin.moves.reassign import FillNode
 from logctl.admin.moves.reassignments import TargetReplicas
 from logctl.admin.nodes.demote import DemoteNode
-from logctl.admin.nodes.quorum import Quorum, QuorumReplica
 from logctl.admin.nodes.restart import RestartNodes
 from logctl.admin.nodes.rolling import QuorumWatch, RollingFacts, RollingOptions, blocked_by, majority_lost
 from logctl.admin.topics.min_isr import UNREADABLE
+from logctl.client.admin.quorum import Quorum, QuorumReplica
 from logctl.client.connections import parse_addresses
 from logctl.client.routing import ClusterBroker
 from logctl.common.errors import Declined, OperationFailed
