@@ -70,7 +70,7 @@ AWK = '{n[$1]++; total[$1] += $2} END {for (key in n) printf "%s,%.0f,%.0f\\n", 
 
 BESIDE_JQ = "question, beside kcat and jq: records/CPU s"
 BESIDE_FLINK = "question, beside Flink: records/CPU s"
-QUESTION_TIME = "question: s"
+ADHOC_TIME = "question: s"
 AVRO_RATE = "question on Avro: records/CPU s"
 LARGE_COST = "ten times the records: CPU time per record, as a multiple"
 LARGE_MEMORY = "ten times the records: MiB"
@@ -80,7 +80,7 @@ P50, P99 = (f"produce to result at 1,000 records/s: {rank} ms" for rank in ("p50
 GOALS = [
     Goal(BESIDE_JQ, BESIDE_JQ, 5, at_most=False),
     Goal(BESIDE_FLINK, BESIDE_FLINK, 3, at_most=False),
-    Goal(QUESTION_TIME, QUESTION_TIME, 0, at_most=True),
+    Goal(ADHOC_TIME, ADHOC_TIME, 0, at_most=True),
     Goal(AVRO_RATE, AVRO_RATE, 0, at_most=False),
     Goal(LARGE_COST, LARGE_COST, 1.2, at_most=True, ratio=False),
     Goal(LARGE_MEMORY, LARGE_MEMORY, 512, at_most=True, ratio=False),
@@ -164,7 +164,7 @@ class SqlBenchmark:
         expected, records = self._orders, self._options.records
         for _ in range(self._options.rounds):
             done = self._ask("orders").check(expected)
-            self.samples[QUESTION_TIME]["logctl"].append(done.wall_s)
+            self.samples[ADHOC_TIME]["logctl"].append(done.wall_s)
             for quantity in (BESIDE_JQ, BESIDE_FLINK):
                 self.samples[quantity]["logctl"].append(records / done.cpu_s)
         pipeline = 'kcat -C -b "$0" -t orders -e -q | jq -r "$1" | awk "$2"'

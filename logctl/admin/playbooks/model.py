@@ -7,7 +7,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.playbooks.expressions import Expression
 from logctl.admin.wording import first_paragraph
-from logctl.services.sql.admin.playbook_check import SqlQuestion
+from logctl.services.sql.admin.playbook_check import CheckQuery
 
 STOP: Final = "stop"
 ROLLBACK: Final = "rollback"
@@ -42,12 +42,12 @@ class ChangeStep(NamedTuple):
 
 class CheckStep(NamedTuple):
     """A condition that must hold: at once, or within `deadline_s`. `otherwise`: what to say when it does not.
-    `question`: both can read its result as `rows`."""
+    `query`: both can read its result as `rows`."""
 
     condition: Expression
     deadline_s: float = 0.0
     otherwise: Any = None
-    question: SqlQuestion | None = None
+    query: CheckQuery | None = None
 
 
 class RemoteStep(NamedTuple):

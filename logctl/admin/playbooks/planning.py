@@ -244,8 +244,8 @@ class PlaybookPlanner:
         )
         action = f"playbook step {key} {waits or 'checks the condition '}{kind.condition.text}"
         behind = self._unforeseen or self._projected
-        if kind.question is not None and (behind or waits):
-            return self._question_later(key, title, action, bool(waits))
+        if kind.query is not None and (behind or waits):
+            return self._query_later(key, title, action, bool(waits))
         variables = variables.with_rows(kind, self._session)
         holds = variables.truth(kind.condition, self._session)  # also for a forecast, which shows the error
         if behind and variables.reads_cluster(kind.condition):
@@ -262,8 +262,8 @@ class PlaybookPlanner:
             return PlannedStep(key, title, REFUSED, tuple(filter(None, (refusal, otherwise))))
         return PlannedStep(key, title, CHECKED, (f"{action}, which {state}",))
 
-    def _question_later(self, key: str, title: str, condition: str, waits: bool) -> PlannedStep:
-        """The question is not asked now: it may read whole topics, and its result would be out of date."""
+    def _query_later(self, key: str, title: str, condition: str, waits: bool) -> PlannedStep:
+        """The query does not run now: it may read whole topics, and its result would be out of date."""
         if waits:
             self._unforeseen = key
         return PlannedStep(key, title, CHECKED, (f"{condition}, evaluated when the playbook reaches this step",))
@@ -368,7 +368,7 @@ def _read_by(step: PlaybookStep) -> list[Any]:
     if isinstance(kind, LoopStep):
         return [kind.where]
     if isinstance(kind, CheckStep):
-        return [kind.condition, *(kind.question.values if kind.question else ())]
+        return [kind.condition, *(kind.query.values if kind.query else ())]
     return [value for value in kind if not isinstance(value, str)]
 
 

@@ -48,7 +48,7 @@ from logctl.admin.playbooks.model import (
 from logctl.admin.playbooks.parameters import TYPES, converted
 from logctl.admin.playbooks.retries import read_retries
 from logctl.common.errors import UsageError
-from logctl.services.sql.admin.playbook_check import ROWS, SqlQuestion, read_question
+from logctl.services.sql.admin.playbook_check import ROWS, CheckQuery, read_query
 
 _NAME: Final = re.compile(r"[a-z][a-z0-9-]*")
 _VARIABLE: Final = re.compile(r"[a-z][a-z0-9_]*")
@@ -217,11 +217,11 @@ class _Reader:
         return ChangeStep(noun, change.verb, arguments)
 
     def check(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> StepKind:
-        question = _question(fields["sql"], scope) if "sql" in fields else None
-        scope = scope if question is None else scope.plus(ROWS)
+        query = _query(fields["sql"], scope) if "sql" in fields else None
+        scope = scope if query is None else scope.plus(ROWS)
         otherwise = _text(fields["otherwise"], scope) if "otherwise" in fields else None
         deadline_s = fields["deadline"].duration_s() if "deadline" in fields else 0.0
-        return CheckStep(_condition(given, scope), deadline_s, otherwise, question)
+        return CheckStep(_condition(given, scope), deadline_s, otherwise, query)
 
     def loop(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> StepKind:
         noun = given.one_of(tuple(ORDERS))
@@ -383,13 +383,13 @@ def _text(field: PlaybookField, scope: _Scope) -> Template | str:
     return found
 
 
-def _question(field: PlaybookField, scope: _Scope) -> SqlQuestion:
+def _query(field: PlaybookField, scope: _Scope) -> CheckQuery:
     if ROWS in scope.names:
         hint = f"rename the variable: the name `{ROWS}` is reserved for the result of the step's `sql` query"
         field.refuse(f"the playbook variable `{ROWS}` is already defined", hint)
     text = _text(field, scope)
     try:
-        return read_question(text)
+        return read_query(text)
     except UsageError as error:
         field.refuse(error.message, error.hint)
 

@@ -431,13 +431,13 @@ class PlaybookRun:
                 return True
             if self._session.deadline.cancelled:
                 raise Cancelled("the playbook run was cancelled while it waited for a condition")
-            if patience.expired and (kind.question is None or seen is not variables):
+            if patience.expired and (kind.query is None or seen is not variables):
                 waited = f" after {kind.deadline_s:g} s" if kind.deadline_s else ""
                 otherwise = "" if kind.otherwise is None else shown(seen.filled(kind.otherwise, self._now()))
                 unmet = f"the step's condition `{kind.condition.text}` does not hold{waited}"
                 raise OperationFailed(otherwise or unmet, kind.condition.where)
             yield PlaybookWaits(key, f"waiting for the step's condition `{kind.condition.text}`", patience.left_s)
-            if kind.question is not None:
+            if kind.query is not None:
                 patience.pause(patience.elapsed_s - started_s)  # topics are read half of the time at most
             backoff.pause(patience)
 
@@ -450,7 +450,7 @@ class PlaybookRun:
             seen = variables.with_rows(kind, self._now())
             return seen.truth(kind.condition, self._now()), seen
         except (Unreachable, DeadlineExceeded):
-            if not kind.deadline_s or (kind.question is not None and patience.expired):
+            if not kind.deadline_s or (kind.query is not None and patience.expired):
                 raise
             return False, variables
 

@@ -17,7 +17,7 @@ from logctl.admin.playbooks.remote_nodes import NodeAccess
 from logctl.admin.playbooks.secret_values import evaluate, secrets_in
 from logctl.common.errors import OperationFailed
 from logctl.security.secrets import HIDDEN
-from logctl.services.sql.admin.playbook_check import ROWS, question_rows
+from logctl.services.sql.admin.playbook_check import ROWS, query_rows
 
 
 class PlaybookVariables:
@@ -67,12 +67,12 @@ class PlaybookVariables:
         return evaluate(condition.truth, condition.names, self._read(condition.names, session))
 
     def with_rows(self, kind: CheckStep, session: Session) -> PlaybookVariables:
-        """The variables of a check, with the present result of its question if it has one."""
-        if kind.question is None:
+        """The variables of a check, with the present result of its query if it has one."""
+        if kind.query is None:
             return self
-        text = kind.question.text(self.filled(kind.question.values, session))
-        rows = question_rows(session, text)
-        session.deadline.renew()  # the time limit applies to each request of a question, not to the whole question
+        text = kind.query.text(self.filled(kind.query.values, session))
+        rows = query_rows(session, text)
+        session.deadline.renew()  # the time limit applies to each request of a query, not to the whole query
         return self.inside(ROWS, rows)
 
     def items(self, loop: LoopStep, session: Session, nodes: NodeAccess | None) -> list[Any]:

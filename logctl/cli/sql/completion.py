@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise
 from typing import Final, NamedTuple, Protocol
 
-from logctl.services.sql.model.ksql.script import Lexeme, is_question, lexemes
+from logctl.services.sql.model.ksql.script import Lexeme, is_adhoc, lexemes
 
 _STARTS: Final = (
     "SELECT", "WITH", "FROM", "SUMMARIZE", "CREATE", "INSERT", "SHOW", "DESCRIBE", "DROP", "TERMINATE", "PAUSE",
@@ -66,7 +66,7 @@ def completions(text: str, cursor: int, names: SqlNames) -> list[SqlCompletion]:
         return [SqlCompletion(f"'{name}'", len(typed), "topic") for name in topics if name.startswith(typed[1:])]
     if typed.startswith("/*"):
         return []
-    is_ksql = not is_question(" ".join(lexeme.text for lexeme in statement))
+    is_ksql = not is_adhoc(" ".join(lexeme.text for lexeme in statement))
     if not words:
         return list(_keywords(_STARTS, typed))
     if words[-1] in _BEFORE_RELATIONS or words[-2:] == ["LATEST", "("]:

@@ -21,7 +21,7 @@ from logctl.cli.sql.scripts import ScriptStatement
 from logctl.common.errors import Cancelled, LogctlError, UsageError
 from logctl.services.sql.admin.answer import SqlAnswer, SqlOptions
 from logctl.services.sql.admin.statements import prepare
-from logctl.services.sql.model.ksql.script import is_question
+from logctl.services.sql.model.ksql.script import is_adhoc
 
 if TYPE_CHECKING:
     from logctl.services.sql.admin.create import CreateStatement
@@ -98,7 +98,7 @@ class StatementRunner:
     def _check_parquet(self, statements: Sequence[ScriptStatement]) -> None:
         if self._options.parquet_file is None:
             return
-        if len(statements) != 1 or not is_question(statements[0].text):
+        if len(statements) != 1 or not is_adhoc(statements[0].text):
             raise UsageError("--parquet needs exactly one statement, a SELECT without EMIT")
         if self._common.flags.dry_run or self._common.layout != output.Layout():
             raise UsageError("--parquet cannot be combined with --dry-run, --output or --no-headers")
@@ -159,7 +159,7 @@ class StatementRunner:
 
 def _parsed(statement: ScriptStatement) -> SqlStatement | None:
     """None for a question, which DuckDB parses."""
-    if is_question(statement.text):
+    if is_adhoc(statement.text):
         return None
     from logctl.services.sql.model.ksql.parsing import parse_statement
 

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from textual.widget import Widget
 
     from logctl.tui.app import DashboardApp
-    from logctl.tui.sql.adhoc_run import QuestionRun
+    from logctl.tui.sql.adhoc_run import AdhocRun
     from logctl.tui.sql.result_pane import SqlResultPane
 
 _LAST_RUN: Final = "last SQL question"
@@ -38,7 +38,7 @@ def _view(dashboard: Dashboard) -> SqlView:
     return cast("SqlView", dashboard.view)
 
 
-def _last_run(dashboard: Dashboard) -> QuestionRun:
+def _last_run(dashboard: Dashboard) -> AdhocRun:
     if (run := _view(dashboard).run) is None:
         raise UsageError("no query has been run yet", "press e to write a query")
     return run
@@ -99,14 +99,14 @@ class SqlView(ResourceView):
         return self.title
 
     @property
-    def run(self) -> QuestionRun | None:
-        return cast("QuestionRun | None", self.store.fact(_LAST_RUN, "run"))
+    def run(self) -> AdhocRun | None:
+        return cast("AdhocRun | None", self.store.fact(_LAST_RUN, "run"))
 
     def submit(self, app: DashboardApp, text: str) -> None:
         """Answer a statement that reads; open the preview of a statement that writes. Raises LogctlError."""
         from logctl.admin.changes.registry import find
         from logctl.services.sql.admin.statement_kinds import single_statement, writes
-        from logctl.tui.sql.adhoc_run import QuestionRun
+        from logctl.tui.sql.adhoc_run import AdhocRun
 
         self.draft = text
         if app.cluster is None or self._pane is None:
@@ -120,7 +120,7 @@ class SqlView(ResourceView):
             return
         if self.run is not None:
             self.run.stop()
-        run = QuestionRun(statement, app.cluster)
+        run = AdhocRun(statement, app.cluster)
         self.store.put(Reading(_LAST_RUN, ReadItems((), facts={"run": run})))
         self._pane.follow(run)
         run.start()
@@ -179,12 +179,12 @@ class SqlView(ResourceView):
         return self._pane
 
 
-def _messages(run: QuestionRun) -> list[str]:
+def _messages(run: AdhocRun) -> list[str]:
     failure = () if run.error is None else (run.error.message, run.error.hint)
     return list(filter(None, (*failure, *run.notices)))
 
 
-def _state(run: QuestionRun) -> Line:
+def _state(run: AdhocRun) -> Line:
     rows = counted(len(run.items), "row")
     records_read, records_total = run.progress
     if run.is_running and records_total and not run.is_endless:

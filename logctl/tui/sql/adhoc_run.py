@@ -25,7 +25,7 @@ _CELL_CHARACTERS_MAX: Final = 300
 _PROGRESS_INTERVAL_S: Final = 0.2
 
 
-class QuestionRun:
+class AdhocRun:
     """Only its thread writes the attributes, and it replaces lists whole. `on_change` is called in that thread."""
 
     def __init__(self, text: str, cluster: ShownCluster) -> None:

@@ -9,7 +9,7 @@ from textual.containers import Vertical
 from textual.message import Message
 
 from logctl.common.errors import LogctlError
-from logctl.tui.sql.adhoc_run import QuestionRun
+from logctl.tui.sql.adhoc_run import AdhocRun
 from logctl.tui.widgets.table import ItemTable
 
 if TYPE_CHECKING:
@@ -24,7 +24,7 @@ class SqlResultPane(Vertical):
     def __init__(self, view: SqlView) -> None:
         super().__init__()
         self._view = view
-        self._run: QuestionRun | None = None
+        self._run: AdhocRun | None = None
         self._shown_columns: object = None
 
     @property
@@ -48,12 +48,12 @@ class SqlResultPane(Vertical):
             except LogctlError as error:
                 self.dashboard.say_error(error)
 
-    def follow(self, run: QuestionRun) -> None:
+    def follow(self, run: AdhocRun) -> None:
         self._run = run
         run.on_change = lambda: self.post_message(self.ResultChanged())
         run.on_change()
 
-    def has_columns_of(self, run: QuestionRun) -> bool:
+    def has_columns_of(self, run: AdhocRun) -> bool:
         return run.columns is self._shown_columns
 
     def on_sql_result_pane_result_changed(self) -> None:

@@ -10,7 +10,7 @@ from support.command_runner import run_command
 from support.dashboard import dashboard
 from textual import events
 
-from logctl.tui.sql import adhoc_run as question_run
+from logctl.tui.sql import adhoc_run
 
 ORDERS = (
     b'{"customer": "alice", "amount": 30, "card": "4111"}\n'
@@ -66,7 +66,7 @@ def test_a_topic_opens_as_a_question_with_the_masks_of_the_dashboard(address):
 
 
 def test_rows_are_bounded_and_a_question_ends_with_x_or_with_its_view(address, monkeypatch):
-    monkeypatch.setattr(question_run, "ROWS_MAX", 5)
+    monkeypatch.setattr(adhoc_run, "ROWS_MAX", 5)
     with dashboard(address, "sql", "FROM range(100000)") as dash:
         dash.wait_for("only the first 5 rows are shown")
         assert len(dash.rows()) == 5

@@ -20,13 +20,13 @@ import duckdb
 
 from logctl.client.read_errors import OffsetsGone
 from logctl.common.errors import OperationFailed, UsageError
-from logctl.services.sql.admin.adhoc_reads import QuestionReads
+from logctl.services.sql.admin.adhoc_reads import AdhocReads
 from logctl.services.sql.admin.answer import SqlAnswer, SqlOptions, SqlRow
-from logctl.services.sql.admin.topic_source import ColumnsChanged, QuestionSource, TopicSource
-from logctl.services.sql.model.adhoc.failures import names_unknown_column, question_failure
+from logctl.services.sql.admin.topic_source import AdhocSource, ColumnsChanged, TopicSource
+from logctl.services.sql.model.adhoc.failures import adhoc_failure, names_unknown_column
 from logctl.services.sql.model.adhoc.pushdown import ReadBounds
 from logctl.services.sql.model.adhoc.streamed_query import run_streamed
-from logctl.services.sql.model.adhoc.syntax import QuestionSyntax, TableReference
+from logctl.services.sql.model.adhoc.syntax import AdhocSyntax, TableReference
 from logctl.services.sql.model.adhoc.topic_fields import RECORD_COLUMNS, TopicFields
 from logctl.services.sql.model.continuous.plan import SqlColumn, SqlRelation
 from logctl.services.sql.model.database import open_database, quote_name, quote_text
@@ -58,12 +58,12 @@ def ask(session: Session, text: str, options: SqlOptions, declared: DeclaredRela
 
     Raises UsageError for a mistake in the question, OperationFailed, Cancelled, and the errors of the cluster."""
     with ExitStack() as resources:
-        reads = QuestionReads(session, options)
+        reads = AdhocReads(session, options)
         partial_file = _partial_file(options.parquet_file, resources)
         database = _open(options, partial_file, resources)
-        sources: dict[int, QuestionSource] = {}
+        sources: dict[int, AdhocSource] = {}
         try:
-            syntax = QuestionSyntax(database, text)
+            syntax = AdhocSyntax(database, text)
             sources = _sources(reads, database, syntax, declared)
             _compute(reads, database, syntax, sources)
             notices = [*reads.notices, *_notices(sources)]
@@ -74,14 +74,14 @@ def ask(session: Session, text: str, options: SqlOptions, declared: DeclaredRela
         except duckdb.Error as error:
             is_unknown = names_unknown_column(error)
             hints = [source.column_list() for source in sources.values()] if is_unknown else _notices(sources)
-            raise question_failure(error, list(dict.fromkeys(hints))) from None
+            raise adhoc_failure(error, list(dict.fromkeys(hints))) from None
         return SqlAnswer(columns, _batches(database), notices, on_close=resources.pop_all().close)
 
 
 def columns_of(session: Session, topic: str, options: SqlOptions) -> tuple[SqlColumn, ...]:
     """The fields that a sample of the topic shows, and the columns that every topic has."""
     with ExitStack() as resources:
-        reads = QuestionReads(session, options)
+        reads = AdhocReads(session, options)
         fields = TopicFields(reads.find_topic(topic), (), needs_all=False)
         source = TopicSource(reads, _open(options, None, resources), TableReference(topic, "", 0), fields)
         source.sample(reads.spans(fields.topic, ReadBounds()))
@@ -105,10 +105,10 @@ def _open(options: SqlOptions, partial_file: Path | None, resources: ExitStack) 
 
 
 def _sources(
-    reads: QuestionReads, database: duckdb.DuckDBPyConnection, syntax: QuestionSyntax, declared: DeclaredRelations
-) -> dict[int, QuestionSource]:
+    reads: AdhocReads, database: duckdb.DuckDBPyConnection, syntax: AdhocSyntax, declared: DeclaredRelations
+) -> dict[int, AdhocSource]:
     """By `TableReference.start`. Files are left to DuckDB."""
-    sources: dict[int, QuestionSource] = {}
+    sources: dict[int, AdhocSource] = {}
     fields: dict[str, TopicFields] = {}
     for table in syntax.tables:
         if syntax.is_string(table) and not table.function:
@@ -130,10 +130,10 @@ def _sources(
 
 
 def _compute(
-    reads: QuestionReads,
+    reads: AdhocReads,
     database: duckdb.DuckDBPyConnection,
-    syntax: QuestionSyntax,
-    sources: dict[int, QuestionSource],
+    syntax: AdhocSyntax,
+    sources: dict[int, AdhocSource],
 ) -> None:
     """Fill the result table. Each repetition follows a wider type or a new column, so the attempts come to an end."""
     deletions = 0
@@ -155,10 +155,10 @@ def _compute(
 
 
 def _attempt(
-    reads: QuestionReads,
+    reads: AdhocReads,
     connection: duckdb.DuckDBPyConnection,
-    syntax: QuestionSyntax,
-    sources: dict[int, QuestionSource],
+    syntax: AdhocSyntax,
+    sources: dict[int, AdhocSource],
 ) -> None:
     with closing(connection):
         connection.execute("BEGIN")
@@ -173,7 +173,7 @@ def _attempt(
         reads.turn()
 
 
-def _notices(sources: dict[int, QuestionSource]) -> list[str]:
+def _notices(sources: dict[int, AdhocSource]) -> list[str]:
     return list(dict.fromkeys(notice for source in sources.values() for notice in source.notices()))
 
 
@@ -209,7 +209,7 @@ def _batches(database: duckdb.DuckDBPyConnection) -> Iterator[list[SqlRow]]:
         while rows := database.fetchmany(_BATCH_ROWS):
             yield rows
     except duckdb.Error as error:
-        raise question_failure(error) from None
+        raise adhoc_failure(error) from None
 
 
 def _partial_file(target: Path | None, resources: ExitStack) -> Path | None:
@@ -223,7 +223,7 @@ def _partial_file(target: Path | None, resources: ExitStack) -> Path | None:
     return Path(folder, "result.parquet")
 
 
-def _write_parquet(reads: QuestionReads, database: duckdb.DuckDBPyConnection, partial_file: Path) -> str:
+def _write_parquet(reads: AdhocReads, database: duckdb.DuckDBPyConnection, partial_file: Path) -> str:
     """Returns a notice with the number of rows that the file holds."""
     target, path = reads.options.parquet_file, quote_text(str(partial_file))
     assert target is not None

@@ -57,7 +57,7 @@ class MaskedChunk(NamedTuple):
     schemas: MaskedSchemas | None = None
 
 
-class QuestionReads:
+class AdhocReads:
     """Raises UsageError for masking rules that cannot be used."""
 
     def __init__(self, session: Session, options: SqlOptions) -> None:

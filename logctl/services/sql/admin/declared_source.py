@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import duckdb
 
 from logctl.admin.records.masks import MASK
-from logctl.services.sql.admin.adhoc_reads import MaskedChunk, QuestionReads, RecordParts, TopicSpans
+from logctl.services.sql.admin.adhoc_reads import AdhocReads, MaskedChunk, RecordParts, TopicSpans
 from logctl.services.sql.admin.masking import MASKED_WHOLE_REASON
 from logctl.services.sql.admin.pull import chunks_with_keys, wanted_keys
 from logctl.services.sql.admin.topic_source import (
@@ -20,7 +20,7 @@ from logctl.services.sql.admin.topic_source import (
 )
 from logctl.services.sql.model.adhoc.pushdown import ReadBounds
 from logctl.services.sql.model.adhoc.streamed_query import ArrayScan, TableFeed
-from logctl.services.sql.model.adhoc.syntax import QuestionSyntax, TableReference
+from logctl.services.sql.model.adhoc.syntax import AdhocSyntax, TableReference
 from logctl.services.sql.model.adhoc.topic_rows import RecordCount
 from logctl.services.sql.model.arrow import ChunkTable, query_arrays
 from logctl.services.sql.model.continuous.plan import SqlRelation
@@ -34,15 +34,15 @@ _REGISTRY_FORMATS = {"AVRO", "PROTOBUF", "JSON_SR"}
 
 
 class DeclaredSource:
-    """A QuestionSource. `database`: a connection of its own."""
+    """A AdhocSource. `database`: a connection of its own."""
 
     def __init__(
         self,
-        reads: QuestionReads,
+        reads: AdhocReads,
         database: duckdb.DuckDBPyConnection,
         table: TableReference,
         relation: SqlRelation,
-        syntax: QuestionSyntax,
+        syntax: AdhocSyntax,
     ) -> None:
         self._reads = reads
         self._database = database

@@ -16,9 +16,9 @@ from logctl.services.sql.admin.flink_inputs import flink_connection, sampled_rea
 from logctl.services.sql.admin.flink_topics import CurrentTopics
 from logctl.services.sql.admin.masking import masking_rules
 from logctl.services.sql.model.continuous.plan import QueryPlan, SqlColumn, SqlRelation
+from logctl.services.sql.model.flink.adhoc_query import RECORD_COLUMNS, UNREAD_COLUMNS, AdhocInput, FlinkAdhocQuery
 from logctl.services.sql.model.flink.connection import FlinkConnection
 from logctl.services.sql.model.flink.queries import FlinkProgram, select_program
-from logctl.services.sql.model.flink.questions import RECORD_COLUMNS, UNREAD_COLUMNS, FlinkQuestion, QuestionInput
 from logctl.services.sql.model.flink.results import FlinkChangelog
 
 if TYPE_CHECKING:
@@ -54,19 +54,19 @@ def push_answer(session: Session, plan: QueryPlan, options: SqlOptions, limit: i
     return SqlAnswer(plan.sink.columns, batches, notices, on_close=run.close, is_endless=True)
 
 
-def question_answer(
+def adhoc_answer(
     session: Session, text: str, options: SqlOptions, declared: Callable[[str], SqlRelation | None]
 ) -> SqlAnswer:
     """The end offsets are fixed when this returns."""
-    connection, question = _checked_connection(session, options), FlinkQuestion(text)
-    inputs = {name: _question_input(session, name, declared(name), options) for name in question.names}
+    connection, question = _checked_connection(session, options), FlinkAdhocQuery(text)
+    inputs = {name: _adhoc_input(session, name, declared(name), options) for name in question.names}
     columns, program = question.program(inputs, connection)
     run = _FlinkRun(session, program, {each.relation.topic for each in inputs.values()}, connection, options)
     notices = [_UNCOUNTED] if inputs and not options.strict else []
     return SqlAnswer(columns, run.batches(columns, None), notices, on_close=run.close)
 
 
-def _question_input(session: Session, name: str, relation: SqlRelation | None, options: SqlOptions) -> QuestionInput:
+def _adhoc_input(session: Session, name: str, relation: SqlRelation | None, options: SqlOptions) -> AdhocInput:
     from logctl.services.sql.admin.adhoc_query import columns_of
 
     held = topic_ranges(session.cluster, name if relation is None else relation.topic, session.deadline)
@@ -78,7 +78,7 @@ def _question_input(session: Session, name: str, relation: SqlRelation | None, o
         # A field of mixed types is read as its text.
         typed = tuple(column._replace(type=re.sub(r'\bJSON\b(?!")', "VARCHAR", column.type)) for column in fields)
         relation = SqlRelation("", "STREAM", name, typed)
-    return QuestionInput(relation, reading._replace(end_offsets=ends, is_strict=options.strict))
+    return AdhocInput(relation, reading._replace(end_offsets=ends, is_strict=options.strict))
 
 
 def _checked_connection(session: Session, options: SqlOptions) -> FlinkConnection:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.playbooks.expressions import Expression, Template, shown
 from logctl.common.errors import Cancelled, OperationFailed, UsageError
-from logctl.services.sql.model.ksql.script import is_question, lexemes, split_statements
+from logctl.services.sql.model.ksql.script import is_adhoc, lexemes, split_statements
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -24,7 +24,7 @@ _STAND_IN: Final = " 0 "
 _INTEGERS: Final = range(-(1 << 63), 1 << 63)
 
 
-class SqlQuestion(NamedTuple):
+class CheckQuery(NamedTuple):
     """`texts`: the SQL before, between and behind the `values`. `quotes`: the quotation mark around each value."""
 
     texts: tuple[str, ...]
@@ -40,7 +40,7 @@ class SqlQuestion(NamedTuple):
         return "".join(text + value for text, value in zip(self.texts, [*written, ""], strict=True))
 
 
-def read_question(template: Template | str) -> SqlQuestion:
+def read_query(template: Template | str) -> CheckQuery:
     """Raises UsageError for anything but one SELECT without EMIT."""
     texts, values, starts = [""], [], []
     outline = ""
@@ -52,12 +52,12 @@ def read_question(template: Template | str) -> SqlQuestion:
         else:
             texts[-1] += piece
         outline += _STAND_IN if isinstance(piece, Expression) else piece
-    if len(split_statements(outline)) != 1 or not is_question(outline):
+    if len(split_statements(outline)) != 1 or not is_adhoc(outline):
         raise UsageError(
             "the playbook step's field `sql` must be one SELECT without EMIT",
             "run CREATE, INSERT INTO ... SELECT or DROP in a playbook step with `change: query apply`",
         )
-    return SqlQuestion(tuple(texts), tuple(values), tuple(_quote_at(outline, start) for start in starts))
+    return CheckQuery(tuple(texts), tuple(values), tuple(_quote_at(outline, start) for start in starts))
 
 
 def _quote_at(outline: str, position: int) -> str:
@@ -87,7 +87,7 @@ def _literal(value: Any) -> str:
     )
 
 
-def question_rows(session: Session, text: str) -> list[dict[str, Any]]:
+def query_rows(session: Session, text: str) -> list[dict[str, Any]]:
     """The whole result, with the context's masks. An unreadable record is a failure: no condition is judged on a part
     of the records."""
     from logctl.services.sql.admin.answer import SqlAnswer, SqlOptions

@@ -16,8 +16,8 @@ from logctl.services.sql.model.continuous.plan import DataFormat, SqlColumn
 from logctl.services.sql.model.formats.column_types import ColumnType, row_type
 from logctl.services.sql.model.formats.rules import ANONYMOUS_KEY, ANONYMOUS_VALUE, is_unwrapped
 from logctl.services.sql.model.schema_columns import (
+    ADHOC_TYPES,
     DECLARED_TYPES,
-    QUESTION_TYPES,
     SchemaTypes,
     as_columns,
     with_text_at,
@@ -96,7 +96,7 @@ class _RegistrySchemas:
     def columns_of_id(self, schema_id: int, as_text: Collection[FieldPath] = ()) -> tuple[SqlColumn, ...]:
         """A schema that is not a record has no fields."""
         root = with_text_at(self._reader(schema_id).root_type(), as_text)
-        return as_columns(root, "", QUESTION_TYPES) if root.kind == "STRUCT" else ()
+        return as_columns(root, "", ADHOC_TYPES) if root.kind == "STRUCT" else ()
 
     def columns_of_subject(self, subject: str) -> tuple[DataFormat, tuple[SqlColumn, ...]] | None:
         if (latest := self._latest(subject)) is None:

@@ -12,7 +12,7 @@ from logctl.services.sql.admin.definition_rules import find_relation, refuse_unr
 from logctl.services.sql.admin.definition_store import read_definitions
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.definitions import RELATION_PREFIX, SqlDefinitions
-from logctl.services.sql.model.ksql.script import is_question, split_statements
+from logctl.services.sql.model.ksql.script import is_adhoc, split_statements
 from logctl.services.sql.model.packages import require_sql_packages
 
 if TYPE_CHECKING:
@@ -25,7 +25,7 @@ def prepare(session: Session, text: str, options: SqlOptions) -> SqlAnswer | Ope
     """The answer to one statement that only reads, or the operation of one that writes; the caller passes an operation
     to the runner. SET is refused: a front end that runs several statements puts its value into `options`."""
     require_sql_packages()
-    if is_question(text):
+    if is_adhoc(text):
         return _ask(session, text, options)
     from logctl.services.sql.model.ksql import statements as ksql
     from logctl.services.sql.model.ksql.parsing import parse_statement

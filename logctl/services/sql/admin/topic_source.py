@@ -9,7 +9,7 @@ import duckdb
 
 from logctl.client.positions import Range
 from logctl.common.errors import OperationFailed
-from logctl.services.sql.admin.adhoc_reads import MaskedChunk, QuestionReads, RecordParts, TopicSpans
+from logctl.services.sql.admin.adhoc_reads import AdhocReads, MaskedChunk, RecordParts, TopicSpans
 from logctl.services.sql.admin.masking import MASKED_WHOLE, MASKED_WHOLE_REASON
 from logctl.services.sql.model.adhoc.pushdown import ReadBounds, read_bounds
 from logctl.services.sql.model.adhoc.streamed_query import ArrayScan, TableFeed
@@ -37,7 +37,7 @@ class SourcePlan(NamedTuple):
     offsets: int
 
 
-class QuestionSource(Protocol):
+class AdhocSource(Protocol):
     """A name in FROM."""
 
     def prepare(self, database: duckdb.DuckDBPyConnection) -> None:
@@ -76,7 +76,7 @@ def unreadable_failure(topic: str, unreadable: RecordCount) -> OperationFailed:
     )
 
 
-def rows_masked_whole(reads: QuestionReads, chunk: RecordChunk) -> list[int]:
+def rows_masked_whole(reads: AdhocReads, chunk: RecordChunk) -> list[int]:
     return [row for row, value in enumerate(chunk.values.to_list() if reads.has_masks else ()) if value == MASKED_WHOLE]
 
 
@@ -88,7 +88,7 @@ class TopicSource:
     """`database`: a connection of its own. `fields` is shared by all references to the topic."""
 
     def __init__(
-        self, reads: QuestionReads, database: duckdb.DuckDBPyConnection, table: TableReference, fields: TopicFields
+        self, reads: AdhocReads, database: duckdb.DuckDBPyConnection, table: TableReference, fields: TopicFields
     ) -> None:
         self._reads = reads
         self._table = table

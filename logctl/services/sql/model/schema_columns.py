@@ -21,7 +21,7 @@ DECLARED_TYPES: Final = {
     "UBIGINT": ColumnType("DECIMAL", precision=20),
 }
 """Streams and tables have fewer types than questions."""
-QUESTION_TYPES: Final = {"BLOB": ColumnType("VARCHAR"), "TIMESTAMPTZ": ColumnType("VARCHAR")}
+ADHOC_TYPES: Final = {"BLOB": ColumnType("VARCHAR"), "TIMESTAMPTZ": ColumnType("VARCHAR")}
 """`json_transform` does not decode base64, and ignores the offset of a time."""
 
 CONNECT_DECIMAL: Final = "org.apache.kafka.connect.data.Decimal"

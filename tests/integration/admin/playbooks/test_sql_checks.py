@@ -12,7 +12,7 @@ from support.command_runner import CommandResult, run_command
 
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.common.errors import Cancelled
-from logctl.services.sql.admin.playbook_check import question_rows
+from logctl.services.sql.admin.playbook_check import query_rows
 
 HEAD = "name: trial\ndescription: For a test.\nparameters:\n  who: {type: text, description: A name., default: x}\n"
 ORDERS = b'{"customer": "alice", "amount": 3}\n{"customer": "o\'neil", "amount": 5}\n'
@@ -73,11 +73,11 @@ class TestRuns:
     def test_numbers_that_expressions_cannot_hold_become_text(self, address):
         question = "SELECT 2.00 AS a, 0.10 AS b, 0.12345678901234567890123 AS c, 1::HUGEINT << 64 AS d"
         with open_session(ClusterTarget(address), 30) as session:
-            [row] = question_rows(session, question)
+            [row] = query_rows(session, question)
         assert row == {"a": 2, "b": 0.1, "c": "0.12345678901234567890123", "d": "18446744073709551616"}
 
     def test_cancelling_the_run_ends_its_question(self, address):
         with open_session(ClusterTarget(address), 30) as session:
             threading.Timer(0.3, session.deadline.cancel).start()
             with pytest.raises(Cancelled):
-                question_rows(session, "SELECT count(*) FROM range(1000000000000000) WHERE hash(range) = 1")
+                query_rows(session, "SELECT count(*) FROM range(1000000000000000) WHERE hash(range) = 1")

@@ -64,7 +64,7 @@ def test_a_question(sql):
     assert (done.out, done.err) == ("customer  total\nalice         7\nbob           5\n", "")
 
 
-class TestQuestions:
+class TestAdhocQueries:
     def test_scripts_come_from_files_as_saved_and_from_stdin(self, sql, tmp_path):
         script = f"-- totals; by customer\r\n{TOTALS};\r\nSELECT 'ä;'"
         (tmp_path / "a.sql").write_text(script, encoding="utf-16")

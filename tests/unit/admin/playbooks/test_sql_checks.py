@@ -7,7 +7,7 @@ import pytest
 from logctl.admin.playbooks.expressions import template
 from logctl.admin.playbooks.reader import read_playbook
 from logctl.common.errors import UsageError
-from logctl.services.sql.admin.playbook_check import read_question
+from logctl.services.sql.admin.playbook_check import read_query
 
 HEAD = "name: trial\ndescription: For a test.\nparameters:\n  who: {type: text, description: A name., default: x}\n"
 
@@ -23,7 +23,7 @@ HEAD = "name: trial\ndescription: For a test.\nparameters:\n  who: {type: text, 
     ],
 )
 def test_a_value_never_becomes_sql(text, value, expected):
-    assert read_question(template(text)).text([value]) == expected
+    assert read_query(template(text)).text([value]) == expected
 
 
 @pytest.mark.parametrize(

@@ -13,10 +13,10 @@ import pytest
 from logctl.common.errors import UsageError
 from logctl.security.sasl import jaas
 from logctl.services.sql.model.continuous.plan import QueryPlan, SqlColumn, SqlRelation
+from logctl.services.sql.model.flink.adhoc_query import AdhocInput, FlinkAdhocQuery
 from logctl.services.sql.model.flink.connection import FlinkConnection
 from logctl.services.sql.model.flink.ksql_expressions import TRANSLATED_FUNCTIONS
 from logctl.services.sql.model.flink.queries import FlinkProgram, insert_program
-from logctl.services.sql.model.flink.questions import FlinkQuestion, QuestionInput
 from logctl.services.sql.model.flink.results import FlinkChangelog, parse_value
 from logctl.services.sql.model.flink.sources import TopicReading
 from logctl.services.sql.model.flink.spellings import FieldSpellings
@@ -138,9 +138,9 @@ def question(text: str) -> tuple[list[SqlColumn], FlinkProgram]:
     fields = {"Name": "VARCHAR", "n": "BIGINT", "a": "BIGINT", "A_1": "BIGINT"}
     topic = SqlRelation("", "STREAM", "t", tuple(SqlColumn(*field) for field in fields.items()))
     reading = TopicReading(FieldSpellings([b'{"Name": "x", "n": 1, "a": 1, "A": 2}']))
-    asked = FlinkQuestion(text)
+    asked = FlinkAdhocQuery(text)
     relations = {name: RELATIONS.get(name.upper(), topic) for name in asked.names}
-    return asked.program({name: QuestionInput(one, reading) for name, one in relations.items()}, CONNECTION)
+    return asked.program({name: AdhocInput(one, reading) for name, one in relations.items()}, CONNECTION)
 
 
 def test_a_question_has_the_columns_of_duckdb_and_reads_only_the_used_fields() -> None:

@@ -7,7 +7,7 @@ import random
 import pytest
 
 from logctl.services.sql.model.ksql.pull_text import pull_query_text
-from logctl.services.sql.model.ksql.script import is_complete, is_question, split_statements
+from logctl.services.sql.model.ksql.script import is_adhoc, is_complete, split_statements
 
 ENCLOSED_SEMICOLONS = ["'a;''b'", '"a;""b"', "`a;``b`", "$$a;b$$", "$x$ $$; $x$", r"E'a\';b'", "/* ; /* ; */ ; */ x"]
 
@@ -50,7 +50,7 @@ def test_a_comment_may_follow_the_last_semicolon():
     ],
 )
 def test_a_question_is_a_select_without_emit(text, expected):
-    assert is_question(text) is expected
+    assert is_adhoc(text) is expected
 
 
 @pytest.mark.parametrize(

@@ -37,7 +37,7 @@ AVRO = "KAFKA_TOPIC='t', VALUE_FORMAT='AVRO'"
         ("SET 'auto.offset.reset'='EARLIEST'", s.SetOffsetReset(True)),
         ("SET 'ksql.streams.auto.offset.reset' = 'latest'", s.SetOffsetReset(False)),
         ("UNSET 'auto.offset.reset'", s.SetOffsetReset(None)),
-        ("-- why\nSELECT {'a': 1} ORDER BY 1;", s.QuestionStatement("SELECT {'a': 1} ORDER BY 1")),
+        ("-- why\nSELECT {'a': 1} ORDER BY 1;", s.AdhocStatement("SELECT {'a': 1} ORDER BY 1")),
     ],
 )
 def test_a_statement_is_parsed(text, expected):

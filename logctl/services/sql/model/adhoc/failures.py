@@ -24,7 +24,7 @@ def names_unknown_column(error: Exception) -> bool:
     return isinstance(error, duckdb.BinderException) and _UNKNOWN_COLUMN.search(str(error)) is not None
 
 
-def question_failure(error: Exception, remarks: Sequence[str] = ()) -> LogctlError:
+def adhoc_failure(error: Exception, remarks: Sequence[str] = ()) -> LogctlError:
     """`remarks`: about the types of fields, which may explain the error."""
     text = str(error)
     if isinstance(error, duckdb.OutOfMemoryException) or "Out of Memory Error" in text:

@@ -71,7 +71,7 @@ def run_streamed(
         finally:
             requests.put(None)
 
-    worker = threading.Thread(target=execute, name="sql-question", daemon=True)
+    worker = threading.Thread(target=execute, name="sql-adhoc", daemon=True)
     worker.start()
     try:
         _serve(requests, on_turn)

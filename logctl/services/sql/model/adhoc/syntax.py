@@ -46,7 +46,7 @@ class TableReference(NamedTuple):
         return self.alias or self.name.rpartition(".")[2]
 
 
-class QuestionSyntax:
+class AdhocSyntax:
     """`names`: every name that may be a column or a part of one. `needs_all_columns`: the question has `*` or
     something else that depends on columns which it does not name. Raises UsageError."""
 

@@ -43,7 +43,7 @@ class FieldColumn(NamedTuple):
 
 
 class TopicFields:
-    """`names` and `needs_all`: as in QuestionSyntax."""
+    """`names` and `needs_all`: as in AdhocSyntax."""
 
     def __init__(self, topic: str, names: Collection[str], needs_all: bool) -> None:
         self.topic = topic

@@ -17,14 +17,14 @@ from sqlglot import exp
 from sqlglot.tokenizer_core import TokenType
 
 from logctl.services.sql.model.ksql import type_rules
-from logctl.services.sql.model.ksql.refusals import QUESTION_HINT, refusal
+from logctl.services.sql.model.ksql.refusals import ADHOC_HINT, refusal
 from logctl.services.sql.model.ksql.tokens import UNIT_MS, TokenCursor
 
 MAX_OPERATOR_DEPTH: Final = 150
 UNIT_FUNCTIONS: Final = frozenset({"TIMESTAMPADD", "TIMESTAMPSUB", "DATEADD", "DATESUB", "TIMEADD", "TIMESUB"})
 _NUMBER: Final = re.compile(r"(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:E[+-]?[0-9]+)?")
 _UNSUPPORTED_SUFFIXES: Final = {
-    ("OVER", "("): ("A window function (OVER)", QUESTION_HINT),
+    ("OVER", "("): ("A window function (OVER)", ADHOC_HINT),
     ("FILTER", "("): ("FILTER after an aggregate", "To filter an aggregate's rows, use CASE in its argument."),
     ("AT", "TIME"): ("AT TIME ZONE", "To convert a timestamp to another time zone, use CONVERT_TZ."),
     ("::",): ("The cast operator ::", "To convert a value to another type, write CAST(value AS type)."),

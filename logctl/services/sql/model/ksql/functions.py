@@ -9,7 +9,7 @@ from sqlglot import exp
 
 from logctl.services.sql.model.continuous.plan import AggregateFunction, SqlExpression
 from logctl.services.sql.model.ksql.casts import refusal_at, string_literal, unified
-from logctl.services.sql.model.ksql.refusals import QUESTION_HINT, refusal, spelling_hint
+from logctl.services.sql.model.ksql.refusals import ADHOC_HINT, refusal, spelling_hint
 from logctl.services.sql.model.ksql.signatures import FunctionForm as Form
 from logctl.services.sql.model.ksql.text_functions import TEXT_FUNCTIONS
 from logctl.services.sql.model.ksql.time_functions import TIME_FUNCTIONS
@@ -37,7 +37,7 @@ def call_function(
         message = f"{name}() is not deterministic: a replay of the same records would give another result."
         raise refusal(node, message, "Use ROWTIME for the time of a record, or write a constant.")
     if name in _UNSUPPORTED_AGGREGATES:
-        hint = f"In a continuous query, the supported aggregates are {', '.join(AGGREGATES)}. {QUESTION_HINT}"
+        hint = f"In a continuous query, the supported aggregates are {', '.join(AGGREGATES)}. {ADHOC_HINT}"
         raise refusal(node, f"The aggregate function {name} is not supported.", hint)
     if name in ("EXPLODE", "CUBE_EXPLODE"):
         hint = "To turn an array into rows, use unnest() in a SELECT without EMIT."

@@ -11,9 +11,10 @@ from logctl.common.errors import UsageError
 from logctl.services.sql.model.continuous.plan import RelationKind, SqlColumn
 from logctl.services.sql.model.ksql.properties import take_properties
 from logctl.services.sql.model.ksql.refusals import refusal
-from logctl.services.sql.model.ksql.script import is_question, split_statements
+from logctl.services.sql.model.ksql.script import is_adhoc, split_statements
 from logctl.services.sql.model.ksql.select_parser import SelectParser
 from logctl.services.sql.model.ksql.statements import (
+    AdhocStatement,
     CreateAsSelect,
     CreateRelation,
     DescribeStatement,
@@ -22,7 +23,6 @@ from logctl.services.sql.model.ksql.statements import (
     InsertValues,
     PushQuery,
     QueryControl,
-    QuestionStatement,
     SelectClauses,
     SetOffsetReset,
     ShowStatement,
@@ -82,8 +82,8 @@ def parse_statement(text: str) -> SqlStatement:
             f"Line {statements[1].line}: A second statement starts here, but only one SQL statement is allowed.",
             "Give one statement at a time.",
         )
-    if is_question(text):
-        return QuestionStatement(statements[0].text)
+    if is_adhoc(text):
+        return AdhocStatement(statements[0].text)
     if len(text) > MAX_STATEMENT_CHARACTERS:
         message = f"The statement is longer than {MAX_STATEMENT_CHARACTERS} characters."
         raise refusal(TextPosition(), message, "Split the statement into several shorter statements.")

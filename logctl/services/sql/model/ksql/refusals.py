@@ -12,7 +12,7 @@ from logctl.services.sql.model.ksql.statements import TextPosition
 if TYPE_CHECKING:
     from sqlglot import exp
 
-QUESTION_HINT: Final = (
+ADHOC_HINT: Final = (
     "To use SQL that a continuous query does not support, write the query's result to a table, "
     "then query the table with a SELECT without EMIT."
 )

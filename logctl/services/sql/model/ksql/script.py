@@ -22,7 +22,7 @@ _LEXEME: Final = re.compile(
     re.VERBOSE | re.DOTALL,
 )
 _COMMENT_MARK: Final = re.compile(r"/\*|\*/")
-_QUESTION_STARTS: Final = frozenset({"SELECT", "WITH", "FROM", "VALUES", "TABLE", "PIVOT", "UNPIVOT", "SUMMARIZE", "("})
+_ADHOC_STARTS: Final = frozenset({"SELECT", "WITH", "FROM", "VALUES", "TABLE", "PIVOT", "UNPIVOT", "SUMMARIZE", "("})
 
 
 class StatementText(NamedTuple):
@@ -60,11 +60,11 @@ def is_complete(text: str) -> bool:
     return [lexeme.text for lexeme in lexemes(text)][-1:] == [";"]
 
 
-def is_question(text: str) -> bool:
+def is_adhoc(text: str) -> bool:
     """Whether the statement is a SELECT in any of DuckDB's forms, without EMIT or a window of KSQL."""
     words = [lexeme.text.upper() for lexeme in lexemes(text)]
     triples = zip(words, words[1:], [*words[2:], ""], strict=False)
-    return bool(words) and words[0] in _QUESTION_STARTS and not any(starmap(_is_ksql_clause, triples))
+    return bool(words) and words[0] in _ADHOC_STARTS and not any(starmap(_is_ksql_clause, triples))
 
 
 def _is_ksql_clause(first: str, second: str, third: str) -> bool:

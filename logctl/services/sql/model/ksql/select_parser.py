@@ -8,7 +8,7 @@ from sqlglot import exp
 
 from logctl.services.sql.model.continuous.plan import JoinKind
 from logctl.services.sql.model.ksql.expression_parser import ExpressionParser
-from logctl.services.sql.model.ksql.refusals import QUESTION_HINT, refusal
+from logctl.services.sql.model.ksql.refusals import ADHOC_HINT, refusal
 from logctl.services.sql.model.ksql.statements import (
     FromItem,
     JoinClause,
@@ -23,16 +23,16 @@ _CLAUSE_ORDER: Final = "FROM, JOIN, WINDOW, WHERE, GROUP BY, PARTITION BY, HAVIN
 _JOIN_WORDS: Final = ("JOIN", "INNER", "LEFT", "FULL", "RIGHT", "CROSS", "NATURAL", "OUTER", "ASOF", "SEMI", "ANTI")
 _CLAUSE_WORDS: Final = ("WINDOW", "WHERE", "GROUP", "PARTITION", "HAVING", "EMIT", "LIMIT")
 _UNSUPPORTED_CLAUSES: Final = {
-    "ORDER": ("ORDER BY", QUESTION_HINT),
-    "QUALIFY": ("QUALIFY", QUESTION_HINT),
-    "OFFSET": ("OFFSET", QUESTION_HINT),
+    "ORDER": ("ORDER BY", ADHOC_HINT),
+    "QUALIFY": ("QUALIFY", ADHOC_HINT),
+    "OFFSET": ("OFFSET", ADHOC_HINT),
     "FETCH": ("FETCH", "To limit the number of rows, use LIMIT."),
     "UNION": ("UNION", "Merge streams with INSERT INTO ... SELECT."),
-    "INTERSECT": ("INTERSECT", QUESTION_HINT),
-    "EXCEPT": ("EXCEPT", QUESTION_HINT),
+    "INTERSECT": ("INTERSECT", ADHOC_HINT),
+    "EXCEPT": ("EXCEPT", ADHOC_HINT),
     "USING": ("USING", "To join on a column, write ON left.column = right.column."),
-    "TABLESAMPLE": ("TABLESAMPLE", QUESTION_HINT),
-    "LATERAL": ("LATERAL", QUESTION_HINT),
+    "TABLESAMPLE": ("TABLESAMPLE", ADHOC_HINT),
+    "LATERAL": ("LATERAL", ADHOC_HINT),
     "FOR": ("A FOR clause", "Remove the FOR clause: a join always reads a table as of each record's ROWTIME."),
 }
 

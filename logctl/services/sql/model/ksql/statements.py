@@ -139,7 +139,7 @@ class PushQuery:
 
 
 @dataclass(frozen=True)
-class QuestionStatement:
+class AdhocStatement:
     """A SELECT without EMIT. `text` is as written: DuckDB parses it."""
 
     text: str
@@ -191,7 +191,7 @@ SqlStatement = (
     CreateRelation
     | QueryStatement
     | InsertValues
-    | QuestionStatement
+    | AdhocStatement
     | ShowStatement
     | DescribeStatement
     | DropStatement

@@ -20,9 +20,9 @@ from sqlglot.schema import MappingSchema
 from logctl.common.errors import UsageError
 from logctl.services.sql.model.continuous.plan import SqlColumn, SqlRelation
 from logctl.services.sql.model.database import open_database, quote_name
+from logctl.services.sql.model.flink.adhoc_expressions import AdhocTranslator
 from logctl.services.sql.model.flink.connection import FlinkConnection
 from logctl.services.sql.model.flink.queries import COMMON_SETTINGS, FlinkProgram
-from logctl.services.sql.model.flink.question_expressions import QuestionTranslator
 from logctl.services.sql.model.flink.results import as_text
 from logctl.services.sql.model.flink.sources import FlinkSource, TopicReading
 from logctl.services.sql.model.flink.spellings import FieldSpellings
@@ -35,14 +35,14 @@ _PSEUDO_COLUMNS: Final = {"ROWTIME": "BIGINT", "ROWPARTITION": "INTEGER", "ROWOF
 _SETTINGS: Final = {**COMMON_SETTINGS, "execution.runtime-mode": "batch", "restart-strategy.type": "none"}
 
 
-class QuestionInput(NamedTuple):
+class AdhocInput(NamedTuple):
     """A declared stream, or a topic as a relation without a name and without a key."""
 
     relation: SqlRelation
     reading: TopicReading
 
 
-class FlinkQuestion:
+class FlinkAdhocQuery:
     """All methods raise UsageError."""
 
     def __init__(self, text: str) -> None:
@@ -65,10 +65,10 @@ class FlinkQuestion:
         """The streams and topics in FROM, as they were written."""
 
     def program(
-        self, inputs: Mapping[str, QuestionInput], connection: FlinkConnection
+        self, inputs: Mapping[str, AdhocInput], connection: FlinkConnection
     ) -> tuple[list[SqlColumn], FlinkProgram]:
         """`inputs`: for each of `names`. Also gives the columns of the answer."""
-        lowered: dict[str, QuestionInput] = {}
+        lowered: dict[str, AdhocInput] = {}
         for name, given in inputs.items():
             if lowered.setdefault(name.lower(), given).relation != given.relation:
                 raise unsupported(f"reading two topics whose names differ only by case (one is {name})")
@@ -86,7 +86,7 @@ class FlinkQuestion:
             definitions += _definitions(name, f"_logctl_source_{number}", given, used[name], connection)
         return columns, FlinkProgram(dict(_SETTINGS), definitions, _statement(tree, columns))
 
-    def _columns_of(self, given: QuestionInput) -> dict[str, str]:
+    def _columns_of(self, given: AdhocInput) -> dict[str, str]:
         """With the columns that a question must name to get them."""
         named = {column.name.lower() for column in self._tree.find_all(exp.Column)}
         columns = {column.name: column.type for column in given.relation.columns}
@@ -96,7 +96,7 @@ class FlinkQuestion:
             raise unsupported(f"the column {min(unread)}")
         return columns | RECORD_COLUMNS
 
-    def _describe(self, inputs: Mapping[str, QuestionInput]) -> list[SqlColumn]:
+    def _describe(self, inputs: Mapping[str, AdhocInput]) -> list[SqlColumn]:
         with TemporaryDirectory() as folder, open_database(Path(folder), threads=1) as database:
             try:
                 for name, given in inputs.items():
@@ -107,7 +107,7 @@ class FlinkQuestion:
                 raise UsageError(f"the SELECT is not valid: {_first_line(error)}") from None
         return [SqlColumn(name, str(type_)) for name, type_, *_ in described]
 
-    def _qualified(self, inputs: Mapping[str, QuestionInput]) -> exp.Query:
+    def _qualified(self, inputs: Mapping[str, AdhocInput]) -> exp.Query:
         """With lower-case names, without stars and ordinals, and with types."""
         tables = {
             quote_name(name): {quote_name(column): type_ for column, type_ in self._columns_of(given).items()}
@@ -124,7 +124,7 @@ class FlinkQuestion:
 def _statement(tree: exp.Query, columns: Sequence[SqlColumn]) -> str:
     """Values become texts outside the query, and Flink keeps only the order of the outermost query. The sort keys
     follow the texts: Flink's optimizer can drop a sort by a column that is not selected."""
-    translator, outer = QuestionTranslator(), exp.Select()
+    translator, outer = AdhocTranslator(), exp.Select()
     for clause in ("order", "limit", "offset"):
         if (part := tree.args.get(clause)) is not None:
             outer.set(clause, part.pop())
@@ -149,7 +149,7 @@ def _statement(tree: exp.Query, columns: Sequence[SqlColumn]) -> str:
     return f"SELECT {texts}\nFROM ({translator.sql(tree)}) AS answer ({numbered}){translator.order_and_limit(outer)}"
 
 
-def _definitions(name: str, table: str, given: QuestionInput, used: set[str], connection: FlinkConnection) -> list[str]:
+def _definitions(name: str, table: str, given: AdhocInput, used: set[str], connection: FlinkConnection) -> list[str]:
     """The topic's table, and a view with the used columns under their lower-case names."""
     relation = given.relation
     if relation.kind == "TABLE":

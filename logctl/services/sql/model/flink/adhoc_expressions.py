@@ -31,7 +31,7 @@ _ORDER_AND_LIMIT: Final = ("order", "limit", "offset")
 _CLAUSE_NAMES: Final = {"with_": "WITH", "laterals": "LATERAL", "pivots": "PIVOT", "windows": "WINDOW"}
 
 
-class QuestionTranslator(FlinkTranslator):
+class AdhocTranslator(FlinkTranslator):
     def __init__(self) -> None:
         super().__init__(lambda column: ".".join(flink_name(part.name) for part in column.parts))
 

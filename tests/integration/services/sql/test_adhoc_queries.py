@@ -338,5 +338,5 @@ def test_cancelling_and_ctrl_c_stop_an_endless_computation(session):
         rows(session, text, cancelled=cancelled, on_progress=lambda read, _: read and cancelled.set())
     with pytest.raises(KeyboardInterrupt):
         rows(session, text, on_progress=interrupt)
-    assert "sql-question" not in [thread.name for thread in threading.enumerate()]
+    assert "sql-adhoc" not in [thread.name for thread in threading.enumerate()]
     assert rows(session, "SELECT count(*) FROM orders") == [(40,)]
