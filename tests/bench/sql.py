@@ -1,13 +1,13 @@
 """SQL over topics: logctl beside `kcat | jq` and Apache Flink, on one node, in one run.
 
-    .venv/bin/python tests/bench/sql.py [--records 1000000] [--rounds 3] [--parts question,latency] [--without-flink]
+    .venv/bin/python tests/bench/sql.py [--records 1000000] [--rounds 3] [--parts adhoc,latency] [--without-flink]
 
 Orders are JSON objects of 200 bytes in 4 partitions, of 1,000 customers. Every engine computes the count and the sum of
 the paid orders of each customer, and its result is checked. CPU time is that of the engine, without the node:
 
-  question     the whole command with its start, the pipeline of kcat, jq and awk (one run), and Flink's warm JVM
-  avro         the same question on the same orders in Avro
-  large        the question on ten times the records (one run); the time per record is without the start
+  adhoc        the whole command with its start, the pipeline of kcat, jq and awk (one run), and Flink's warm JVM
+  avro         the same query on the same orders in Avro
+  large        the query on ten times the records (one run); the time per record is without the start
   continuous   the SQL service and Flink's warm JVM, from CREATE TABLE until the committed result is complete
   latency      from producing an order to reading a committed result that includes it, at 1,000 orders a second
 """
@@ -50,7 +50,7 @@ from support.clusters.sql_service import SqlServiceProcess  # noqa: E402
 from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData  # noqa: E402
 from logctl.wire.records import NewRecord, build_batch  # noqa: E402
 
-PARTS = ("question", "avro", "large", "continuous", "latency")
+PARTS = ("adhoc", "avro", "large", "continuous", "latency")
 PARTITIONS = 4
 CUSTOMERS = 1000
 RECORD_BYTES = 200
@@ -68,10 +68,10 @@ JQ = 'select(.status == "paid") | "\\(.customer) \\(.amount)"'
 AWK = '{n[$1]++; total[$1] += $2} END {for (key in n) printf "%s,%.0f,%.0f\\n", key, n[key], total[key]}'
 """Adding up in jq would make the pipeline several times slower."""
 
-BESIDE_JQ = "question, beside kcat and jq: records/CPU s"
-BESIDE_FLINK = "question, beside Flink: records/CPU s"
-ADHOC_TIME = "question: s"
-AVRO_RATE = "question on Avro: records/CPU s"
+BESIDE_JQ = "ad-hoc query, beside kcat and jq: records/CPU s"
+BESIDE_FLINK = "ad-hoc query, beside Flink: records/CPU s"
+ADHOC_TIME = "ad-hoc query: s"
+AVRO_RATE = "ad-hoc query on Avro: records/CPU s"
 LARGE_COST = "ten times the records: CPU time per record, as a multiple"
 LARGE_MEMORY = "ten times the records: MiB"
 CONTINUOUS = "continuous aggregate, beside Flink: records/CPU s"
@@ -160,7 +160,7 @@ class SqlBenchmark:
         self._environment = {name: value for name, value in os.environ.items() if not name.startswith("LOGCTL_")}
         self._environment |= {f"XDG_{kind}_HOME": str(folder / kind) for kind in ("CONFIG", "STATE")}
 
-    def question(self) -> None:
+    def adhoc(self) -> None:
         expected, records = self._orders, self._options.records
         for _ in range(self._options.rounds):
             done = self._ask("orders").check(expected)
@@ -264,7 +264,7 @@ class SqlBenchmark:
         return service
 
     def _fill(self, topic: str, records: int, serialize) -> Totals:
-        """The same batches are sent again and again: building them would take longer than the question."""
+        """The same batches are sent again and again: building them would take longer than the query."""
         self._logctl("topic", "create", topic, "--partitions", str(PARTITIONS))
         chance, now_ms, batches = random.Random(0), int(time.time() * 1000), records // BATCH_RECORDS
         totals: Totals = {}

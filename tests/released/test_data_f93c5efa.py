@@ -154,8 +154,8 @@ def test_a_plan_file_changes_the_registry(source, verb, path, body):
 # -- SQL ---------------------------------------------------------------------------------------------------------------
 
 
-def rows(cluster, question):
-    return cluster("sql", question, "-o", "csv").split()[1:]
+def rows(cluster, query):
+    return cluster("sql", query, "-o", "csv").split()[1:]
 
 
 def test_sums_and_windows_go_on_from_their_state(source):

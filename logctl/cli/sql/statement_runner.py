@@ -49,7 +49,7 @@ class StatementRunner:
         """Returns the exit code. The syntax of all KSQL statements is checked before the first statement runs."""
         self._check_parquet(statements)
         parsed = [_parsed(statement) for statement in statements]
-        if all(meaning is None for meaning in parsed):  # questions start sooner without KSQL's modules
+        if all(meaning is None for meaning in parsed):  # ad-hoc queries start sooner without KSQL's modules
             return max(map(self._run_named, statements), default=Exit.DONE)
         from logctl.services.sql.model.ksql.statements import (
             CreateAsSelect,
@@ -158,7 +158,7 @@ class StatementRunner:
 
 
 def _parsed(statement: ScriptStatement) -> SqlStatement | None:
-    """None for a question, which DuckDB parses."""
+    """None for an ad-hoc query, which DuckDB parses."""
     if is_adhoc(statement.text):
         return None
     from logctl.services.sql.model.ksql.parsing import parse_statement

@@ -1,4 +1,4 @@
-"""A SQL question and its result. The last result is kept while its cluster is shown."""
+"""An ad-hoc query and its result. The last result is kept while its cluster is shown."""
 
 from __future__ import annotations
 
@@ -22,14 +22,14 @@ if TYPE_CHECKING:
     from logctl.tui.sql.adhoc_run import AdhocRun
     from logctl.tui.sql.result_pane import SqlResultPane
 
-_LAST_RUN: Final = "last SQL question"
+_LAST_RUN: Final = "last ad-hoc query"
 _DETAIL_CHARACTERS_MAX: Final = 2000
 _MESSAGE_LINES_MAX: Final = 5
 _BAR_CELLS: Final = 20
 
 
 def first_rows(name: str) -> str:
-    """The question with which another view opens a topic, stream or table."""
+    """The query with which another view opens a topic, stream or table."""
     quoted = name.replace('"', '""')
     return f'SELECT * FROM "{quoted}" LIMIT 100'
 

@@ -1,1 +1,1 @@
-"""The view of SQL questions: the running statement, its pane, and the editor."""
+"""The view of ad-hoc queries: the running statement, its pane, and the editor."""

@@ -52,7 +52,7 @@ class AdhocRun:
         self._answer: SqlAnswer | None = None
         self._characters = 0
         self._reported_s = 0.0
-        self._thread = threading.Thread(target=self._work, name="answer a question")
+        self._thread = threading.Thread(target=self._work, name="run an ad-hoc query")
 
     def start(self) -> None:
         self._thread.start()

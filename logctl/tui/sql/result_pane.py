@@ -1,4 +1,4 @@
-"""The body of the SQL view: the table of the result. A question runs only while the pane is on the screen."""
+"""The body of the SQL view: the table of the result. An ad-hoc query runs only while the pane is on the screen."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 class SqlResultPane(Vertical):
     class ResultChanged(Message):
-        """There are more rows, or the question got further."""
+        """There are more rows, or the query got further."""
 
     def __init__(self, view: SqlView) -> None:
         super().__init__()

@@ -1,4 +1,4 @@
-"""The views of SQL questions and of continuous queries."""
+"""The views of ad-hoc queries and of continuous queries."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def ask(dash, text: str) -> None:
     dash.press("enter")
 
 
-def test_a_question_is_written_answered_filtered_and_kept(address):
+def test_an_adhoc_query_is_written_answered_filtered_and_kept(address):
     with dashboard(address, "sql") as dash:
         dash.wait_for("press e to write a query")
         ask(dash, "SELECT colour FROM orders")
@@ -54,7 +54,7 @@ def test_a_question_is_written_answered_filtered_and_kept(address):
         assert dash.app.clipboard == '{"customer": "alice", "amount": 30}'
 
 
-def test_a_topic_opens_as_a_question_with_the_masks_of_the_dashboard(address):
+def test_a_topic_opens_as_an_adhoc_query_with_the_masks_of_the_dashboard(address):
     with dashboard(address, "topics", size=(200, 40), properties=["logctl.mask=value:$.card"]) as dash:
         dash.wait_for("orders")
         dash.press("S")
@@ -65,7 +65,7 @@ def test_a_topic_opens_as_a_question_with_the_masks_of_the_dashboard(address):
         assert "--mask 'value:$.card'" in dash.app.clipboard
 
 
-def test_rows_are_bounded_and_a_question_ends_with_x_or_with_its_view(address, monkeypatch):
+def test_rows_are_bounded_and_an_adhoc_query_ends_with_x_or_with_its_view(address, monkeypatch):
     monkeypatch.setattr(adhoc_run, "ROWS_MAX", 5)
     with dashboard(address, "sql", "FROM range(100000)") as dash:
         dash.wait_for("only the first 5 rows are shown")
@@ -78,7 +78,7 @@ def test_rows_are_bounded_and_a_question_ends_with_x_or_with_its_view(address, m
         dash.wait_for("press x to stop")
         run = dash.app.view.run
         dash.press("2")
-        dash.wait_until(lambda: not run.is_running, "the question to end")
+        dash.wait_until(lambda: not run.is_running, "the query to end")
 
 
 def test_a_statement_that_writes_is_previewed_or_refused(address):

@@ -1,1 +1,1 @@
-"""SQL statements for every front end: questions, definitions and push queries."""
+"""SQL statements for every front end: ad-hoc queries, definitions and push queries."""

@@ -1,4 +1,4 @@
-"""Answers a question: a SELECT in DuckDB's SQL over topics, declared streams and tables, and named files.
+"""Runs an ad-hoc query: a SELECT in DuckDB's SQL over topics, declared streams and tables, and named files.
 
 Theory of operation. Each name in FROM becomes a view over a stream of typed rows, which is fetched while DuckDB runs.
 The result goes into a table, which spills to disk, and is handed out only when it is complete. So an attempt can be
@@ -56,7 +56,7 @@ _PARQUET_TYPES: Final = {"HUGEINT": "DECIMAL(38,0)", "UHUGEINT": "DECIMAL(38,0)"
 def ask(session: Session, text: str, options: SqlOptions, declared: DeclaredRelations = lambda name: None) -> SqlAnswer:
     """Returns when the topics have been read. `declared` gets each name in FROM as it was written.
 
-    Raises UsageError for a mistake in the question, OperationFailed, Cancelled, and the errors of the cluster."""
+    Raises UsageError for a mistake in the query, OperationFailed, Cancelled, and the errors of the cluster."""
     with ExitStack() as resources:
         reads = AdhocReads(session, options)
         partial_file = _partial_file(options.parquet_file, resources)
@@ -166,9 +166,9 @@ def _attempt(
             source.prepare(connection)
         plans = {start: source.plan(f"rows {start}") for start, source in sources.items()}
         reads.offsets_read, reads.offsets_total = 0, sum(plan.offsets for plan in plans.values())
-        question = syntax.with_views({start: f"table {start}" for start in plans})
+        query = syntax.with_views({start: f"table {start}" for start in plans})
         statements = [f'CREATE TEMP VIEW "table {start}" AS {plan.select}' for start, plan in plans.items()]
-        statements += [f"CREATE TABLE {_RESULT} AS FROM (\n{question}\n)", "COMMIT"]
+        statements += [f"CREATE TABLE {_RESULT} AS FROM (\n{query}\n)", "COMMIT"]
         run_streamed(connection, statements, {f"rows {start}": plan.feed for start, plan in plans.items()}, reads.turn)
         reads.turn()
 

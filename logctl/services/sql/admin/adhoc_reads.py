@@ -1,4 +1,4 @@
-"""What the tables of one question share: the offsets at its start, the masks, the registry, progress, cancelling."""
+"""What the tables of one query share: the offsets at its start, the masks, the registry, progress, cancelling."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 TopicSpans = Mapping[TopicPartition, Range]
 
 _FIRST_FETCH_BYTES: Final = 64 << 10
-"""Raised with each poll, so that a question with LIMIT fetches little."""
+"""Raised with each poll, so that an ad-hoc query with LIMIT fetches little."""
 _FETCH_BYTES: Final = 16 << 20
 """DuckDB plans a query for each chunk, which takes as long as converting a MiB."""
 _POLL_S: Final = 0.2
@@ -73,7 +73,7 @@ class AdhocReads:
         self._high_watermarks: dict[TopicPartition, int] = {}
         self._reported = (0, 0)
         # glibc keeps freed blocks up to the largest size that it has seen freed. Without this block, each chunk's
-        # buffers go back to the kernel, and their page faults cost a tenth of a question.
+        # buffers go back to the kernel, and their page faults cost a tenth of an ad-hoc query.
         np.empty(_KEPT_BLOCK_BYTES, np.uint8)
 
     @cached_property

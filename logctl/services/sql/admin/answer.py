@@ -14,10 +14,10 @@ SqlRow = tuple[Any, ...]
 
 class SqlOptions(NamedTuple):
     """`strict`: an unreadable record is an error. `masks`: masking rules beside the context's, which always hold.
-    `memory_bytes`: DuckDB's limit. `parquet_file`: the rows of a question go there, and the answer has none.
-    `allowed_files`: the files that a question may read. `from_beginning`: SET 'auto.offset.reset'; None if it was not
-    set. `on_progress(records_read, records_total)` is called on the caller's thread. `cancelled`: set it from any
-    thread to stop a question that has not returned its answer yet; `ask` then raises Cancelled."""
+    `memory_bytes`: DuckDB's limit. `parquet_file`: the rows of an ad-hoc query go there, and the answer has none.
+    `allowed_files`: the files that an ad-hoc query may read. `from_beginning`: SET 'auto.offset.reset'; None if it was
+    not set. `on_progress(records_read, records_total)` is called on the caller's thread. `cancelled`: set it from any
+    thread to stop an ad-hoc query that has not returned its answer yet; `ask` then raises Cancelled."""
 
     strict: bool = False
     masks: tuple[str, ...] = ()

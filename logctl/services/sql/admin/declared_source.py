@@ -1,4 +1,4 @@
-"""A declared stream or table in the FROM clause of a question. A table gives the latest value of each key."""
+"""A declared stream or table in the FROM clause of an ad-hoc query. A table gives the latest value of each key."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ from logctl.services.sql.model.database import quote_name
 from logctl.services.sql.model.formats.decoding import RowDecoder
 
 _PSEUDO_COLUMNS = ("ROWTIME", "ROWPARTITION", "ROWOFFSET")
-"""Not part of `*`, unless the question names them."""
+"""Not part of `*`, unless the query names them."""
 _DECODED = "decoded"
 _REGISTRY_FORMATS = {"AVRO", "PROTOBUF", "JSON_SR"}
 

@@ -1,4 +1,4 @@
-"""Push queries and questions on Apache Flink. The job lasts as long as the answer is open."""
+"""Push queries and ad-hoc queries on Apache Flink. The job lasts as long as the answer is open."""
 
 from __future__ import annotations
 
@@ -58,9 +58,9 @@ def adhoc_answer(
     session: Session, text: str, options: SqlOptions, declared: Callable[[str], SqlRelation | None]
 ) -> SqlAnswer:
     """The end offsets are fixed when this returns."""
-    connection, question = _checked_connection(session, options), FlinkAdhocQuery(text)
-    inputs = {name: _adhoc_input(session, name, declared(name), options) for name in question.names}
-    columns, program = question.program(inputs, connection)
+    connection, query = _checked_connection(session, options), FlinkAdhocQuery(text)
+    inputs = {name: _adhoc_input(session, name, declared(name), options) for name in query.names}
+    columns, program = query.program(inputs, connection)
     run = _FlinkRun(session, program, {each.relation.topic for each in inputs.values()}, connection, options)
     notices = [_UNCOUNTED] if inputs and not options.strict else []
     return SqlAnswer(columns, run.batches(columns, None), notices, on_close=run.close)

@@ -214,7 +214,7 @@ def push_query(session: Session, plan: QueryPlan, options: SqlOptions, limit: in
 
 
 def ask(session: Session, text: str, options: SqlOptions, declared: Callable[[str], SqlRelation | None]) -> SqlAnswer:
-    """As `question.ask`, as a batch job."""
+    """As `adhoc_query.ask`, as a batch job."""
     from logctl.services.sql.admin.flink_answers import adhoc_answer
 
     return adhoc_answer(session, text, options, declared)

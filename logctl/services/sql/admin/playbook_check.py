@@ -1,4 +1,4 @@
-"""The `sql` field of a check: a question whose result the condition reads as `rows`.
+"""The `sql` field of a check: an ad-hoc query whose result the condition reads as `rows`.
 
 The value of a `${...}` never becomes SQL: inside quotes it is escaped, and elsewhere it is written as a literal.
 """
@@ -96,7 +96,7 @@ def query_rows(session: Session, text: str) -> list[dict[str, Any]]:
 
     rows: list[tuple[Any, ...]] = []
     answer = prepare(session, text, SqlOptions(strict=True, cancelled=session.deadline.cancellation))
-    assert isinstance(answer, SqlAnswer), "the reader admits only questions"
+    assert isinstance(answer, SqlAnswer), "the reader admits only ad-hoc queries"
     with answer:
         for batch in answer.batches():
             rows += batch

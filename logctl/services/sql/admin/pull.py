@@ -1,4 +1,4 @@
-"""Pull queries: KSQL's spellings in a question, and the records that a condition on the key leaves to be read.
+"""Pull queries: KSQL's spellings in an ad-hoc query, and the records that a condition on the key leaves to be read.
 
 Any producer may choose partitions in its own way, and partitions may have been added. So the partition that Kafka's
 hash gives a key is trusted only if it holds the key and shows no key that belongs elsewhere; otherwise the other
@@ -37,7 +37,7 @@ _CHECKED_KEYS: Final = 32
 
 
 def in_duckdb_spelling(text: str, declared: Callable[[str], SqlRelation | None]) -> str:
-    """KSQL's spellings count in a question that names a stream or table. Backticks count in any question."""
+    """KSQL's spellings count in an ad-hoc query that names a stream or table. Backticks count in any ad-hoc query."""
     rewritten = pull_query_text(text)
     if rewritten == text:
         return text

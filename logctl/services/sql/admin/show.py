@@ -95,7 +95,7 @@ def _show_topics(session: Session, statement: ShowStatement) -> SqlAnswer:
 
 
 def describe(session: Session, statement: DescribeStatement, options: SqlOptions) -> SqlAnswer:
-    """Of the stream or table with that name, or else of the topic, as in a question."""
+    """Of the stream or table with that name, or else of the topic, as in an ad-hoc query."""
     denied = None
     try:
         definitions = read_definitions(session.cluster, session.deadline)

@@ -93,7 +93,7 @@ def _operation(text: str, statement: SqlStatement, options: SqlOptions) -> Unres
 
 
 def declared_relations(session: Session) -> Callable[[str], SqlRelation | None]:
-    """Finds a stream or table by a name in a question. The definitions are read once, when the first name is asked
+    """Finds a stream or table by a name in an ad-hoc query. The definitions are read once, when the first name is asked
     for. A user who may not read them sees only topics."""
 
     @cache

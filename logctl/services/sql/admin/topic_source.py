@@ -1,4 +1,4 @@
-"""A topic in the FROM clause of a question: its sample, its scans, and the search for a field that the sample lacks."""
+"""A topic in an ad-hoc query: its sample, its scans, and the search for a field that the sample lacks."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ _HINTED_COLUMNS: Final = 30
 
 
 class ColumnsChanged(Exception):
-    """A record does not fit the columns with which the question was started."""
+    """A record does not fit the columns with which the query was started."""
 
 
 class SourcePlan(NamedTuple):
@@ -41,7 +41,7 @@ class AdhocSource(Protocol):
     """A name in FROM."""
 
     def prepare(self, database: duckdb.DuckDBPyConnection) -> None:
-        """Choose the offsets for an attempt. `database` is in the question's transaction."""
+        """Choose the offsets for an attempt. `database` is in the query's transaction."""
 
     def plan(self, stream: str) -> SourcePlan:
         """Called after all sources are prepared. `stream` will be the name of the feed."""
@@ -53,7 +53,7 @@ class AdhocSource(Protocol):
         """About the last attempt."""
 
     def column_list(self) -> str:
-        """A hint for a question that names an unknown column."""
+        """A hint for an ad-hoc query that names an unknown column."""
 
 
 def columns_hint(owner: str, names: Sequence[str]) -> str:
@@ -136,7 +136,7 @@ class TopicSource:
         self._is_sampled = True
 
     def search_fields(self, *, only_undecided: bool) -> bool:
-        """First where the question reads, then in the whole topic."""
+        """First where the query reads, then in the whole topic."""
         layout = self._rows.layout
         if only_undecided and not any(self._fields.shapes[column.field].is_undecided for column in layout.fields):
             return False
@@ -196,7 +196,7 @@ class TopicSource:
             yield from converted.arrays
 
     def _before_restart(self, rest: Iterable[MaskedChunk]) -> None:
-        """An early change restarts the question at once, a few times. Otherwise the rest of the topic is examined
+        """An early change restarts the query at once, a few times. Otherwise the rest of the topic is examined
         first, so that the number of passes does not grow with the number of changes."""
         self._restarts += 1
         if self._restarts > _QUICK_RESTARTS or 2 * self._reads.offsets_read > self._reads.offsets_total:

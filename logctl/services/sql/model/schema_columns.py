@@ -20,7 +20,7 @@ DECLARED_TYPES: Final = {
     "TIMESTAMPTZ": ColumnType("TIMESTAMP"),
     "UBIGINT": ColumnType("DECIMAL", precision=20),
 }
-"""Streams and tables have fewer types than questions."""
+"""Streams and tables have fewer types than ad-hoc queries."""
 ADHOC_TYPES: Final = {"BLOB": ColumnType("VARCHAR"), "TIMESTAMPTZ": ColumnType("VARCHAR")}
 """`json_transform` does not decode base64, and ignores the offset of a time."""
 

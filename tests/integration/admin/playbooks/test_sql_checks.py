@@ -1,4 +1,4 @@
-"""Checks on the result of a SQL question."""
+"""Checks on the result of an ad-hoc query."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ class TestRuns:
         assert failed.code != 0
         assert "alice has ordered 3" in failed.out + failed.err
 
-    def test_a_question_behind_a_change_is_asked_when_it_is_reached(self, play):
+    def test_an_adhoc_query_behind_a_change_is_asked_when_it_is_reached(self, play):
         done = play("""\
   - {change: topic create, with: {topic: fresh}}
   - {sql: "SELECT count(*) AS n FROM fresh", check: "rows[0].n == 0"}
@@ -59,10 +59,10 @@ class TestRuns:
         assert "only 2 orders" in done.err
 
     @pytest.mark.parametrize(
-        ("question", "message"), [("SELECT amount FROM mixed", "offset 2"), ("FROM range(1001)", "than 1,000 rows")]
+        ("query", "message"), [("SELECT amount FROM mixed", "offset 2"), ("FROM range(1001)", "than 1,000 rows")]
     )
-    def test_no_condition_is_judged_on_a_part(self, play, question, message):
-        done = play(f"  - {{sql: {question}, check: 'true'}}\n")
+    def test_no_condition_is_judged_on_a_part(self, play, query, message):
+        done = play(f"  - {{sql: {query}, check: 'true'}}\n")
         assert done.code != 0
         assert message in done.out + done.err
 
@@ -71,12 +71,12 @@ class TestRuns:
         assert play(steps, "-X", "logctl.mask=value:$.customer").code == 0
 
     def test_numbers_that_expressions_cannot_hold_become_text(self, address):
-        question = "SELECT 2.00 AS a, 0.10 AS b, 0.12345678901234567890123 AS c, 1::HUGEINT << 64 AS d"
+        query = "SELECT 2.00 AS a, 0.10 AS b, 0.12345678901234567890123 AS c, 1::HUGEINT << 64 AS d"
         with open_session(ClusterTarget(address), 30) as session:
-            [row] = query_rows(session, question)
+            [row] = query_rows(session, query)
         assert row == {"a": 2, "b": 0.1, "c": "0.12345678901234567890123", "d": "18446744073709551616"}
 
-    def test_cancelling_the_run_ends_its_question(self, address):
+    def test_cancelling_the_run_ends_its_query(self, address):
         with open_session(ClusterTarget(address), 30) as session:
             threading.Timer(0.3, session.deadline.cancel).start()
             with pytest.raises(Cancelled):

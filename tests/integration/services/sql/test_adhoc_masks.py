@@ -1,4 +1,4 @@
-"""A masking rule hides its field from a question, and changes no other field."""
+"""A masking rule hides its field from an ad-hoc query, and changes no other field."""
 
 from __future__ import annotations
 
@@ -96,10 +96,10 @@ def test_each_spelling_of_a_rule_masks(target, value, topic, rule):
 
 @pytest.mark.parametrize("stream", [None, SqlRelation("PLAIN", "STREAM", "plain", (SqlColumn("N", "INTEGER"),))])
 def test_values_that_are_masked_whole_are_counted(target, stream):
-    question = target, "SELECT n FROM plain", "value:$.card"
-    rows, [notice], _ = answered(*question, declared=lambda name: stream)
+    query = target, "SELECT n FROM plain", "value:$.card"
+    rows, [notice], _ = answered(*query, declared=lambda name: stream)
     assert rows == [(1,), (None,), (None,)]
     assert "2 records could not be read" in notice
     assert "offset 1: the whole value is masked" in notice
     with pytest.raises(OperationFailed, match="whole value is masked"):
-        answered(*question, declared=lambda name: stream, strict=True)
+        answered(*query, declared=lambda name: stream, strict=True)

@@ -1,4 +1,4 @@
-"""Questions over the topics of a node that another client has written."""
+"""Ad-hoc queries over the topics of a node that another client has written."""
 
 from __future__ import annotations
 
@@ -138,7 +138,7 @@ def test_a_limit_ends_the_reading(session):
     assert progress[-1][0] < LARGE
 
 
-def test_the_usual_question_reads_the_topic_once_and_a_changed_type_twice(session):
+def test_the_usual_query_reads_the_topic_once_and_a_changed_type_twice(session):
     for text, expected, passes in (
         ("SELECT count(text) FROM large", LARGE, 1),
         ("SELECT sum(n) FROM large", sum(range(LARGE)) - (LARGE - 500) + 0.5, 2),

@@ -59,7 +59,7 @@ def sql(environment):
 
 
 @pytest.mark.smoke
-def test_a_question(sql):
+def test_an_adhoc_query(sql):
     done = sql(TOTALS)
     assert (done.out, done.err) == ("customer  total\nalice         7\nbob           5\n", "")
 
@@ -96,9 +96,9 @@ class TestAdhocQueries:
         assert sql(TOTALS, "--parquet", "totals.parquet").out == ""
         assert "--overwrite" in sql(TOTALS, "--parquet", "totals.parquet", code=2).err
         sql(f"{TOTALS} LIMIT 1", "--parquet", "totals.parquet", "--overwrite")
-        question = "SELECT customer FROM 'totals.parquet'"
-        assert sql(question, "--allow-file", "totals.parquet", "-o", "name").out == "alice\n"
-        assert sql(question, code=2).out == ""
+        query = "SELECT customer FROM 'totals.parquet'"
+        assert sql(query, "--allow-file", "totals.parquet", "-o", "name").out == "alice\n"
+        assert sql(query, code=2).out == ""
 
 
 class TestChanges:
@@ -113,7 +113,7 @@ class TestChanges:
         assert "statement 3: " in sql(f"{stream('early')}; SELECT 1; CREATE STREAM", code=2).err
         assert "EARLY" not in sql("SHOW STREAMS").out
 
-    def test_read_only_refuses_changes_and_answers_questions(self, sql):
+    def test_read_only_refuses_changes_and_answers_adhoc_queries(self, sql):
         done = sql(f"{TOTALS}; {stream('refused')}", code=5, LOGCTL_READ_ONLY="1")
         assert "alice" in done.out
 

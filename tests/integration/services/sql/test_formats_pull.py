@@ -1,4 +1,4 @@
-"""Questions on declared streams and tables, against a node: current rows, conditions on the key, masks."""
+"""Ad-hoc queries on declared streams and tables, against a node: current rows, conditions on the key, masks."""
 
 from __future__ import annotations
 
@@ -137,7 +137,7 @@ def test_a_mask_may_spell_a_field_as_sql_shows_it(operator, counts, emit):
     assert asked(operator, text, masks=("value:$.N",), from_beginning=True)[0] == [("k5", None)]
 
 
-def test_a_function_of_ksql_in_a_question_is_explained(operator, counts):
+def test_a_function_of_ksql_in_an_adhoc_query_is_explained(operator, counts):
     said = operator.sql("SELECT TIMESTAMPTOSTRING(ROWTIME, 'HH:mm') FROM counts", code=2).err
     assert "TIMESTAMPTOSTRING is a KSQL function" in said
     assert "KSQL" not in operator.sql("SELECT nothing_like_it(n) FROM counts", code=2).err
@@ -188,6 +188,6 @@ def test_an_avro_table_is_declared_written_and_asked_through_the_command(node, o
         flags = "--registry", registry.url, "--yes", "-o", "csv"
         create = "CREATE TABLE people (id VARCHAR PRIMARY KEY) WITH (KAFKA_TOPIC='people', VALUE_FORMAT='AVRO')"
         operator.sql(f"{create}; INSERT INTO people VALUES ('bob', 'Rome', 2)", *flags)
-        question = "SELECT * FROM people ORDER BY id"
-        assert operator.sql(question, *flags).out.split() == ["ID,CITY,CARD", "ann,Oslo,1", "bob,Rome,2"]
-        assert operator.sql(question, *flags, "--mask", "value:$.card").out.split()[1:] == ["ann,Oslo,", "bob,Rome,"]
+        query = "SELECT * FROM people ORDER BY id"
+        assert operator.sql(query, *flags).out.split() == ["ID,CITY,CARD", "ann,Oslo,1", "bob,Rome,2"]
+        assert operator.sql(query, *flags, "--mask", "value:$.card").out.split()[1:] == ["ann,Oslo,", "bob,Rome,"]

@@ -202,7 +202,7 @@ def test_a_push_query_has_the_values_of_the_own_engine_and_its_job_ends(site: Si
 
 
 @pytest.mark.parametrize(
-    "question",
+    "query",
     [
         "SELECT customer, count(*), sum(amount) AS total, avg(amount), count(DISTINCT item), max(amount) / 2, "
         "min(amount) // 7, count(*) FILTER (amount > 50), min(rowtime) FROM orders "
@@ -215,8 +215,8 @@ def test_a_push_query_has_the_values_of_the_own_engine_and_its_job_ends(site: Si
     ],
     ids=["aggregate", "join", "union"],
 )
-def test_a_question_has_the_answer_of_duckdb(site: Site, events: list[OracleEvent], question: str) -> None:
-    on_flink, own = map(json.loads, site.both_answers(question))
+def test_an_adhoc_query_has_the_answer_of_duckdb(site: Site, events: list[OracleEvent], query: str) -> None:
+    on_flink, own = map(json.loads, site.both_answers(query))
     assert len(own["rows"]) >= 2
     assert (on_flink["columns"], on_flink["rows"]) == (own["columns"], own["rows"])
 

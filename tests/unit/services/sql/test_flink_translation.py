@@ -1,4 +1,4 @@
-"""Plans and questions as Flink SQL, without a Flink: refusals, quoting, spellings, secrets and result rows."""
+"""Plans and ad-hoc queries as Flink SQL, without a Flink: refusals, quoting, spellings, secrets and result rows."""
 
 from __future__ import annotations
 
@@ -131,10 +131,10 @@ def test_the_page_lists_the_translated_functions() -> None:
     assert set(re.findall(r"`(\w+)`", listed)) == TRANSLATED_FUNCTIONS <= FUNCTIONS.keys()
 
 
-# -- questions ---------------------------------------------------------------------------------------------------------
+# -- ad-hoc queries ----------------------------------------------------------------------------------------------------
 
 
-def question(text: str) -> tuple[list[SqlColumn], FlinkProgram]:
+def query(text: str) -> tuple[list[SqlColumn], FlinkProgram]:
     fields = {"Name": "VARCHAR", "n": "BIGINT", "a": "BIGINT", "A_1": "BIGINT"}
     topic = SqlRelation("", "STREAM", "t", tuple(SqlColumn(*field) for field in fields.items()))
     reading = TopicReading(FieldSpellings([b'{"Name": "x", "n": 1, "a": 1, "A": 2}']))
@@ -143,8 +143,8 @@ def question(text: str) -> tuple[list[SqlColumn], FlinkProgram]:
     return asked.program({name: AdhocInput(one, reading) for name, one in relations.items()}, CONNECTION)
 
 
-def test_a_question_has_the_columns_of_duckdb_and_reads_only_the_used_fields() -> None:
-    columns, translated = question("WITH q AS (SELECT n FROM t) SELECT sum(n), avg(n) AS mean FROM q")
+def test_an_adhoc_query_has_the_columns_of_duckdb_and_reads_only_the_used_fields() -> None:
+    columns, translated = query("WITH q AS (SELECT n FROM t) SELECT sum(n), avg(n) AS mean FROM q")
     assert columns == [SqlColumn("sum(n)", "HUGEINT"), SqlColumn("mean", "DOUBLE")]
     assert "name" not in translated.definitions[0].lower()
 
@@ -171,17 +171,17 @@ def test_a_question_has_the_columns_of_duckdb_and_reads_only_the_used_fields() -
         ("SELECT * FROM names", "a pull query on the table NAMES"),
     ],
 )
-def test_a_question_without_the_same_meaning_is_refused_by_name(text: str, named: str) -> None:
+def test_an_adhoc_query_without_the_same_meaning_is_refused_by_name(text: str, named: str) -> None:
     with pytest.raises(UsageError, match=f"{re.escape(named)}.* not supported with Flink"):
-        question(text)
+        query(text)
 
 
 @pytest.mark.parametrize(
     "text", ["SELECT nope FROM t", "SELECT FROM WHERE", "SELECT 'open", "SELECT " + "(" * 3000, "SELECT 1; SELECT 2"]
 )
-def test_an_invalid_question_is_a_usage_error(text: str) -> None:
+def test_an_invalid_query_is_a_usage_error(text: str) -> None:
     with pytest.raises(UsageError):
-        question(text)
+        query(text)
 
 
 # -- results -----------------------------------------------------------------------------------------------------------

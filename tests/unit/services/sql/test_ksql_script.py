@@ -1,4 +1,4 @@
-"""Scripts are split into statements, which are classified as questions or KSQL."""
+"""Scripts are split into statements, which are classified as ad-hoc queries or KSQL."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def test_a_comment_may_follow_the_last_semicolon():
         ("", False),
     ],
 )
-def test_a_question_is_a_select_without_emit(text, expected):
+def test_an_adhoc_query_is_a_select_without_emit(text, expected):
     assert is_adhoc(text) is expected
 
 

@@ -57,7 +57,7 @@ def _is_ksql_function(name: str) -> bool:
 
 
 def _sentence(text: str) -> str:
-    """On one line, without the error's class, the list of all overloads, and the excerpt of the rewritten question."""
+    """On one line, without the error's class, the list of all overloads, and the excerpt of the rewritten query."""
     text = re.split(r"\n\s*(?:LINE \d+:|Candidate functions:|Candidate bindings:)", text)[0]
     text = re.sub(r"^[A-Z][A-Za-z ]* Error: ", "", text)
     return "; ".join(filter(None, map(str.strip, text.splitlines())))[:_LONGEST_MESSAGE]

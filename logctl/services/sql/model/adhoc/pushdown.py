@@ -1,4 +1,4 @@
-"""The partitions, offsets and times that a question's WHERE clause leaves of a topic.
+"""The partitions, offsets and times that an ad-hoc query's WHERE clause leaves of a topic.
 
 The bounds may be wider than the conditions, never narrower: DuckDB still applies the whole clause.
 """
@@ -51,7 +51,7 @@ class ReadBounds(NamedTuple):
 
 
 def read_bounds(database: duckdb.DuckDBPyConnection, table: TableReference) -> ReadBounds:
-    """Call it in the transaction of the question, so that now() is the same."""
+    """Call it in the transaction of the query, so that now() is the same."""
     ranges = dict.fromkeys(("_partition", "_offset", "_timestamp"), NumberRange())
     listed: frozenset[int] | None = None
     for column, comparison, operands in comparisons(table):

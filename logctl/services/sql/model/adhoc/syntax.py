@@ -1,4 +1,4 @@
-"""The tables and columns that a question names, from DuckDB's own syntax tree, and the question with other tables."""
+"""The tables and columns that an ad-hoc query names, from DuckDB's own syntax tree, and the query with other tables."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ class TableReference(NamedTuple):
 
 
 class AdhocSyntax:
-    """`names`: every name that may be a column or a part of one. `needs_all_columns`: the question has `*` or
+    """`names`: every name that may be a column or a part of one. `needs_all_columns`: the query has `*` or
     something else that depends on columns which it does not name. Raises UsageError."""
 
     def __init__(self, database: duckdb.DuckDBPyConnection, text: str) -> None:
@@ -75,7 +75,7 @@ class AdhocSyntax:
         return self._text[table.start : table.start + 1] == b"'"
 
     def with_views(self, views: Mapping[int, str]) -> str:
-        """The question with a view in place of each table, by `TableReference.start`."""
+        """The query with a view in place of each table, by `TableReference.start`."""
         text = self._text
         for table in sorted(self.tables, key=lambda table: -table.start):
             if table.start in views:

@@ -1,7 +1,7 @@
-"""The fields of a topic's values, from schemas and from JSON, and the columns that a question needs of them.
+"""The fields of a topic's values, from schemas and from JSON, and the columns that an ad-hoc query needs of them.
 
 SQL ignores case in names, so spellings that differ only by case are one field. A name then means the same whichever
-records a question reads, and however the question spells the name.
+records an ad-hoc query reads, and however the query spells the name.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ class TopicFields:
         self.shapes: dict[str, FieldShape] = {}
         self.needs_all = needs_all
         self.has_too_many = False
-        """There are more than MOST_FIELDS fields; further ones are noted only if the question names them."""
+        """There are more than MOST_FIELDS fields; further ones are noted only if the query names them."""
         self.spellings: dict[str, str] = {}
         """The field of each spelling."""
         self.doubled: dict[str, tuple[int, int]] = {}
@@ -140,12 +140,12 @@ class TopicFields:
         return needed
 
     def record_columns(self) -> list[str]:
-        """Those of RECORD_COLUMNS that the question needs. `*` has `_value` only if there are no fields."""
+        """Those of RECORD_COLUMNS that the query needs. `*` has `_value` only if there are no fields."""
         in_star = (*_IN_STAR, *(() if self.shapes else ("_value",))) if self.needs_all else ()
         return [name for name in RECORD_COLUMNS if name in self.lower_names or name in in_star]
 
     def unseen_names(self) -> list[str]:
-        """Names in the question that are no column so far: aliases, other tables' columns, or fields yet to come."""
+        """Names in the query that are no column so far: aliases, other tables' columns, or fields yet to come."""
         known = {*RECORD_COLUMNS, *(column.name.lower() for column in self.all_columns())}
         return sorted({name.lower(): name for name in sorted(self._names) if name.lower() not in known}.values())
 

@@ -1,9 +1,9 @@
 """Turns chunks of a topic's records into typed rows, and verifies the inferred types in the same pass.
 
 Theory of operation. Types come from a sample. One DuckDB query for each chunk parses the JSON once, converts the fields
-that the question needs, and marks each row: it fits, it is unreadable, or it is suspect. Only suspect rows are parsed
+that the query needs, and marks each row: it fits, it is unreadable, or it is suspect. Only suspect rows are parsed
 in Python, which widens the types if it must. The caller compares `layout` before and after: rows that were converted
-under another layout are void, and the question starts again.
+under another layout are void, and the query starts again.
 """
 
 from __future__ import annotations
@@ -78,7 +78,7 @@ class ConvertedChunk(NamedTuple):
 
 class TopicRows:
     """`schemas` is called when a payload begins like one with a schema id; it gives None without a registry.
-    `checks_all`: parse each value, also if the question needs no field. `is_latest`: as for `rows_view`."""
+    `checks_all`: parse each value, also if the query needs no field. `is_latest`: as for `rows_view`."""
 
     def __init__(
         self,

@@ -1,1 +1,1 @@
-"""Plans and questions as the text of Flink SQL. Pure functions."""
+"""Plans and ad-hoc queries as the text of Flink SQL. Pure functions."""

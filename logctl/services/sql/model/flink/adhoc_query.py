@@ -1,4 +1,4 @@
-"""A question in DuckDB's SQL as a batch query of Flink SQL. DuckDB names and types the columns of the answer."""
+"""An ad-hoc query in DuckDB's SQL as a batch query of Flink SQL. DuckDB names and types the columns of the answer."""
 
 from __future__ import annotations
 
@@ -87,7 +87,7 @@ class FlinkAdhocQuery:
         return columns, FlinkProgram(dict(_SETTINGS), definitions, _statement(tree, columns))
 
     def _columns_of(self, given: AdhocInput) -> dict[str, str]:
-        """With the columns that a question must name to get them."""
+        """With the columns that an ad-hoc query must name to get them."""
         named = {column.name.lower() for column in self._tree.find_all(exp.Column)}
         columns = {column.name: column.type for column in given.relation.columns}
         if given.relation.name:

@@ -52,7 +52,7 @@ def _typed(value: Any, type_: str) -> Any:
         case "MAP":
             return {name: _typed(element, type_rules.element_type(type_)) for name, element in value.items()}
         case "STRUCT":
-            fields = type_rules.struct_fields(type_).items()  # questions have their names in lower case
+            fields = type_rules.struct_fields(type_).items()  # ad-hoc queries have their names in lower case
             return {name: _typed(value.get(name, value.get(name.lower())), part) for name, part in fields}
     return _READERS[family](value)
 

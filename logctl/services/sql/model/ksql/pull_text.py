@@ -30,7 +30,7 @@ def pull_query_text(text: str) -> str:
             replacement = "."
         elif lexeme.text.startswith("'") and lexeme.kind == "string" and _is_time_operand(words, index):
             from logctl.services.sql.model.ksql.literals import (
-                instant_ms,  # loads sqlglot, which other questions do without
+                instant_ms,  # loads sqlglot, which other ad-hoc queries do without
             )
 
             time_ms = instant_ms(lexeme.text[1:-1])

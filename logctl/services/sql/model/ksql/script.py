@@ -1,4 +1,4 @@
-"""The statements of a script, and which of them are questions. This module imports no SQL package."""
+"""The statements of a script, and which of them are ad-hoc queries. This module imports no SQL package."""
 
 from __future__ import annotations
 

@@ -40,7 +40,7 @@ _OPENED_PACKAGES: Final = (
     "util.concurrent.locks",
 )  # fmt: skip
 _MANAGED_MIB_PER_SLOT: Final = 128
-"""For sorting and joining in questions. It is allocated only while it is used."""
+"""For sorting and joining in ad-hoc queries. It is allocated only while it is used."""
 _POLL_S: Final = 0.1
 _STOP_S: Final = 20.0
 _MAX_PAUSE_S: Final = 30.0
