@@ -118,6 +118,22 @@ class ViewEntry(NamedTuple):
     named_in: Mapping[str, str] = MappingProxyType({})
 
 
+class StateSection(NamedTuple):
+    """A section of state files. With `export` it is a list that a scope can name, and otherwise a single entry."""
+
+    name: str
+    noun: str
+    """What messages call an entry."""
+    read: str
+    """(entry) -> its declarations."""
+    operations: str
+    """(operations, session, declared, *, delete, needs_secrets): adds to `state.plan.ServiceOperations`."""
+    export: str = ""
+    """(cluster, scope, deadline, exported) -> sections by name."""
+    service: ServiceKind | None = None
+    """An export of everything leaves the section out if this service's address is not known."""
+
+
 class Plugin(NamedTuple):
     """What one service adds to the suite."""
 
@@ -125,6 +141,7 @@ class Plugin(NamedTuple):
     views: Mapping[str, ViewEntry] = MappingProxyType({})
     address: ServiceKind | None = None
     resources: tuple[ResourceKind, ...] = ()
+    state_sections: tuple[StateSection, ...] = ()
     check: ServiceCheck | None = None
     filter_backlogs: str = ""
     """(cluster, topics, backlogs, deadline) -> the backlogs of groups that are a fault."""

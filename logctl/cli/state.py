@@ -94,7 +94,8 @@ def export_command(
     """
     from logctl.admin.state.export import export_state
 
-    scope, everything = _scope(kind, topic, principal, quota, user, subject, connector)
+    patterns = {"topics": topic, "acls": principal, "quotas": quota, "users": user}
+    scope, everything = _scope(kind, patterns | {"schemas": subject, "connectors": connector})
     exported = export_state(session.cluster, owner, scope, session.deadline, as_far_as_offered=everything)
     for sentence in exported.left_out:
         output.warn(sentence)
@@ -129,11 +130,11 @@ def plan_command(
     return change(session, operation, ChangeFlags(dry_run=True, exit_code=exit_code, form=form))
 
 
-def _scope(kinds: list[str] | None, *patterns: list[str] | None) -> tuple[OwnerScope, bool]:
+def _scope(kinds: list[str] | None, patterns: dict[str, list[str] | None]) -> tuple[OwnerScope, bool]:
     """What is to be exported, and whether no kind was given. A pattern without --kind chooses its kind."""
     from logctl.admin.state.files import KINDS, OwnerScope, RulePattern
 
-    given = dict(zip(KINDS, patterns, strict=True))
+    given = dict.fromkeys(KINDS) | patterns
     chosen = list(kinds or [kind for kind in KINDS if given[kind]])
     for kind in chosen:
         if kind not in KINDS:
@@ -147,4 +148,4 @@ def _scope(kinds: list[str] | None, *patterns: list[str] | None) -> tuple[OwnerS
     scopes: dict[str, Any] = {kind: tuple(given[kind] or ("*",)) for kind in chosen or KINDS}
     if "acls" in scopes:
         scopes["acls"] = tuple(RulePattern(principal) for principal in scopes["acls"])
-    return OwnerScope(**scopes), not chosen
+    return OwnerScope(scopes), not chosen

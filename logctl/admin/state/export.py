@@ -9,9 +9,9 @@ from logctl.admin.access import acls, quotas, users
 from logctl.admin.access.acl_rules import Filter
 from logctl.admin.access.quotas import DEFAULT, Quota, exact
 from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe
-from logctl.admin.contexts.service_kinds import KINDS
 from logctl.admin.contexts.services import find_service
-from logctl.admin.state.files import SERVICE_KINDS, OwnerScope, RulePattern
+from logctl.admin.plugins import StateSection, load
+from logctl.admin.state.files import SECTIONS, OwnerScope, RulePattern
 from logctl.admin.topics.service_topics import local_service_topics, service_content
 from logctl.client.admin.configs import OF_A_MOVE
 from logctl.client.deadline import Deadline
@@ -48,8 +48,8 @@ def export_state(
             if not as_far_as_offered or not _lacking(error):
                 raise
             left_out.append(f"{kind} are not exported: {error.message}")
-    for kind in (kind for kind in SERVICE_KINDS if scope.of(kind) is not None):
-        found |= _of_service(cluster, kind, scope, deadline, Exported({}, left_out, failures), as_far_as_offered)
+    for section in (section for name, section in SECTIONS.items() if scope.of(name) is not None):
+        found |= _of_service(cluster, section, scope, deadline, Exported({}, left_out, failures), as_far_as_offered)
     if failures and not any(found.values()):
         raise next(iter(failures.values()))
     scopes = {kind: _scope_document(patterns) for kind in found if (patterns := scope.of(kind)) is not None}
@@ -57,24 +57,24 @@ def export_state(
 
 
 def _of_service(
-    cluster: Cluster, kind: str, scope: OwnerScope, deadline: Deadline, exported: Exported, is_optional: bool
+    cluster: Cluster,
+    section: StateSection,
+    scope: OwnerScope,
+    deadline: Deadline,
+    exported: Exported,
+    is_optional: bool,
 ) -> dict[str, Any]:
     """`is_optional`: a cluster may lack the service, and a service that fails does not stop the export. The file then
     has neither the section nor its scope."""
     try:
-        if (
-            is_optional
-            and find_service(cluster, KINDS["registry" if kind == "schemas" else "connect"], deadline) is None
-        ):
+        if is_optional and section.service and find_service(cluster, section.service, deadline) is None:
             return {}
-        from logctl.admin.state.service_export import export_connectors, export_schemas
-
         deadline.renew()
-        return (export_schemas if kind == "schemas" else export_connectors)(cluster, scope, deadline, exported)
+        return dict(load(section.export)(cluster, scope, deadline, exported))
     except LogctlError as error:
         if not is_optional:
             raise
-        exported.failures[kind] = type(error)(f"{kind} are not exported: {error.message}", error.hint)
+        exported.failures[section.name] = type(error)(f"{section.name} are not exported: {error.message}", error.hint)
         return {}
 
 
@@ -96,7 +96,7 @@ def _topics(
 ) -> list[dict[str, Any]]:
     snapshot = observe(cluster, SnapshotRequest(None, configs=True), deadline)
     failures.update({name: one for name, one in snapshot.failures.items() if scope.covers("topics", name)})
-    for name in misnamed(scope.topics, {*snapshot.topics, *snapshot.failures}):
+    for name in misnamed(scope.of("topics"), {*snapshot.topics, *snapshot.failures}):
         failures[name] = unknown_topics([name], list(snapshot.topics))
     chosen, local = sorted(snapshot.topics.items()), local_service_topics(snapshot.cluster_id)
     return [
@@ -147,7 +147,7 @@ def _users(
 ) -> list[dict[str, Any]]:
     found = users.list_users(cluster, deadline)
     failures.update({name: one for name, one in found.failures.items() if scope.covers("users", name)})
-    for name in misnamed(scope.users, {*failures, *(user.name for user in found.users)}):
+    for name in misnamed(scope.of("users"), {*failures, *(user.name for user in found.users)}):
         failures[name] = users.unknown_user(name, [user.name for user in found.users])
     return [
         {"name": user.name, "mechanisms": list(user.mechanisms)}

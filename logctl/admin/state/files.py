@@ -18,7 +18,7 @@
     users:
       - {name: payments-app, mechanisms: [SCRAM-SHA-256], password: 'env:PAYMENTS_PASSWORD'}
 
-`service_files.py` has the sections `registry`, `schemas` and `connectors`.
+Services declare further sections (`StateSection`).
 
 A kind that `scope` leaves out is open: anything of it may be declared, and nothing undeclared is looked at. Whatever is
 declared must be in its owner's scope and in no other, and is declared once in all files that are read together:
@@ -28,27 +28,25 @@ two owners of one thing would undo each other's changes again and again. All the
 from __future__ import annotations
 
 import fnmatch
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.access import users
 from logctl.admin.access.acl_rules import Rule, pattern_meant, word_from
 from logctl.admin.access.quotas import DEFAULT, ChangeQuota, Quota, Subject, in_order, parse_limit
 from logctl.admin.changes.documents import Value, files_of, read_documents
-from logctl.admin.state import service_files
-from logctl.admin.state.service_files import DeclaredConnector, DeclaredRegistry, DeclaredSubject
+from logctl.admin.plugins import load, plugins
 from logctl.admin.topics.changes import CreateTopic
 from logctl.common.amounts import plain_setting
 from logctl.common.errors import UsageError
 from logctl.security.acl import CLUSTER_NAME
 
-SERVICE_KINDS: Final = ("schemas", "connectors")
-KINDS: Final = ("topics", "acls", "quotas", "users", *SERVICE_KINDS)
-_CALLED: Final = {
-    "topics": "topic", "acls": "ACL", "quotas": "quota", "users": "user", "schemas": "subject",
-    "connectors": "connector", "registry": "the registry's",
-}  # fmt: skip
-_FIELDS: Final = ("owner", "scope", *KINDS, "registry")
+SECTIONS: Final = {section.name: section for plugin in plugins() for section in plugin.state_sections}
+"""The sections that services declare."""
+KINDS: Final = ("topics", "acls", "quotas", "users", *(name for name, section in SECTIONS.items() if section.export))
+"""The sections that are lists, and that a scope can name."""
+_CALLED: Final = {"topics": "topic", "acls": "ACL", "quotas": "quota", "users": "user"}
+_FIELDS: Final = tuple(dict.fromkeys(("owner", "scope", *KINDS, *SECTIONS)))
 
 
 class DeclaredTopic(NamedTuple):
@@ -84,19 +82,16 @@ class DeclaredQuota(NamedTuple):
         return str(self.subject)
 
 
-Wanted = DeclaredTopic | Rule | DeclaredQuota | DeclaredUser | DeclaredRegistry | DeclaredSubject | DeclaredConnector
-
-
 class Item(NamedTuple):
-    """One declared thing. `where`: 'topics.yaml:7'."""
+    """One declared thing. `wanted`: the declaration, whose text is its name. `where`: 'topics.yaml:7'."""
 
     kind: str
-    wanted: Wanted
+    wanted: object
     owner: str
     where: str
 
     def __str__(self) -> str:
-        return f"{_CALLED[self.kind]} {self.wanted}"
+        return f"{_CALLED.get(self.kind) or SECTIONS[self.kind].noun} {self.wanted}"
 
 
 class RulePattern(NamedTuple):
@@ -112,18 +107,12 @@ class RulePattern(NamedTuple):
 
 
 class OwnerScope(NamedTuple):
-    """What is an owner's business, by shell patterns; None: of this kind only what is declared."""
+    """What is an owner's business: shell patterns by kind. Of any other kind, only what is declared."""
 
-    topics: tuple[str, ...] | None = None
-    acls: tuple[RulePattern, ...] | None = None
-    quotas: tuple[str, ...] | None = None
-    users: tuple[str, ...] | None = None
-    schemas: tuple[str, ...] | None = None
-    connectors: tuple[str, ...] | None = None
+    patterns: Mapping[str, tuple[Any, ...]]
 
     def of(self, kind: str) -> tuple[Any, ...] | None:
-        found: tuple[Any, ...] | None = getattr(self, kind, None)
-        return found
+        return self.patterns.get(kind)
 
     def covers(self, kind: str, thing: Rule | str) -> bool:
         """Topics and users by name, quotas by the subject's text, ACLs by themselves."""
@@ -134,7 +123,7 @@ class OwnerScope(NamedTuple):
 
     def names_topic(self, name: str) -> bool:
         """Whether the scope has the topic's own name, and not only a pattern that matches it."""
-        return name in (self.topics or ())
+        return name in (self.of("topics") or ())
 
 
 class Owner(NamedTuple):
@@ -171,7 +160,7 @@ class Declared(NamedTuple):
         return [owner.name for owner in self.owners if owner.covers(kind, thing)]
 
 
-def thing_of(wanted: Wanted) -> Rule | str:
+def thing_of(wanted: object) -> Rule | str:
     """What scopes are compared with."""
     return wanted if isinstance(wanted, Rule) else str(wanted)
 
@@ -210,7 +199,7 @@ def declared_in(documents: Iterable[Value], files: Sequence[str] = ()) -> Declar
     for document in documents:
         fields = document.fields(_FIELDS, required=("owner",))
         owner = fields["owner"].text()
-        scopes.setdefault(owner, []).append(_scope(fields["scope"]) if "scope" in fields else OwnerScope())
+        scopes.setdefault(owner, []).append(_scope(fields["scope"]) if "scope" in fields else OwnerScope({}))
         items += [Item(kind, wanted, owner, where) for kind, wanted, where in _items(fields)]
         sections.update((owner, kind) for kind in KINDS if kind in fields)
     owners = tuple(Owner(name, tuple(theirs)) for name, theirs in scopes.items())
@@ -219,18 +208,14 @@ def declared_in(documents: Iterable[Value], files: Sequence[str] = ()) -> Declar
     return declared
 
 
-def _items(fields: dict[str, Value]) -> Iterator[tuple[str, Wanted, str]]:
-    readers: dict[str, Callable[[Value], Sequence[Wanted]]] = {
-        "topics": _topics, "acls": _rules, "quotas": _quotas, "users": _users,
-        "schemas": service_files.read_subject, "connectors": service_files.read_connector,
-    }  # fmt: skip
-    if "registry" in fields:
-        yield "registry", service_files.read_registry(fields["registry"]), fields["registry"].where
-    for kind, read in readers.items():
+def _items(fields: dict[str, Value]) -> Iterator[tuple[str, object, str]]:
+    """Yield kind, declaration and position of all that a document declares, the sections that are no lists first."""
+    readers = {"topics": _topics, "acls": _rules, "quotas": _quotas, "users": _users}
+    for kind in (*(name for name in SECTIONS if name not in KINDS), *KINDS):
         if kind in fields:
-            for entry in fields[kind].each():
-                for wanted in read(entry):
-                    yield kind, wanted, entry.where
+            read = readers.get(kind) or load(SECTIONS[kind].read)
+            for entry in fields[kind].each() if kind in KINDS else [fields[kind]]:
+                yield from ((kind, wanted, entry.where) for wanted in read(entry))
 
 
 def _refuse_conflicts(declared: Declared) -> None:
@@ -263,12 +248,13 @@ def _refuse_conflicts(declared: Declared) -> None:
 
 def _scope(value: Value) -> OwnerScope:
     fields = value.fields(KINDS)
-    texts = {kind: tuple(fields[kind].texts()) if kind in fields else None for kind in KINDS if kind != "acls"}
-    rules = None
+    patterns: dict[str, Any] = {
+        kind: tuple(fields[kind].texts()) for kind in KINDS if kind in fields and kind != "acls"
+    }
     if "acls" in fields:
         entries = fields["acls"].each() if fields["acls"].is_list else [fields["acls"]]
-        rules = tuple(_rule_pattern(entry) for entry in entries)
-    return OwnerScope(texts["topics"], rules, texts["quotas"], texts["users"], texts["schemas"], texts["connectors"])
+        patterns["acls"] = tuple(_rule_pattern(entry) for entry in entries)
+    return OwnerScope(patterns)
 
 
 def _rule_pattern(value: Value) -> RulePattern:

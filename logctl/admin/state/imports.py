@@ -7,8 +7,9 @@ from typing import TYPE_CHECKING, NamedTuple
 from logctl.admin.access.acls import Grant
 from logctl.admin.access.quotas import ImportQuotas
 from logctl.admin.access.users import refuse_unreadable
-from logctl.admin.state.files import SERVICE_KINDS, load_state, read_acls, read_quotas
-from logctl.admin.state.plan import ApplyState
+from logctl.admin.plugins import load
+from logctl.admin.state.files import SECTIONS, load_state, read_acls, read_quotas
+from logctl.admin.state.plan import ApplyState, KindPlan, ServiceOperations
 from logctl.admin.topics.service_topics import local_service_topics
 from logctl.common.errors import UsageError
 
@@ -51,7 +52,7 @@ class ImportQuotaFile(NamedTuple):
 
 class ApplyFiles(NamedTuple):
     """Make the cluster what state files declare. `delete`: also delete what lies undeclared in their scopes.
-    `needs_passwords`: those of connectors and of users to be created must be readable now."""
+    `needs_passwords`: those of services and of users to be created must be readable now."""
 
     paths: tuple[str, ...]
     delete: bool = False
@@ -64,9 +65,12 @@ class ApplyFiles(NamedTuple):
         """Raises UsageError for files that cannot be read or contradict each other."""
         declared = load_state(self.paths, deletes=self.delete)
         state = ApplyState(declared, self.delete, local_topics=local_service_topics)
-        if any(declared.of(kind) or declared.scoped(kind) for kind in (*SERVICE_KINDS, "registry")):
-            from logctl.admin.state.service_plan import service_operations
-
+        used = [section.operations for name, section in SECTIONS.items() if declared.of(name) or declared.scoped(name)]
+        if used:
+            operations = ServiceOperations([], [], KindPlan([], [], [], [], []))
             session.deadline.renew()  # stdin may have taken long
-            state = state._replace(services=service_operations(session, declared, self.delete, self.needs_passwords))
+            for add in map(load, dict.fromkeys(used)):
+                add(operations, session, declared, delete=self.delete, needs_secrets=self.needs_passwords)
+            session.deadline.renew()
+            state = state._replace(services=operations)
         return state._replace(has_password=refuse_unreadable) if self.needs_passwords else state

@@ -8,10 +8,10 @@ cannot be brought about this way at all. Nothing is planned when anything is ref
 
 Taking away happens with `delete` alone, and only of what lies in the scope of exactly one owner. Without it, undeclared
 things are reported as a warning. Inside a declared topic, quota or user, settings, limits and mechanisms that are not
-declared count as undeclared things too. Internal topics are ignored, and so are the undeclared topics of a schema
-registry or a Connect cluster, unless a scope has their names.
+declared count as undeclared things too. Internal topics are ignored, and so are the undeclared topics of
+services, unless a scope has their names.
 
-Order: users, topics, settings, ACLs, quotas, schemas and connectors come first; then everything that takes away, in
+Order: users, topics, settings, ACLs, quotas and the services' sections come first; then everything that takes away, in
 reverse. A gap in access during the change is thereby avoided where the files themselves leave none.
 """
 
@@ -52,7 +52,10 @@ def _part() -> KindPlan:
 
 
 class ServiceOperations(NamedTuple):
-    """The operations on subjects and connectors, in the order of their creation. `report` has the sentences."""
+    """The operations on the resources of services, in the order of their creation. `report` has the sentences.
+
+    The services are read before the plan, because the operations depend on what exists: which resources are undeclared,
+    and which references will have a new version."""
 
     given: list[Operation]
     taken: list[Operation]
@@ -242,6 +245,25 @@ def is_undeclared(declared: Declared, part: KindPlan, kind: str, thing: Rule | s
     elif claimants:
         part.undeclared.append(f"{called}, which is in the scope of owner {claimants[0]} (`scope.{kind}`),")
     return len(claimants) == 1
+
+
+def undeclared_names(
+    report: KindPlan, declared: Declared, kind: str, noun: str, existing: Iterable[str]
+) -> tuple[str, ...]:
+    """Return the names of a service's section that `delete` would remove; an owner without the section removes none."""
+    wanted = {str(item.wanted) for item in declared.of(kind)}
+    names = []
+    for name in (name for name in existing if name not in wanted):
+        owners = declared.claimants(kind, name)
+        if len(owners) == 1 and (owners[0], kind) not in declared.sections:
+            kept = (
+                f"even with --delete, no {noun} in the scope of owner {owners[0]} (`scope.{kind}`) is deleted: "
+                f"that owner's state files have no section `{kind}` to declare which {noun}s should exist"
+            )
+            report.warnings.extend({kept} - set(report.warnings))
+        elif is_undeclared(declared, report, kind, name, f"{noun} {name}"):
+            names.append(name)
+    return tuple(names)
 
 
 def _impossible(wanted: DeclaredTopic, topic: Topic, where: str) -> Iterator[str]:

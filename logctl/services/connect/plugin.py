@@ -1,6 +1,14 @@
 """What Kafka Connect adds to the suite."""
 
-from logctl.admin.plugins import Plugin, ResourceKind, ServiceCheck, ServiceCommand, ServiceKind, ViewEntry
+from logctl.admin.plugins import (
+    Plugin,
+    ResourceKind,
+    ServiceCheck,
+    ServiceCommand,
+    ServiceKind,
+    StateSection,
+    ViewEntry,
+)
 
 CONNECT = ServiceKind(
     name="connect",
@@ -14,6 +22,7 @@ CONNECT = ServiceKind(
     cluster_id_at=("/", "kafka_cluster_id"),
     local_identity="group",
 )
+_STATE = "logctl.services.connect.admin.state_files"
 
 PLUGIN = Plugin(
     commands=(
@@ -54,6 +63,16 @@ PLUGIN = Plugin(
         ),
         ResourceKind(
             "connector-logger", observe="logctl.services.connect.admin.loggers:observe_loggers", service="connect"
+        ),
+    ),
+    state_sections=(
+        StateSection(
+            "connectors",
+            "connector",
+            f"{_STATE}:read_connector",
+            f"{_STATE}:add_operations",
+            f"{_STATE}:export_connectors",
+            CONNECT,
         ),
     ),
     check=ServiceCheck(

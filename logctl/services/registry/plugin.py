@@ -1,6 +1,14 @@
 """What the schema registry adds to the suite."""
 
-from logctl.admin.plugins import Plugin, ResourceKind, ServiceCheck, ServiceCommand, ServiceKind, ViewEntry
+from logctl.admin.plugins import (
+    Plugin,
+    ResourceKind,
+    ServiceCheck,
+    ServiceCommand,
+    ServiceKind,
+    StateSection,
+    ViewEntry,
+)
 
 REGISTRY = ServiceKind(
     name="registry",
@@ -15,6 +23,7 @@ REGISTRY = ServiceKind(
     is_shared=True,
     local_identity="topic",
 )
+_STATE = "logctl.services.registry.admin.state_files"
 
 PLUGIN = Plugin(
     commands=(
@@ -59,6 +68,17 @@ PLUGIN = Plugin(
         ),
         ResourceKind("schema", "logctl.services.registry.admin.register"),
         ResourceKind("registry", "logctl.services.registry.admin.settings"),
+    ),
+    state_sections=(
+        StateSection("registry", "the registry's", f"{_STATE}:read_registry", f"{_STATE}:add_operations"),
+        StateSection(
+            "schemas",
+            "subject",
+            f"{_STATE}:read_subject",
+            f"{_STATE}:add_operations",
+            f"{_STATE}:export_schemas",
+            REGISTRY,
+        ),
     ),
     check=ServiceCheck("registry", "schema registry", "logctl.services.registry.admin.health:registry_findings"),
 )

@@ -1,0 +1,85 @@
+"""The section of state files about a Connect cluster: reading, planning and exporting it. No secret is exported.
+
+connectors:
+  - name: orders-sink
+    state: running
+    config: {connector.class: FileStreamSink, topics: orders, password: '${env:SINK_PASSWORD}'}
+"""
+
+from __future__ import annotations
+
+from typing import Any, NamedTuple
+
+from logctl.admin.changes.documents import Value
+from logctl.admin.contexts.session import Session
+from logctl.admin.state.export import Exported, misnamed
+from logctl.admin.state.files import Declared, OwnerScope
+from logctl.admin.state.plan import ServiceOperations, undeclared_names
+from logctl.admin.wording import listed
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.security.secrets import HIDDEN
+from logctl.services.connect.admin.definitions import ConnectorDefinition, definition_from
+from logctl.services.connect.admin.operations import ApplyConnectors, DeleteConnectors
+from logctl.services.connect.admin.requests import validated
+from logctl.services.connect.admin.rest import ConnectApi
+from logctl.services.connect.admin.secret_settings import with_secrets
+from logctl.services.connect.admin.status import connector_names, read_connectors, unknown_connector
+
+
+class DeclaredConnector(NamedTuple):
+    definition: ConnectorDefinition
+
+    def __str__(self) -> str:
+        return self.definition.name
+
+
+def read_connector(value: Value) -> list[DeclaredConnector]:
+    value.fields(("name", "config", "state", "initial_state"), required=("name", "config"))
+    definition = definition_from(value)
+    definition.check()
+    return [DeclaredConnector(definition)]
+
+
+def add_operations(
+    operations: ServiceOperations, session: Session, declared: Declared, *, delete: bool, needs_secrets: bool
+) -> None:
+    """Add the operations that create, change and delete connectors. Without `delete` no setting is removed."""
+    api = ConnectApi(session.cluster, session.deadline)
+    wanted = [item.wanted.definition for item in declared.items if isinstance(item.wanted, DeclaredConnector)]
+    present = read_connectors(api, [definition.name for definition in wanted])
+    definitions = []
+    for definition in wanted:
+        connector = present.get(definition.name)
+        warnings = None if needs_secrets else operations.report.warnings
+        config = with_secrets(session, definition, warnings, connector.config if connector else None)
+        if connector is not None and not delete:
+            kept = {key: value for key, value in connector.config.items() if key not in config and key != "name"}
+            operations.report.undeclared.extend(f"setting {key} of connector {connector.name}" for key in kept)
+            config |= kept
+        definitions.append(definition._replace(config=config))
+    if definitions:
+        operations.given.append(validated(session, ApplyConnectors(tuple(definitions))))
+    existing = connector_names(api) if declared.scoped("connectors") else ()
+    extra = undeclared_names(operations.report, declared, "connectors", "connector", existing)
+    if delete and extra:
+        operations.taken.append(DeleteConnectors(extra))
+
+
+def export_connectors(cluster: Cluster, scope: OwnerScope, deadline: Deadline, exported: Exported) -> dict[str, Any]:
+    api = ConnectApi(cluster, deadline)
+    existing = connector_names(api)
+    exported.failures.update(
+        {name: unknown_connector(name, existing) for name in misnamed(scope.of("connectors"), existing)}
+    )
+    documents = []
+    chosen = [name for name in existing if scope.covers("connectors", name)]
+    for name, connector in read_connectors(api, chosen).items():
+        config = {key: value for key, value in connector.masked.items() if key != "name"}
+        if masked := [key for key, value in config.items() if HIDDEN in value]:
+            exported.left_out.append(
+                f"the secrets of connector {name} are not exported: {listed(masked, 10)}; applying the file keeps the "
+                "connector's current secrets; to create the connector from the file, add references such as env:NAME"
+            )
+        documents.append({"name": name, "state": connector.target_state, "config": config})
+    return {"connectors": documents}
