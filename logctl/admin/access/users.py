@@ -203,7 +203,7 @@ class CreateUser(NamedTuple):
 
 class AlterUser(NamedTuple):
     """Give a user another password, or one for another mechanism besides those it has. The old password cannot be read,
-    so there is no way back."""
+    so the change cannot be undone."""
 
     name: str
     credential: Credential

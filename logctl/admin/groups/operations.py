@@ -59,7 +59,7 @@ def positions(state: State) -> dict[TopicPartition, int]:
 
 
 def moving(group: str, state: State, offsets: Mapping[TopicPartition, int], sentence: str) -> tuple[Change, Step]:
-    """The change and the step that put a group at `offsets`, with the way back."""
+    """The change and the step that put a group at `offsets`, with its undo."""
     resource = group_resource(group)
     current = positions(state)
     kind = None if state is None else state["type"]

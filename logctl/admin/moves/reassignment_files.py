@@ -1,7 +1,7 @@
 """The JSON of kafka-reassign-partitions.
 
 Files that logctl writes also have `from`, the replicas at the time of planning. Apache's script ignores it; here it
-reveals a plan that is out of date, and is the way back.
+reveals a plan that is out of date, and serves for a rollback.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 A level determines which records may be in the metadata log and which fields in requests (KIP-584, KIP-778). What each
 broker supports and what is finalized comes with its ApiVersions; UpdateFeatures changes it. Raising metadata.version
-has no way back on most clusters, so a plan has an undo for the other features alone.
+cannot be undone on most clusters, so a plan has an undo for the other features alone.
 """
 
 from __future__ import annotations

@@ -34,7 +34,7 @@ OVER: Final = (DONE, SKIPPED, TAKEN_BACK, STAYS)
 
 
 class PlaybookStepRecord(NamedTuple):
-    """What became of a step. `state`: begun, done, skipped, failed, taken back or stays (it has no way back).
+    """What became of a step. `state`: begun, done, skipped, failed, taken back or stays (it has no undo).
     `started`: an attempt got as far as the cluster or a machine, so that there may be something to undo. `attempt`: the
     number of the current or last attempt. `succeeded`: the results of the hosts that further attempts leave out."""
 

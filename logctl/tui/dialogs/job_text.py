@@ -62,13 +62,13 @@ def _risk_line(job: Job) -> Line:
     assert job.plan is not None
     risk = job.plan.risk
     if job.checklist or (risk is Risk.SAFE and not job.can_be_undone):
-        way_back = ""
+        undo = ""
     elif job.can_be_undone:
-        way_back = ", and undo cannot restore the data it deletes" if risk is Risk.DESTRUCTIVE else ", can be undone"
+        undo = ", and undo cannot restore the data it deletes" if risk is Risk.DESTRUCTIVE else ", can be undone"
     else:
-        way_back = ", cannot be undone"
+        undo = ", cannot be undone"
     return [
-        (f"planned change: {risk.name.lower()}{way_back}", _RISK_ROLES[risk]),
+        (f"planned change: {risk.name.lower()}{undo}", _RISK_ROLES[risk]),
         ("; nothing has been changed yet", MUTED),
     ]
 

@@ -40,7 +40,7 @@ class LogBounds(NamedTuple):
 
 class SourceLogs(NamedTuple):
     """`failures`: by topic, why some of its bounds are unknown. `deleted`: topics of the mirror that the source no
-    longer has. `first_positions`: where the way back starts. `is_reversed`: a mirror copies the topics back."""
+    longer has. `first_positions`: where the failback starts. `is_reversed`: a mirror copies the topics back."""
 
     bounds: dict[TopicPartition, LogBounds]
     failures: dict[str, LogctlError]

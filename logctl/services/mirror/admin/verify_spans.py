@@ -1,4 +1,4 @@
-"""The offsets and runs over which a partition is compared. On the way back they include the reversed mirror's."""
+"""The offsets and runs over which a partition is compared. In a failback they include the reversed mirror's."""
 
 from __future__ import annotations
 
@@ -29,9 +29,9 @@ class CopyMaps:
     def __init__(self, source: Cluster, target: Cluster, definition: MirrorDefinition, deadline: Deadline) -> None:
         self._own = OffsetTranslator(target, definition.name)
         self._own.refresh(deadline)
-        self._is_way_back = definition.reverses is not None
+        self._is_failback = definition.reverses is not None
         self._forward: OffsetTranslator | None = None
-        self._is_forward_a_way_back = False
+        self._is_forward_a_failback = False
         if definition.reverses is not None:
             control = read_control(source, definition.reverses, deadline)
             is_reversed = is_reversal(read_control(target, definition.name, deadline), control)
@@ -39,17 +39,17 @@ class CopyMaps:
             if forward is not None and forward.source_cluster_id == target.cluster_id:
                 self._forward = OffsetTranslator(source, definition.reverses)
                 self._forward.refresh(deadline)
-                self._is_forward_a_way_back = forward.reverses is not None
+                self._is_forward_a_failback = forward.reverses is not None
 
     def positions(self) -> dict[TopicPartition, CopyPosition]:
         return self._own.positions()
 
     def of(self, partition: TopicPartition) -> MappedCopy | None:
         """None if nothing has been copied."""
-        own = _mapped_copy(self._own, partition, self._is_way_back)
+        own = _mapped_copy(self._own, partition, self._is_failback)
         if self._forward is None or self._own.generation(partition):
             return own
-        forward = _mapped_copy(self._forward, partition, self._is_forward_a_way_back)
+        forward = _mapped_copy(self._forward, partition, self._is_forward_a_failback)
         if forward is None:
             return own
         earlier = _inverted(forward)
@@ -62,13 +62,13 @@ class CopyMaps:
         return MappedCopy(own.position, span, lambda: chain(earlier.runs(), own.runs()))
 
 
-def _mapped_copy(translator: OffsetTranslator, partition: TopicPartition, is_way_back: bool) -> MappedCopy | None:
+def _mapped_copy(translator: OffsetTranslator, partition: TopicPartition, is_failback: bool) -> MappedCopy | None:
     """The first map of a first copy must account for every record, whatever begin it claims."""
     position = translator.position(partition)
     if position is None:
         return None
     begin = (0, 0)
-    if is_way_back or translator.generation(partition) or translator.has_dropped_runs(partition):
+    if is_failback or translator.generation(partition) or translator.has_dropped_runs(partition):
         begin = translator.map_begin(partition)
     span = MappedSpan(*begin, position.source_offset, position.target_offset)
     return MappedCopy(position, span, lambda: translator.runs(partition))

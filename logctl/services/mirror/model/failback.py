@@ -1,4 +1,4 @@
-"""Mirrors in the opposite direction: the start of the way back, and the topics that would form a loop."""
+"""Mirrors in the opposite direction: the start of the failback, and the topics that would form a loop."""
 
 from __future__ import annotations
 
@@ -81,7 +81,7 @@ def find_reversed(
 def first_positions(
     source: Cluster, target: Cluster, definition: MirrorDefinition, deadline: Deadline
 ) -> dict[TopicPartition, CopyPosition]:
-    """Where the way back starts: at the end of the mirror that it reverses. Empty for other mirrors.
+    """Where the failback starts: at the end of the mirror that it reverses. Empty for other mirrors.
 
     A topic that the target no longer has, or has created again, is left out, and so is copied from its start. The
     source may have records before a first position that the target lacks: see `records_left_out`."""

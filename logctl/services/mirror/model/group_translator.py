@@ -118,7 +118,7 @@ class GroupTranslator:
         translation = self._lookup(found, position) if position else None
         held = self._held.get(found.target_partition)
         if not generation and (translation is None or translation.accuracy is Accuracy.BEFORE_MAP):
-            inverted = found.inverted if self._source_ids is None else self._way_back(found, position)
+            inverted = found.inverted if self._source_ids is None else self._failback_translation(found, position)
             if inverted is None and position and stored and stored.source_offset == found.source_offset:
                 inverted = stored.inverted  # from a map that has been deleted since
             if self._definition.reverses and translation and (held is None or translation.offset > held.first):
@@ -166,7 +166,7 @@ class GroupTranslator:
             self._lookups[key] = translation
         return translation
 
-    def _way_back(self, found: GroupTranslation, position: CopyPosition | None) -> Translation | None:
+    def _failback_translation(self, found: GroupTranslation, position: CopyPosition | None) -> Translation | None:
         """For an offset before the first record that was copied back. If that record exists, no record lies between it
         and the end of the opposite map."""
         inverted = self._inverted(found) if self._definition.reverses else None

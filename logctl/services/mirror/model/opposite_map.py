@@ -1,8 +1,8 @@
 """The mirror in the opposite direction, whose state lies on this mirror's source.
 
-Its map, inverted, translates two kinds of offsets: on the way back, those of records from before the failover; and with
+Its map, inverted, translates two kinds of offsets: in a failback, those of records from before the failover; and with
 prefixes, those on a copy (`a.orders` on b), which belong to the original topic (`orders` on a). If that mirror is
-itself a way back, still older offsets translate through the mirror that it reversed, and so on.
+itself a failback, still older offsets translate through the mirror that it reversed, and so on.
 """
 
 from __future__ import annotations
@@ -114,7 +114,7 @@ class OppositeMap:
 
     def has_read(self, group: str, partition: TopicPartition, offset: int, first_copied_back: int | None) -> bool:
         """Whether the group left this offset behind when it moved to the other cluster. A lost cluster may have later
-        commits than the mirror has seen, but only of records from before the way back."""
+        commits than the mirror has seen, but only of records from before the failback."""
         record = self.records.get((group, partition))
         if record is None or record.source_offset is None:
             return False

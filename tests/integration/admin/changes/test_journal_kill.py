@@ -67,8 +67,8 @@ def three_steps(create: dict[str, Any]) -> dict[str, Any]:
             "risk": "safe",
             "arguments": {**about, "changes": after},
         }
-        way_back = {**step, "sentence": f"keep {name} as it was", "arguments": {**about, "changes": before}}
-        create["steps"].append({**step, "about": [about], "undo": way_back, "gates": []})
+        undo = {**step, "sentence": f"keep {name} as it was", "arguments": {**about, "changes": before}}
+        create["steps"].append({**step, "about": [about], "undo": undo, "gates": []})
         create["wants"]["topics"].append(name)
     return create
 

@@ -153,7 +153,7 @@ def test_a_running_node_is_upgraded_and_keeps_its_settings(server: SshServer, ma
     assert files_of(machine) == before
 
 
-def test_an_upgrade_restarts_the_node_and_has_a_way_back(machine: Machine, tmp_path: Path) -> None:
+def test_an_upgrade_restarts_the_node_and_can_be_undone(machine: Machine, tmp_path: Path) -> None:
     assert run_command("node", "install", "kafka-1", *machine.flags, "--timeout", "60").code == 0
     assert run_command("cluster", "health", "--wait", "--timeout", "60").code == 0
     before, pid = files_of(machine), tmp_path / "systemd" / "pid"

@@ -289,7 +289,7 @@ def test_more_groups_than_one_request_takes(mirror_of):
 
 
 @pytest.mark.parametrize("is_source_lost", [False, True])
-def test_the_way_back_replaces_the_offsets_that_groups_left_behind(mirror_of, pair, stack, is_source_lost):
+def test_the_failback_replaces_the_offsets_that_groups_left_behind(mirror_of, pair, stack, is_source_lost):
     topic = f"back{is_source_lost}"
     forward = mirror_of(topic)
     old, new, later = groups = [f"{topic}-{name}" for name in ("1-old", "2-new", "3-later")]

@@ -41,7 +41,7 @@ def wait_for_state(side: MirrorSide, name: str, **fields: object) -> None:
     wait_until(is_reached, f"mirror {name} with {fields}", PATIENCE_S)
 
 
-def test_a_migration_and_the_way_back(pair, tmp_path):
+def test_a_migration_and_the_failback(pair, tmp_path):
     old, new = pair
     old.create("orders")
     old.fill("orders", 50)
@@ -64,7 +64,7 @@ def test_a_migration_and_the_way_back(pair, tmp_path):
     assert Committed(old.address, "billing").look() == {0: 35}
 
 
-def test_a_lost_source_and_the_way_back_past_its_uncopied_records(pair, tmp_path):
+def test_a_lost_source_and_the_failback_past_its_uncopied_records(pair, tmp_path):
     old, new = pair
     old.create("payments")
     old.fill("payments", 10)

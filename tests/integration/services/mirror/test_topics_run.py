@@ -1,4 +1,4 @@
-"""The dry run, ACLs, schemas and the way back through `logctl mirror run`."""
+"""The dry run, ACLs, schemas and the failback through `logctl mirror run`."""
 
 from __future__ import annotations
 
@@ -106,7 +106,7 @@ def test_acls_schemas_and_held_back_settings_arrive_by_the_failover(pair: Cluste
     assert pair.target.admin.value("topic", "all", "message.timestamp.type") == "LogAppendTime"
 
 
-def test_the_way_back_copies_only_new_records_and_is_a_loop_before_the_failover(pair: ClusterPair) -> None:
+def test_the_failback_copies_only_new_records_and_is_a_loop_before_the_failover(pair: ClusterPair) -> None:
     pair.source.create("back", 3)
     pair.source.fill("back", 10, 0)
     pair.source.fill("back", 4, 1)
@@ -122,7 +122,7 @@ def test_the_way_back_copies_only_new_records_and_is_a_loop_before_the_failover(
         pair.assert_equal(topic)
 
 
-def test_the_way_back_stops_at_records_that_never_reached_the_other_side(pair: ClusterPair) -> None:
+def test_the_failback_stops_at_records_that_never_reached_the_other_side(pair: ClusterPair) -> None:
     pair.source.create("lost")
     pair.source.fill("lost", 5)
     pair.run_once(*only("lost"))
@@ -182,7 +182,7 @@ def test_a_copy_behind_foreign_records_starts_at_the_first_record_of_a_trimmed_s
     assert "mirroring of partition behind-0 starts from the beginning" in preview
 
 
-def test_a_second_migration_stops_at_the_records_that_the_way_back_kept(pair: ClusterPair) -> None:
+def test_a_second_migration_stops_at_the_records_that_the_failback_kept(pair: ClusterPair) -> None:
     pair.source.create("kept")
     pair.source.fill("kept", 5)
     pair.run_once(*only("kept"))
@@ -206,7 +206,7 @@ def test_a_second_migration_stops_at_the_records_that_the_way_back_kept(pair: Cl
     assert "has reversed the direction" not in status.err
 
 
-def test_the_way_back_stops_at_records_from_before_the_first_copy_and_a_new_topic_gets_them(pair: ClusterPair) -> None:
+def test_the_failback_stops_at_records_from_before_the_first_copy_and_a_new_topic_gets_them(pair: ClusterPair) -> None:
     for side, first in zip(pair, (0, 100), strict=True):
         side.create("prior")
         side.fill("prior", 3, first=first)
@@ -220,7 +220,7 @@ def test_the_way_back_stops_at_records_from_before_the_first_copy_and_a_new_topi
     pair.assert_equal("prior")
 
 
-def test_a_mirror_names_the_copies_with_a_prefix_that_have_no_way_back(pair: ClusterPair) -> None:
+def test_a_mirror_names_the_copies_with_a_prefix_that_have_no_failback(pair: ClusterPair) -> None:
     pair.source.create("pre")
     pair.run_once(*only("pre"), "--prefix")
     pair.target.logctl("mirror", "failover", "pre", "--source-lost", "--yes")

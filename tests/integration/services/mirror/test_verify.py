@@ -120,7 +120,7 @@ def test_a_topic_that_was_not_copied_or_was_created_again_is_not_reported_as_equ
     assert "created again on the target" in row["problem"]
 
 
-def test_a_copy_is_equal_before_and_after_the_failover_and_after_the_way_back(pair):
+def test_a_copy_is_equal_before_and_after_the_failover_and_after_the_failback(pair):
     pair.source.create("trip", 2)
     pair.source.fill("trip", 500)
     copy_once(pair, "trip")

@@ -317,14 +317,12 @@ def test_another_operator_sees_left_throttles_and_the_first_resumes_after_a_new_
     assert "throttles of the reassignment are removed" in logctl("audit", "resume", "last", "-y").err
 
 
-@pytest.mark.parametrize(
-    "way_back", [("audit", "undo", "last"), ("reassign", "rollback", "last", "--throttle", "none")]
-)
+@pytest.mark.parametrize("undo", [("audit", "undo", "last"), ("reassign", "rollback", "last", "--throttle", "none")])
 @on_three_nodes
-def test_a_wave_that_is_moving_is_taken_back(logctl, way_back):
+def test_a_wave_that_is_moving_is_taken_back(logctl, undo):
     logctl.create("1:2", records=100)
     logctl.begin_slowly("--replace", "1=3")
-    logctl(*way_back, "-y")
+    logctl(*undo, "-y")
     logctl.has([1, 2])
 
 

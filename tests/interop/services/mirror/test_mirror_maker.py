@@ -54,7 +54,7 @@ def test_the_client_library_reads_heartbeats_and_checkpoints(pair, mirror, tmp_p
         ]
 
 
-def test_mirror_maker_runs_the_way_back_without_a_loop(pair, mirror, tmp_path):
+def test_mirror_maker_runs_the_failback_without_a_loop(pair, mirror, tmp_path):
     east, west = pair
     with running_mirror_maker(tmp_path, ("west", west.address), ("east", east.address)):
         # Each tool copies a new topic after it has seen the other tool's copies: it would have copied those too.

@@ -1,4 +1,4 @@
-"""What is left of a plan, and the way back from it: from the plan, what is known of its steps, and what is seen now."""
+"""What is left of a plan, and its undo: from the plan, what is known of its steps, and what is seen now."""
 
 from __future__ import annotations
 
@@ -99,7 +99,7 @@ def test_what_may_not_be_looked_at_is_not_taken_for_gone() -> None:
         remaining(fake_resources.painting("a"), (), seen()._replace(failures={"a": denied}))
 
 
-# -- the way back ------------------------------------------------------------------------------------------------------
+# -- undo --------------------------------------------------------------------------------------------------------------
 
 
 def test_the_last_step_is_undone_first_and_only_done_steps_are() -> None:

@@ -113,7 +113,7 @@ def test_partitions_never_become_fewer_nor_are_placed_by_half() -> None:
         AddPartitions("b", 5).plan(snapshot(topic("a", 3)))
 
 
-# -- lists, several at once, and the way back --------------------------------------------------------------------------
+# -- lists, several at once, and undo ----------------------------------------------------------------------------------
 
 ORDERS, PAYS = Entity("topic", "orders"), Entity("topic", "pays")
 

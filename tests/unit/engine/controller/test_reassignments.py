@@ -137,7 +137,7 @@ def test_nothing_is_lost_by_going_back(cluster: Cluster, target: list[int] | Non
 
 
 @pytest.mark.parametrize(("running", "leader"), [((), NO_LEADER), ((1,), 1), ((2,), 2)])
-def test_an_unclean_way_back_leaves_a_replica_in_sync(running: tuple[int, ...], leader: int) -> None:
+def test_an_unclean_cancellation_leaves_a_replica_in_sync(running: tuple[int, ...], leader: int) -> None:
     """The old replica that runs, else the first of them, as in Apache Kafka."""
     cluster = Cluster(brokers=3)
     unclean: dict[str, str | None] = {"unclean.leader.election.enable": "true"}
