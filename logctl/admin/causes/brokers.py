@@ -92,7 +92,7 @@ def _follows_from_outage(finding: HealthFinding, view: ClusterView, down: set[in
         return finding.serious and finding.subject == "cluster" and not isinstance(finding.obstacle, AccessDenied)
     if finding.check != "stuck-moves" or not finding.serious:
         return False
-    topic, _, number = finding.subject.removeprefix("partition ").rpartition("-")
+    topic, _, number = finding.name.rpartition("-")
     return not down.isdisjoint(view.moves[topic, int(number)].adding)
 
 

@@ -23,10 +23,8 @@ def disk_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Cause]
 
 
 def _disk_filling(evidence: Evidence, volume: FillingVolume, unexplained: Unexplained) -> Cause:
-    paths = {(f"broker {entry.broker}", f"the volume of {entry.path}") for entry in volume.directories}
-    found = unexplained.take(
-        lambda finding: (finding.subject, finding.sentence.rpartition(" is ")[0]) in paths and finding.obstacle is None
-    )
+    paths = {(f"broker {entry.broker}", entry.path) for entry in volume.directories}
+    found = unexplained.take(lambda finding: (finding.subject, finding.log_dir) in paths)
     is_late = is_retention_late(evidence, volume)
     late = "; at the current write rate, the disk fills before retention frees space" if is_late else ""
     retention = evidence.retention.get(volume.topic or "")

@@ -166,7 +166,7 @@ def topics_text(findings: Iterable[HealthFinding]) -> str:
 
 
 def topic_of(finding: HealthFinding) -> str:
-    return finding.subject.removeprefix("topic ")
+    return finding.name
 
 
 def finding_text(finding: HealthFinding) -> str:

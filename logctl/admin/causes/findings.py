@@ -221,7 +221,7 @@ def _remedies(view: ClusterView, finding: HealthFinding) -> list[Remedy]:
         first, second, *_ = (str(brokers[0]) for brokers in view.differing_settings[0].brokers.values())
         return [read_remedy("compare the brokers' settings", ["config", "diff", "--broker", first, "--broker", second])]
     if finding.check == "internal-topics":
-        topic = finding.subject.removeprefix("topic ")
+        topic = finding.name
         factor = {topic: str(min(view.factors[topic], len(view.brokers.keys() | view.fenced)))}
         return [change_remedy(f"add replicas to {topic}", "reassign execute", replication_factor=factor)]
     return []

@@ -9,9 +9,10 @@ from logctl.admin.causes.model import Cause
 from logctl.admin.listings.columns import USEFUL, plain
 from logctl.admin.listings.listing import Listing, Nested, OfCluster, View
 from logctl.admin.listings.text import neutral
-from logctl.admin.wording import NEEDS_RIGHT, counted
+from logctl.admin.wording import counted
 
 if TYPE_CHECKING:
+    from logctl.admin.nodes.findings import HealthFinding
     from logctl.admin.nodes.health_monitor import HealthReport
 
 _INFO_CHECKS: Final = {
@@ -96,16 +97,19 @@ def health_item(report: HealthReport, names: list[str], causes: Sequence[Cause] 
     }
 
 
-def folded(view: View) -> View:
-    """The view whose plain table leaves out the findings that the causes sum up."""
-    return view._replace(nested=view.nested and view.nested._replace(beside_headline=_without_cause))
+def folded(view: View, findings: Sequence[HealthFinding]) -> View:
+    """Return the view whose plain table has only the information that no cause lists as an effect, and no check
+    that was not permitted. `findings`: those from which the view's item was made."""
 
+    def without_cause(item: Mapping[str, Any]) -> list[FoundFault]:
+        covered = {_INFO_CHECKS.get(cause["kind"]) for cause in item["causes"] if cause["effects"]}
+        return [
+            fault
+            for fault, finding in zip(item["findings"], findings, strict=True)
+            if not (finding.serious or finding.missing_right or finding.check in covered)
+        ]
 
-def _without_cause(item: Mapping[str, Any]) -> list[FoundFault]:
-    """The findings that no cause lists as an effect; all of them have the severity info."""
-    covered = {check for cause in item["causes"] if (check := _INFO_CHECKS.get(cause["kind"])) and cause["effects"]}
-    findings = (found for found in item["findings"] if found["severity"] == "info" and found["check"] not in covered)
-    return [found for found in findings if not found["hint"].startswith(NEEDS_RIGHT)]
+    return view._replace(nested=view.nested and view.nested._replace(beside_headline=without_cause))
 
 
 def _health_headline(item: Mapping[str, Any]) -> str:

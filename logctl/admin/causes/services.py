@@ -9,6 +9,7 @@ problem.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from enum import Enum, auto
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.causes.evidence import Unexplained
@@ -16,12 +17,11 @@ from logctl.admin.causes.model import Cause, Level, cause, read_remedy
 from logctl.admin.contexts.service_kinds import KINDS, LocalServiceDown
 from logctl.admin.contexts.services import find_service, service_of
 from logctl.admin.nodes.checks import CHECKS
-from logctl.admin.nodes.findings import HealthFinding, HealthThresholds, Severity
+from logctl.admin.nodes.findings import HealthFinding, HealthThresholds, Severity, not_permitted
 from logctl.admin.nodes.health import ClusterView, look
 from logctl.admin.nodes.health_monitor import HealthMonitor, HealthReport
 from logctl.admin.nodes.reuse import Reuse
 from logctl.admin.plugins import ServiceCheck, ServiceKind, load, plugins
-from logctl.admin.wording import NEEDS_RIGHT
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, UsageError
@@ -36,9 +36,14 @@ SERVICE_CHECKS: Final = {check.name: check for check in (*(plugin.check for plug
 _PATIENCE_S: Final = 5.0
 _LEAST_S: Final = 2.0
 """A service gets this long even if the brokers have used up the time."""
-_LOCAL: Final = "service "
-_HAS_PROBLEM: Final = " has a problem: "
-NO_WRITES: Final = "writes fail: "
+
+
+class ServiceCode(Enum):
+    """The codes that the findings of all services share. A service whose finding has no code does not answer."""
+
+    LOCAL_DOWN = auto()
+    LOCAL_PROBLEM = auto()
+    WRITES_FAIL = auto()
 
 
 class HealthWithServices:
@@ -101,9 +106,8 @@ def _http_findings(
     except (Cancelled, LocalServiceDown):
         raise
     except AccessDenied as error:
-        sentence = f"the {kind.title} health check is not permitted: {error.message}"
-        right = f"a login for the {kind.title}"
-        return [HealthFinding(kind.name, Severity.INFO, kind.title, sentence, NEEDS_RIGHT + right, 0, error, right)]
+        title = f"the {kind.title}"
+        return [not_permitted(kind.name, kind.title, f"{title} health check", error, f"a login for {title}")]
     except LogctlError as error:
         obstacle = error if isinstance(error, UsageError) else None
         sentence = f"the {kind.title} health check could not run: {error.message}" if obstacle else error.message
@@ -114,7 +118,7 @@ def _local_findings(cluster: Cluster, check: ServiceCheck) -> list[HealthFinding
     from logctl.local.services import all_services
 
     return [
-        HealthFinding(check.name, Severity.WARNING, _LOCAL + service.name, *_local_fault(service))
+        _local_finding(service)
         for service in all_services()
         if service.kind == check.name
         and (service.problem or not service.is_running)
@@ -123,18 +127,20 @@ def _local_findings(cluster: Cluster, check: ServiceCheck) -> list[HealthFinding
     ]
 
 
-def _local_fault(service: LocalService) -> tuple[str, str]:
-    """The message and the hint."""
+def _local_finding(service: LocalService) -> HealthFinding:
     from logctl.admin.contexts.local_services import restart_hint
 
-    subject = f"the local service {service.name}"
+    subject, code = f"service {service.name}", ServiceCode.LOCAL_DOWN
     forget = f"remove the service from this machine's service list with `logctl service stop {service.name}`"
     if service.state == "died":
-        return f"the local service named {service.name} has died", restart_hint(service)
-    if service.state == "failed":
-        message = f"the local service named {service.name} has failed to start: {service.problem}"
-        return message, f"{service.advice}, or {forget}"
-    return f"{subject}{_HAS_PROBLEM}{service.problem}", service.advice or ""
+        sentence, hint = f"the local service named {service.name} has died", restart_hint(service)
+    elif service.state == "failed":
+        sentence = f"the local service named {service.name} has failed to start: {service.problem}"
+        hint = f"{service.advice}, or {forget}"
+    else:
+        sentence, hint = f"the local {subject} has a problem: {service.problem}", service.advice or ""
+        code = ServiceCode.LOCAL_PROBLEM
+    return HealthFinding(service.kind, Severity.WARNING, subject, sentence, hint, code=code)
 
 
 def service_causes(unexplained: Unexplained) -> Iterator[Cause]:
@@ -157,16 +163,14 @@ def _service_cause(finding: HealthFinding, check: ServiceCheck) -> Cause:
         title, error = f"The {check.title} was not checked", finding.obstacle
         return cause("service-unchecked", level, finding.subject, title, error.message, hint=error.hint)
     remedy = read_remedy("list this machine's logctl services", ["service", "list"])
-    if finding.subject.startswith(_LOCAL):
-        remedy = read_remedy(
-            f"show the log of {finding.subject}", ["service", "logs", finding.subject.removeprefix(_LOCAL)]
-        )
-    has_problem = finding.sentence.startswith(f"the local {finding.subject}{_HAS_PROBLEM}")
-    cannot_write = finding.sentence.startswith(NO_WRITES)
+    has_problem, cannot_write = finding.code is ServiceCode.LOCAL_PROBLEM, finding.code is ServiceCode.WRITES_FAIL
+    is_local = has_problem or finding.code is ServiceCode.LOCAL_DOWN
+    if is_local:
+        remedy = read_remedy(f"show the log of {finding.subject}", ["service", "logs", finding.name])
     state = "refuses writes" if cannot_write else "has a problem" if has_problem else "does not answer"
     title = f"The {check.title} {state}"
-    if check.name not in KINDS and finding.subject.startswith(_LOCAL):  # another instance may do the work
-        instance = f"{check.title[0].upper()}{check.title[1:]} instance {finding.subject.removeprefix(_LOCAL)}"
+    if check.name not in KINDS and is_local:  # another instance may do the work
+        instance = f"{check.title[0].upper()}{check.title[1:]} instance {finding.name}"
         title = f"{instance} {state if has_problem else 'is down'}"
     return cause(
         "service-problem" if has_problem or cannot_write else "service-down",

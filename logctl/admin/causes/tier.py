@@ -6,20 +6,21 @@ Apache Kafka reports neither errors nor a backlog, so there only the replicas of
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from enum import Enum
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.causes.evidence import Unexplained, finding_text, severity_of
 from logctl.admin.causes.model import Cause, Kind, Remedy, brokers_text, cause, change_remedy, read_remedy
 from logctl.admin.changes.snapshot import Topic, topics_of
 from logctl.admin.listings.units import duration_text, size_text
-from logctl.admin.nodes.findings import HealthFinding, Severity
+from logctl.admin.nodes.findings import HealthFinding, Severity, not_permitted
 from logctl.admin.nodes.health import ClusterView, unanswered
 from logctl.admin.topics.tier_status import TierStatus, tier_status, tiered_topics
-from logctl.admin.wording import NEEDS_RIGHT, counted
+from logctl.admin.wording import counted
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError
-from logctl.tier.names import METADATA_TOPIC, URL_SETTING, VERIFY_COMMAND
+from logctl.tier.names import METADATA_TOPIC, URL_SETTING
 
 if TYPE_CHECKING:
     from logctl.admin.topics.tier_status import BrokerTier, PartitionTier, TierProblem, TopicTier
@@ -32,11 +33,28 @@ _EFFECTS_SHOWN: Final = 3
 _RIGHT: Final = "DescribeConfigs on all topics"
 
 
-class _TierEvent(NamedTuple):
-    """`name`: the end of the cause's name, which scripts read. `start`: of the finding's sentence. `hint`: used where
-    the broker gives none."""
+class TierCode(Enum):
+    """The value ends the name of the cause, which scripts read. The code of a failed task has the task's name."""
 
-    name: str
+    UPLOAD = "upload"
+    READ = "read"
+    LOCAL_RETENTION = "local retention"
+    FOLLOWER = "follower"
+    DELETION = "deletion"
+    METADATA = "metadata"
+    CONTINUATION = "continuation"
+    OTHER = "other"
+    STALLED = "stalled"
+    BACKLOG = "backlog"
+    NO_STORE = "no store"
+    OTHER_URL = "other url"
+    FEW_REPLICAS = "few replicas"
+
+
+class _TierEvent(NamedTuple):
+    """`start`: of the finding's sentence. `hint`: used where the broker gives none."""
+
+    code: TierCode
     start: str
     kind: Kind
     title: str
@@ -49,7 +67,7 @@ _FASTER: Final = (
     "remote.log.manager.copier.thread.pool.size; segments stay on disk until they are uploaded"
 )
 _TASKS: Final = {
-    task: _TierEvent(task, start, "tier-failing", title, hint)
+    task: _TierEvent(TierCode(task), start, "tier-failing", title, hint)
     for task, start, title, hint in (
         ("upload", "uploads fail", "Segment uploads to remote storage fail", _CHECK_STORE),
         ("read", "remote reads fail", "Reads from remote storage fail", _CHECK_STORE),
@@ -68,25 +86,27 @@ _TASKS: Final = {
     )
 }  # fmt: skip
 _STALLED: Final = _TierEvent(
-    "stalled", "uploads are stalled", "tier-behind", "Remote storage uploads are stalled", _FASTER
+    TierCode.STALLED, "uploads are stalled", "tier-behind", "Remote storage uploads are stalled", _FASTER
 )
 _BEHIND: Final = _TierEvent(
-    "backlog", "uploads are behind", "tier-behind", "Remote storage uploads are behind", _FASTER
+    TierCode.BACKLOG, "uploads are behind", "tier-behind", "Remote storage uploads are behind", _FASTER
 )
 _NO_STORE: Final = _TierEvent(
-    "no store", "the broker has no remote storage", "tier-misconfigured", "A broker has no remote storage",
+    TierCode.NO_STORE, "the broker has no remote storage", "tier-misconfigured", "A broker has no remote storage",
     f"restart the broker with `logctl up --tier URL`, or with the setting {URL_SETTING}; "
     "until then it cannot serve remote records",
 )  # fmt: skip
 _OTHER_URL: Final = _TierEvent(
-    "other url", f"{URL_SETTING} differs", "tier-misconfigured", "Brokers use different remote storage",
+    TierCode.OTHER_URL, f"{URL_SETTING} differs", "tier-misconfigured", "Brokers use different remote storage",
     "restart the brokers so that all use one remote storage URL: a broker cannot read segments stored at another URL",
 )  # fmt: skip
 _FEW_REPLICAS: Final = _TierEvent(
-    "few replicas", "too few replicas", "tier-misconfigured", "Remote log metadata has too few replicas",
+    TierCode.FEW_REPLICAS, "too few replicas", "tier-misconfigured", "Remote log metadata has too few replicas",
     f"add replicas to topic {METADATA_TOPIC}: without that topic, no broker finds the remote segments",
 )  # fmt: skip
-_EVENTS: Final = (*_TASKS.values(), _STALLED, _BEHIND, _NO_STORE, _OTHER_URL, _FEW_REPLICAS)
+_EVENTS: Final[Mapping[Enum | None, _TierEvent]] = {
+    event.code: event for event in (*_TASKS.values(), _STALLED, _BEHIND, _NO_STORE, _OTHER_URL, _FEW_REPLICAS)
+}
 
 
 def tier_findings(
@@ -107,8 +127,7 @@ def tier_findings(
     findings = findings_of_tier(status, topics, now_ms())
     for error in status.failures.values():
         if is_named and isinstance(error, AccessDenied):
-            sentence, hint = f"the tiered storage health check is not permitted: {error.message}", NEEDS_RIGHT + _RIGHT
-            return [*findings, HealthFinding(TIER_CHECK, Severity.INFO, "cluster", sentence, hint, 0, error, _RIGHT)]
+            return [*findings, not_permitted(TIER_CHECK, "cluster", "the tiered storage health check", error, _RIGHT)]
         if (is_named and unanswered(error)) or "cluster" in status.failures:
             sentence = f"the tiered storage health check could not run: {error.message}"
             return [*findings, HealthFinding(TIER_CHECK, Severity.WARNING, "cluster", sentence, error.hint, 0, error)]
@@ -136,7 +155,9 @@ def findings_of_tier(status: TierStatus, topics: Mapping[str, Topic], time_ms: i
 
 
 def _finding(event: _TierEvent, subject: str, rest: str, partitions: int = 0) -> HealthFinding:
-    return HealthFinding(TIER_CHECK, Severity.WARNING, subject, event.start + rest, event.hint, partitions)
+    return HealthFinding(
+        TIER_CHECK, Severity.WARNING, subject, event.start + rest, event.hint, partitions, code=event.code
+    )
 
 
 def _failure_findings(subject: str, problems: Sequence[TierProblem]) -> Iterator[HealthFinding]:
@@ -151,7 +172,9 @@ def _failure_findings(subject: str, problems: Sequence[TierProblem]) -> Iterator
         where = f" in {counted(count, 'partition')} on {brokers_text({one.broker for one in failed})}" if count else ""
         is_unreadable = task in ("read", "continuation") or (task == "metadata" and bool(count))
         yield _finding(event, subject, f"{where}: {first.message}", count)._replace(
-            severity=Severity.CRITICAL if is_unreadable else Severity.WARNING, hint=first.hint or event.hint
+            severity=Severity.CRITICAL if is_unreadable else Severity.WARNING,
+            hint=first.hint or event.hint,
+            topic=first.place[0] if first.place and first.advises_verify() else "",
         )
 
 
@@ -219,15 +242,14 @@ def _replica_findings(status: TierStatus, topics: Mapping[str, Topic]) -> Iterat
             rest = f": {METADATA_TOPIC} has {least} per partition, while the tiered topic {safest} has {wanted}"
             found = _finding(_FEW_REPLICAS, f"topic {METADATA_TOPIC}", rest)
             command = f"logctl topic alter {METADATA_TOPIC} --replication-factor {wanted}"
-            yield found._replace(hint=f"run `{command}` to {found.hint}")
+            yield found._replace(hint=f"run `{command}` to {found.hint}", wanted_replicas=wanted)
 
 
 def tier_causes(unexplained: Unexplained) -> Iterator[Cause]:
     """A cause for each kind of event, however many topics and brokers it concerns. Pure."""
     events: dict[_TierEvent, list[HealthFinding]] = {}
     for finding in unexplained.take_check(TIER_CHECK):
-        event = next(event for event in _EVENTS if finding.sentence.startswith(event.start))
-        events.setdefault(event, []).append(finding)
+        events.setdefault(_EVENTS[finding.code], []).append(finding)
     if _FEW_REPLICAS in events:
         same = "internal-topics", f"topic {METADATA_TOPIC}"
         events[_FEW_REPLICAS] += unexplained.take(lambda finding: (finding.check, finding.subject) == same)
@@ -242,17 +264,17 @@ def tier_causes(unexplained: Unexplained) -> Iterator[Cause]:
             hint=first.hint,
             effects=[*map(finding_text, others[:_EFFECTS_SHOWN]), *[counted(hidden, "more finding")] * (hidden > 0)],
             remedies=_remedies(event, [first, *others]),
-        ) | {"name": f"{event.kind} {event.name}"}
+        ) | {"name": f"{event.kind} {event.code.value}"}
 
 
 def _remedies(event: _TierEvent, found: Sequence[HealthFinding]) -> list[Remedy]:
     if event is _FEW_REPLICAS:
-        wanted = found[0].sentence.split()[-1]
+        wanted = str(found[0].wanted_replicas)
         label = f"add replicas to {METADATA_TOPIC}"
         return [change_remedy(label, "reassign execute", replication_factor={METADATA_TOPIC: wanted})]
-    topics = [finding.subject.removeprefix("topic ") for finding in found if finding.subject.startswith("topic ")]
+    topics = [finding.name for finding in found if finding.partitions]
     remedies = [status_remedy(topics[0] if len(topics) == 1 else None)]
-    if damaged := [one.subject.removeprefix("topic ") for one in found if VERIFY_COMMAND in one.hint]:
+    if damaged := [finding.topic for finding in found if finding.topic]:
         remedies.append(read_remedy("verify the remote segments", ["tier", "verify", *_named(damaged[0])]))
     return remedies
 

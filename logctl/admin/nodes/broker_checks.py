@@ -65,10 +65,12 @@ def full_log_dirs(view: ClusterView, limits: HealthThresholds) -> Iterator[Healt
 def _full(view: ClusterView, one: BrokerLogDir, share: float, limits: HealthThresholds) -> HealthFinding:
     subject, sentence = f"broker {one.broker}", f"the volume of {one.path} is {share:.0%} full"
     if has_ample_room(one, view.log_dirs, limits.full_share):
-        return finding_of(Severity.INFO, subject, f"{sentence}, but has ample room for the cluster's data")
+        return finding_of(
+            Severity.INFO, subject, f"{sentence}, but has ample room for the cluster's data", log_dir=one.path
+        )
     severity = Severity.CRITICAL if share >= limits.critical_share else Severity.WARNING
     hint = "a full volume stops the broker: shorten retention, move replicas, or enlarge the volume"
-    return finding_of(severity, subject, sentence, hint)
+    return finding_of(severity, subject, sentence, hint, log_dir=one.path)
 
 
 def offline_log_dirs(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:

@@ -9,7 +9,6 @@ from typing import Final, NamedTuple
 
 from logctl.admin.nodes.health import LONG_TRANSACTION_MS, RIGHTS
 from logctl.admin.topics.disk_room import FULL_SHARE
-from logctl.admin.wording import NEEDS_RIGHT
 from logctl.client.link import NotOffered
 from logctl.common.errors import AccessDenied, LogctlError
 
@@ -21,8 +20,8 @@ class Severity(str, Enum):  # noqa: UP042 - shown by its value in JSON
 
 
 class HealthFinding(NamedTuple):
-    """What a check found. `subject`: what it is about ('topic orders', 'broker 2', 'cluster'). `partitions`: how
-    many of a topic's partitions are affected. `obstacle`: why the check could not run."""
+    """What a check found. `subject`: 'cluster', or a noun and a name ('topic orders', 'broker 2'). `sentence` and
+    `hint` are for the operator; code reads `code` and the other fields."""
 
     check: str
     severity: Severity
@@ -30,8 +29,21 @@ class HealthFinding(NamedTuple):
     sentence: str
     hint: str = ""
     partitions: int = 0
+    """How many of a topic's partitions are affected."""
     obstacle: LogctlError | None = None
+    """Why the check could not run."""
     missing_right: str = ""
+    code: Enum | None = None
+    """What has happened, where the causes of one check differ by it. Each check has its own codes."""
+    log_dir: str = ""
+    wanted_replicas: int = 0
+    topic: str = ""
+    """The topic to which a remedy applies: one whose loss can be accepted, or whose remote segments need verifying."""
+
+    @property
+    def name(self) -> str:
+        """The name in `subject`."""
+        return self.subject.partition(" ")[2]
 
     @property
     def serious(self) -> bool:
@@ -55,11 +67,16 @@ finding_of: Final = partial(HealthFinding, "")
 """Makes a finding without the name of its check, which `checks.judge` adds."""
 
 
+def not_permitted(check: str, subject: str, title: str, error: LogctlError, right: str) -> HealthFinding:
+    """Return the finding of a check for which the user lacks a right. `title` names the check in the sentence."""
+    sentence, hint = f"{title} is not permitted: {error.message}", f"the health check needs {right}"
+    return HealthFinding(check, Severity.INFO, subject, sentence, hint, obstacle=error, missing_right=right)
+
+
 def not_made(part: str, error: LogctlError) -> HealthFinding:
     """Return the finding of a check that could not read this part of the view."""
     if isinstance(error, AccessDenied) and error.kafka_name.endswith("AUTHORIZATION_FAILED"):
-        sentence, hint = f"the health check is not permitted: {error.message}", NEEDS_RIGHT + RIGHTS[part]
-        return finding_of(Severity.INFO, CLUSTER, sentence, hint, obstacle=error, missing_right=RIGHTS[part])
+        return not_permitted("", CLUSTER, "the health check", error, RIGHTS[part])
     severity = Severity.INFO if isinstance(error, NotOffered) else Severity.WARNING
     return finding_of(severity, CLUSTER, f"the health check could not run: {error.message}", error.hint, obstacle=error)
 

@@ -49,6 +49,10 @@ class TierProblem(NamedTuple):
     hint: str
     since_ms: int | None
 
+    def advises_verify(self) -> bool:
+        """Return whether the broker found a missing or damaged object. Its response says so only in the hint."""
+        return VERIFY_COMMAND in self.hint
+
 
 class PartitionTier(NamedTuple):
     """A partition as its leader reports it. `tiered_end_offset`: the first offset that is not uploaded. `remote_bytes`:

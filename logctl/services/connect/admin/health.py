@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from enum import Enum, auto
 from typing import Any, Final
 
 from logctl.admin.causes.evidence import Unexplained
@@ -14,8 +15,11 @@ from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.services.connect.plugin import CONNECT
 
-_CONNECTOR: Final = "connector "
 _CONNECTORS_SHOWN: Final = 10
+
+
+class ConnectCode(Enum):
+    CONNECTOR_FAILED = auto()
 
 
 def connector_findings(
@@ -31,8 +35,9 @@ def connector_findings(
     if isinstance(expanded, dict):
         names = [name for name, entry in expanded.items() if _has_failed(entry)]
     hint = "Connect does not restart failed connectors or tasks: fix the cause, then restart the connector"
+    code = ConnectCode.CONNECTOR_FAILED
     return [
-        HealthFinding(CONNECT.name, Severity.WARNING, _CONNECTOR + connector.name, connector.cause, hint)
+        HealthFinding(CONNECT.name, Severity.WARNING, f"connector {connector.name}", connector.cause, hint, code=code)
         for connector in read_connectors(api, names).values()
         if connector.failures
     ]
@@ -46,7 +51,7 @@ def _has_failed(entry: Any) -> bool:
 
 def connector_causes(unexplained: Unexplained) -> Iterator[Cause]:
     """Yield a cause for each failed connector, or one cause for many. Pure."""
-    failed = unexplained.take(lambda finding: finding.check == CONNECT.name and finding.subject.startswith(_CONNECTOR))
+    failed = unexplained.take(lambda finding: finding.code is ConnectCode.CONNECTOR_FAILED)
     if len(failed) > _CONNECTORS_SHOWN:
         yield _many_connectors(failed)
     else:
@@ -54,7 +59,7 @@ def connector_causes(unexplained: Unexplained) -> Iterator[Cause]:
 
 
 def _connector_cause(finding: HealthFinding) -> Cause:
-    name = finding.subject.removeprefix(_CONNECTOR)
+    name = finding.name
     remedies = [
         change_remedy("restart the failed connectors and tasks", "connector restart", connectors=[name], failed=True),
         read_remedy("describe the connector", ["connector", "describe", *(["--"] if name[0] == "-" else []), name]),

@@ -7,15 +7,16 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from enum import Enum, auto
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.causes.evidence import Backlog, Unexplained, severity_of
 from logctl.admin.causes.model import Cause, Kind, Remedy, cause, change_remedy, read_remedy
 from logctl.admin.causes.retention import read_retention
 from logctl.admin.listings.units import duration_text
-from logctl.admin.nodes.findings import HealthFinding, Severity
+from logctl.admin.nodes.findings import HealthFinding, Severity, not_permitted
 from logctl.admin.nodes.health import ClusterView
-from logctl.admin.wording import NEEDS_RIGHT, counted, listed
+from logctl.admin.wording import counted, listed
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed
@@ -28,26 +29,32 @@ if TYPE_CHECKING:
     from logctl.services.mirror.model.progress import PartitionStop
 
 MIRROR_CHECK: Final = "mirror"
-_MIRROR: Final = "mirror "
 _BEHIND_MS: Final = 300_000
 _NEAR_RETENTION_SHARE: Final = 0.75
-_RESUME: Final = "mirror resume"
 
-_STOPPED: Final = "copying has stopped in topic "
-_NOT_RUNNING: Final = "no instance of the mirror is running"
-_AWAY: Final = "an instance of the mirror cannot reach the "
-_NEAR_RETENTION: Final = "retention may soon delete uncopied records of topic "
-_BEHIND: Final = "the oldest uncopied record is "
-_EVENTS: Final[Mapping[str, tuple[Kind, str]]] = {
-    _NOT_RUNNING: ("mirror-stopped", "is not running"),
-    _AWAY: ("mirror-stopped", "waits for a cluster"),
-    _STOPPED: ("mirror-stopped", "has stopped partitions"),
-    _NEAR_RETENTION: ("mirror-behind", "is near the source's retention"),
-    _BEHIND: ("mirror-behind", "is behind"),
-    "": ("service-problem", "has a problem"),
+
+class MirrorCode(Enum):
+    NOT_RUNNING = auto()
+    CLUSTER_AWAY = auto()
+    STOPPED = auto()
+    NEAR_RETENTION = auto()
+    BEHIND = auto()
+    PROBLEM = auto()
+
+
+_EVENTS: Final[Mapping[Enum | None, tuple[Kind, str]]] = {
+    MirrorCode.NOT_RUNNING: ("mirror-stopped", "is not running"),
+    MirrorCode.CLUSTER_AWAY: ("mirror-stopped", "waits for a cluster"),
+    MirrorCode.STOPPED: ("mirror-stopped", "has stopped partitions"),
+    MirrorCode.NEAR_RETENTION: ("mirror-behind", "is near the source's retention"),
+    MirrorCode.BEHIND: ("mirror-behind", "is behind"),
+    MirrorCode.PROBLEM: ("service-problem", "has a problem"),
 }
-"""The start of a finding's sentence -> the kind of its cause, and the end of the cause's title."""
-_TITLES: Final = {_AWAY: "cannot reach a cluster", _NEAR_RETENTION: "may lose uncopied records"}
+"""A finding's code -> the kind of its cause, and the end of the cause's title."""
+_TITLES: Final[Mapping[Enum | None, str]] = {
+    MirrorCode.CLUSTER_AWAY: "cannot reach a cluster",
+    MirrorCode.NEAR_RETENTION: "may lose uncopied records",
+}
 """Where the title ends differently from the cause's name, which scripts read."""
 
 
@@ -64,10 +71,9 @@ def mirror_findings(
         try:
             findings += _read_findings(cluster, name, deadline)
         except AccessDenied as error:
-            sentence = f"the mirror health check is not permitted: {error.message}"
-            right = f"Read on topic {control_topic(name)}"
-            denied = _finding(name, sentence, NEEDS_RIGHT + right, Severity.INFO)
-            findings += [denied._replace(obstacle=error, missing_right=right)] if is_named else []
+            if is_named:
+                right = f"Read on topic {control_topic(name)}"
+                findings.append(not_permitted(MIRROR_CHECK, f"mirror {name}", "the mirror health check", error, right))
         except Cancelled:
             raise
         except LogctlError as error:
@@ -94,8 +100,9 @@ def _read_findings(cluster: Cluster, name: str, deadline: Deadline) -> list[Heal
     return findings_of_mirror(control, retention_ms, time_ms)
 
 
-def _finding(name: str, sentence: str, hint: str, severity: Severity = Severity.WARNING) -> HealthFinding:
-    return HealthFinding(MIRROR_CHECK, severity, _MIRROR + name, sentence, hint)
+def _finding(name: str, sentence: str, hint: str, code: MirrorCode = MirrorCode.PROBLEM) -> HealthFinding:
+    severity = Severity.INFO if code is MirrorCode.BEHIND else Severity.WARNING
+    return HealthFinding(MIRROR_CHECK, severity, f"mirror {name}", sentence, hint, code=code)
 
 
 def findings_of_mirror(control: MirrorControl, retention_ms: Mapping[str, int], time_ms: int) -> list[HealthFinding]:
@@ -107,7 +114,8 @@ def findings_of_mirror(control: MirrorControl, retention_ms: Mapping[str, int], 
         hint = f"the mirror continues by itself when the {side} cluster answers"
         if side == "source":
             hint += "; if the source cluster is lost for good, run `logctl mirror failover --source-lost`"
-        findings.append(_finding(name, f"{_AWAY}{side} cluster", hint))
+        sentence = f"an instance of the mirror cannot reach the {side} cluster"
+        findings.append(_finding(name, sentence, hint, MirrorCode.CLUSTER_AWAY))
     findings += _stop_findings(control)
     findings += _delay_findings(name, _delays_ms(control, time_ms), retention_ms)
     problems = dict.fromkeys(problem for status in running for problem in status.problems)
@@ -119,12 +127,13 @@ def _not_running(name: str, instances: Iterable[InstanceStatus], time_ms: int) -
     age_ms = None if reported_ms is None else max(0, time_ms - reported_ms)
     since = "" if age_ms is None else f"; the mirror last reported its status {duration_text(age_ms)} ago"
     hint = f"start the mirror with `logctl mirror run`, or delete the mirror with `logctl mirror delete {name}`"
-    return _finding(name, _NOT_RUNNING + since, hint)
+    return _finding(name, f"no instance of the mirror is running{since}", hint, MirrorCode.NOT_RUNNING)
 
 
 def _stop_findings(control: MirrorControl) -> Iterator[HealthFinding]:
     """A finding for each topic and cause."""
     from logctl.services.mirror.model.control import ACCEPTED_ADVICE, is_accepted
+    from logctl.services.mirror.model.progress import StopCause
 
     stops: dict[tuple[str, str], dict[int, PartitionStop]] = {}
     for (topic, number), status in sorted(control.partitions.items()):
@@ -133,12 +142,11 @@ def _stop_findings(control: MirrorControl) -> Iterator[HealthFinding]:
     for (topic, _), by_number in stops.items():
         first = next(iter(by_number.values()))
         where = f"{topic} ({'partition' if len(by_number) == 1 else 'partitions'} {listed(by_number)})"
-        hint = first.advice
-        if all(is_accepted(control, (topic, number), stop) for number, stop in by_number.items()):
-            hint = ACCEPTED_ADVICE
-        elif first.resumed is not None and _RESUME not in hint:
-            hint += f"; or accept the loss of records with `logctl {_RESUME} {topic}`"
-        yield _finding(control.name, f"{_STOPPED}{where}: {first.problem}", hint)._replace(partitions=len(by_number))
+        accepted = all(is_accepted(control, (topic, number), stop) for number, stop in by_number.items())
+        can_resume = not accepted and (first.resumed is not None or first.cause is StopCause.SOURCE_RECREATED)
+        sentence = f"copying has stopped in topic {where}: {first.problem}"
+        finding = _finding(control.name, sentence, ACCEPTED_ADVICE if accepted else first.advice, MirrorCode.STOPPED)
+        yield finding._replace(partitions=len(by_number), topic=topic if can_resume else "")
 
 
 def _delays_ms(control: MirrorControl, time_ms: int) -> dict[str, int]:
@@ -154,16 +162,17 @@ def _delay_findings(name: str, delays_ms: Mapping[str, int], retention_ms: Mappi
     findings = []
     for topic, delay_ms in delays_ms.items():
         if 0 <= (limit_ms := retention_ms.get(topic, -1)) * _NEAR_RETENTION_SHARE <= delay_ms:
-            figures = (
-                f"the oldest uncopied record is {duration_text(delay_ms)} old, "
-                f"and retention.ms is {duration_text(limit_ms)}"
+            sentence = (
+                f"retention may soon delete uncopied records of topic {topic}: the oldest uncopied record is "
+                f"{duration_text(delay_ms)} old, and retention.ms is {duration_text(limit_ms)}"
             )
             hint = f"raise retention.ms of topic {topic} on the source cluster until the mirror has caught up"
-            findings.append(_finding(name, f"{_NEAR_RETENTION}{topic}: {figures}", hint))
+            findings.append(_finding(name, sentence, hint, MirrorCode.NEAR_RETENTION))
     if late := sorted((topic for topic in delays_ms if delays_ms[topic] >= _BEHIND_MS), key=lambda t: -delays_ms[t]):
-        sentence = f"{_BEHIND}{duration_text(delays_ms[late[0]])} old; {counted(len(late), 'topic')} behind: "
+        age = duration_text(delays_ms[late[0]])
+        sentence = f"the oldest uncopied record is {age} old; {counted(len(late), 'topic')} behind: {listed(late)}"
         hint = "if the mirror's lag grows, raise --rate of `logctl mirror run`, or start another mirror instance"
-        findings.append(_finding(name, sentence + listed(late), hint, Severity.INFO))
+        findings.append(_finding(name, sentence, hint, MirrorCode.BEHIND))
     return findings
 
 
@@ -192,35 +201,29 @@ def _is_mirrored(backlog: Backlog, definition: MirrorDefinition, copies: set[str
 
 def mirror_causes(unexplained: Unexplained) -> Iterator[Cause]:
     """A cause for each mirror and kind of event. Pure."""
-    events: dict[tuple[str, str], list[HealthFinding]] = {}
-    for finding in unexplained.take(_is_of_mirror):
-        start = next(start for start in _EVENTS if finding.sentence.startswith(start))
-        events.setdefault((finding.subject, start), []).append(finding)
-    for (subject, start), found in events.items():
-        name, (kind, event) = subject.removeprefix(_MIRROR), _EVENTS[start]
+    events: dict[tuple[str, Enum | None], list[HealthFinding]] = {}
+    for finding in unexplained.take(lambda finding: isinstance(finding.code, MirrorCode)):
+        events.setdefault((finding.name, finding.code), []).append(finding)
+    for (name, code), found in events.items():
+        kind, event = _EVENTS[code]
         yield cause(
             kind,
             severity_of(found),
-            subject,
-            f"Mirror {name} {_TITLES.get(start, event)}",
+            found[0].subject,
+            f"Mirror {name} {_TITLES.get(code, event)}",
             found[0].sentence,
             hint=found[0].hint,
             effects=[finding.sentence for finding in found[1:]],
-            remedies=_remedies(name, start, found),
+            remedies=_remedies(name, found),
             variant=event,
         )
 
 
-def _is_of_mirror(finding: HealthFinding) -> bool:
-    return finding.check == MIRROR_CHECK and finding.subject.startswith(_MIRROR) and finding.obstacle is None
-
-
-def _remedies(name: str, start: str, found: Sequence[HealthFinding]) -> list[Remedy]:
-    if not start:
+def _remedies(name: str, findings: Sequence[HealthFinding]) -> list[Remedy]:
+    if findings[0].code is MirrorCode.PROBLEM:
         return [read_remedy("list the mirrors", ["mirror", "list"])]
     remedies = [read_remedy("show the mirror's status", ["mirror", "status", name])]
-    if start == _STOPPED:
-        resumable = (finding.sentence for finding in found if _RESUME in finding.hint)
-        if topics := list(dict.fromkeys(sentence.removeprefix(_STOPPED).split()[0] for sentence in resumable)):
-            remedies.append(change_remedy("accept record loss, resume mirroring", _RESUME, topics=topics, mirror=name))
+    if topics := list(dict.fromkeys(finding.topic for finding in findings if finding.topic)):
+        label = "accept record loss, resume mirroring"
+        remedies.append(change_remedy(label, "mirror resume", topics=topics, mirror=name))
     return remedies

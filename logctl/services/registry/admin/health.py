@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from logctl.admin.causes.services import NO_WRITES
+from logctl.admin.causes.services import ServiceCode
 from logctl.admin.nodes.findings import HealthFinding, Severity
 from logctl.admin.nodes.health import ClusterView
 from logctl.client.deadline import Deadline
@@ -19,4 +19,5 @@ def registry_findings(
     registry.config(None)
     if (problem := registry.write_problem()) is None:
         return []
-    return [HealthFinding(REGISTRY.name, Severity.WARNING, REGISTRY.title, NO_WRITES + problem.message, problem.hint)]
+    sentence, code = f"writes fail: {problem.message}", ServiceCode.WRITES_FAIL
+    return [HealthFinding(REGISTRY.name, Severity.WARNING, REGISTRY.title, sentence, problem.hint, code=code)]

@@ -4,27 +4,32 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator, Sequence
+from enum import Enum, auto
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.causes.evidence import Unexplained
 from logctl.admin.causes.model import Cause, cause, read_remedy
-from logctl.admin.nodes.findings import HealthFinding, Severity
+from logctl.admin.nodes.findings import HealthFinding, Severity, not_permitted
 from logctl.admin.nodes.health import ClusterView
-from logctl.admin.wording import NEEDS_RIGHT, counted
+from logctl.admin.wording import counted
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition
-from logctl.services.sql.model.status import STALE_AFTER_MS, WATERMARK_AHEAD, query_of_group
+from logctl.services.sql.model.status import STALE_AFTER_MS, query_of_group
 
 if TYPE_CHECKING:
     from logctl.services.sql.admin.query_reads import QueryCondition
 
 SQL_CHECK: Final = "sql"
-_QUERY: Final = "query "
 _SERVICE: Final = "SQL service"
 _DEFINITIONS: Final = "SQL definitions"
 _QUERIES_SHOWN: Final = 10
+
+
+class QueryCode(Enum):
+    STOPPED = auto()
+    WATERMARK_AHEAD = auto()
 
 
 def query_findings(
@@ -42,10 +47,10 @@ def query_findings(
         queries = sorted(definitions.queries.values(), key=lambda query: query.id)
         conditions = query_conditions(cluster, queries, deadline)
     except AccessDenied as error:
-        sentence = f"the SQL query health check is not permitted: {error.message}"
         right = f"Read on topic {DEFINITIONS_TOPIC}"
-        finding = HealthFinding(SQL_CHECK, Severity.INFO, _DEFINITIONS, sentence, NEEDS_RIGHT + right, 0, error, right)
-        return [finding] if is_named else None
+        return (
+            [not_permitted(SQL_CHECK, _DEFINITIONS, "the SQL query health check", error, right)] if is_named else None
+        )
     except Cancelled:
         raise
     except LogctlError as error:
@@ -72,14 +77,16 @@ def findings_of_queries(queries: Sequence[tuple[QueryDefinition, QueryCondition]
     """Pure. A service gets some time to take a new query."""
     findings, unassigned = [], []
     for query, condition in queries:
-        subject, is_unassigned = _QUERY + query.id, condition.state == "unassigned"
+        subject, is_unassigned = f"query {query.id}", condition.state == "unassigned"
+        drops_records = condition.state == "running" and condition.is_watermark_ahead
         if is_unassigned and condition.status is None and now_ms - query.created_ms < STALE_AFTER_MS:
             continue
         if is_unassigned and query.engine == "logctl":
             unassigned.append((query, condition))
-        elif is_unassigned or condition.state in ("failed", "waiting") or _drops_records(condition):
+        elif is_unassigned or condition.state in ("failed", "waiting") or drops_records:
             sentence = condition.problem or f"query {query.id} is in the state '{condition.state}' and gives no reason"
-            findings.append(_warning(subject, sentence, condition.advice))
+            code = QueryCode.WATERMARK_AHEAD if condition.is_watermark_ahead else QueryCode.STOPPED
+            findings.append(_warning(subject, sentence, condition.advice)._replace(code=code))
         elif condition.state == "unknown" and query.engine == "flink":
             sentence = f"the state of the SQL query is unknown: {condition.problem}"
             findings.append(HealthFinding(SQL_CHECK, Severity.INFO, subject, sentence, condition.advice or ""))
@@ -98,23 +105,19 @@ def findings_of_queries(queries: Sequence[tuple[QueryDefinition, QueryCondition]
     return findings
 
 
-def _drops_records(condition: QueryCondition) -> bool:
-    return condition.state == "running" and (condition.problem or "").startswith(WATERMARK_AHEAD)
-
-
 def query_causes(unexplained: Unexplained) -> Iterator[Cause]:
     """Pure."""
     listing = read_remedy("list the queries", ["query", "list"])
-    stopped = unexplained.take(lambda f: f.check == SQL_CHECK and f.serious and f.subject.startswith(_QUERY))
+    stopped = unexplained.take(lambda finding: isinstance(finding.code, QueryCode))
     if len(stopped) > _QUERIES_SHOWN:
         first, *effects = (f"{finding.subject}: {finding.sentence}" for finding in stopped)
         title = f"{len(stopped):,} continuous queries have stopped"
         yield cause("query-stopped", "warning", _SERVICE, title, first, effects=effects, remedies=[listing])
         stopped = []
     for finding in stopped:
-        query_id = finding.subject.removeprefix(_QUERY)
+        query_id = finding.name
         remedies = [read_remedy("describe the query", ["query", "describe", query_id])]
-        event = "drops new records as late" if finding.sentence.startswith(WATERMARK_AHEAD) else "has stopped"
+        event = "drops new records as late" if finding.code is QueryCode.WATERMARK_AHEAD else "has stopped"
         title, detail = f"Query {query_id} {event}", finding.sentence
         yield cause("query-stopped", "warning", finding.subject, title, detail, hint=finding.hint, remedies=remedies)
     for subject, title in (

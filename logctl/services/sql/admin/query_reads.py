@@ -19,7 +19,7 @@ from logctl.services.sql.admin.flink_topics import CurrentTopics
 from logctl.services.sql.admin.query_listing import DescribedQuery, ListedQueryPosition
 from logctl.services.sql.admin.query_positions import QueryPosition, query_positions
 from logctl.services.sql.model.definitions import QUERY_PREFIX, QueryDefinition, SqlDefinitions
-from logctl.services.sql.model.status import WATERMARK_AHEAD, QueryStatus, skip_advice
+from logctl.services.sql.model.status import QueryStatus, skip_advice
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -41,6 +41,7 @@ class QueryCondition(NamedTuple):
     advice: str | None = None
     instance: str | None = None
     status: QueryStatus | None = None
+    is_watermark_ahead: bool = False
 
 
 def query_conditions(
@@ -85,11 +86,16 @@ def service_condition(query: QueryDefinition, status: QueryStatus | None, now_ms
         state = "pausing"
     elif not query.is_paused and state == "paused":
         state = "starting"
-    problem, advice = status.problem, status.advice
-    if not problem and (ahead_ms := (status.watermark_ms or 0) - now_ms) > _AHEAD_MAX_MS and _has_late_records(query):
-        problem = f"{WATERMARK_AHEAD} by {duration_text(ahead_ms)}, so new records are dropped as late"
-        advice = f"an input record has a time in the future: {skip_advice(query.id)}"
-    return QueryCondition(state, problem, advice, status.instance or None, status)
+    condition = QueryCondition(state, status.problem, status.advice, status.instance or None, status)
+    ahead_ms = (status.watermark_ms or 0) - now_ms
+    if status.problem or ahead_ms <= _AHEAD_MAX_MS or not _has_late_records(query):
+        return condition
+    return condition._replace(
+        problem=f"the query's event-time watermark is ahead of the clock by {duration_text(ahead_ms)}, "
+        "so new records are dropped as late",
+        advice=f"an input record has a time in the future: {skip_advice(query.id)}",
+        is_watermark_ahead=True,
+    )
 
 
 def _has_late_records(query: QueryDefinition) -> bool:

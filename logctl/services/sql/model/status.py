@@ -14,8 +14,6 @@ ELECTION_GROUP: Final = "logctl-sql"
 """The only member of this group is the instance that runs the queries."""
 HEARTBEAT_INTERVAL_MS: Final = 5_000
 STALE_AFTER_MS: Final = 30_000
-WATERMARK_AHEAD: Final = "the query's event-time watermark is ahead of the clock"
-"""The beginning of the problem of a running query that drops current records as late."""
 _GROUP_PREFIX: Final = "logctl-sql-"
 _VERSION: Final = 1
 

@@ -11,6 +11,7 @@ from logctl.admin.causes.diagnosis import causes_of
 from logctl.admin.causes.evidence import Backlog, Evidence, ProducerQuota, RetentionRules
 from logctl.admin.causes.growth import GrowthMeter
 from logctl.admin.causes.listing import HEALTH, folded, health_item
+from logctl.admin.causes.services import ServiceCode
 from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.groups.lag import PartitionLag
@@ -173,7 +174,8 @@ def test_a_running_voter_that_lags_puts_the_quorum_at_risk():
 
 def test_the_plain_table_folds_findings_and_the_wide_table_lists_them():
     item = health_item(HealthReport(WITHOUT_2, judge(WITHOUT_2)), [], causes(WITHOUT_2, local={2: DEAD}))
-    plain, wide = (laid_out(folded(HEALTH.view([item])), Layout(form)) for form in (Format.TABLE, Format.WIDE))
+    view = folded(HEALTH.view([item]), judge(WITHOUT_2))
+    plain, wide = (laid_out(view, Layout(form)) for form in (Format.TABLE, Format.WIDE))
     assert plain.splitlines()[2] == "warning: Broker 2 is down (2 of 3 up)"
     assert "  start broker 2: logctl node start 2 --detach\n" in plain
     assert ("topic topic-25" in plain, "topic topic-25" in wide) == (False, True)
@@ -432,7 +434,7 @@ def test_the_group_of_a_continuous_query_is_never_to_be_reset(word, start):
 
 
 def test_a_dead_instance_is_not_taken_for_the_whole_sql_service():
-    finding = HealthFinding("sql", Severity.WARNING, "service s2", "the local service s2 has died", "")
+    finding = HealthFinding("sql", Severity.WARNING, "service s2", "s2 has died", code=ServiceCode.LOCAL_DOWN)
     assert [cause["title"] for cause in causes_of(Evidence(SOUND, [finding], NOW_MS))] == [
         "SQL service instance s2 is down"
     ]
