@@ -125,6 +125,11 @@ def top_level(response: Any) -> Iterable[int]:
     return (getattr(response, "error_code", errors.NONE),)
 
 
+def item_codes(field: str) -> Callable[[Any], Iterable[int]]:
+    """For `Cluster.ask`: the error codes of the results that a response lists in `field`."""
+    return lambda response: [result.error_code for result in getattr(response, field)]
+
+
 class Cluster:
     """A cluster as a caller sees it: ask, and the right broker answers.
 
@@ -374,3 +379,9 @@ def refusal(subject: str, code: int, message: str | None = None, hint: str = "")
     error.kafka_name = info.name
     error.kafka_message = message or info.meaning
     return error
+
+
+def refusal_in(result: Any, subject: str, accepted: int = errors.NONE) -> LogctlError | None:
+    """The refusal in a response, or in one of its results; None for no error, and for the `accepted` code."""
+    code = result.error_code
+    return None if code in (errors.NONE, accepted) else refusal(subject, code, result.error_message)
