@@ -22,6 +22,7 @@ from logctl.admin.access.acl_rules import (
     Rule,
     check_literal,
     code_of,
+    entry_of,
     word_of,
 )
 from logctl.client.admin.acls import needs_parsing
@@ -163,7 +164,7 @@ def _alternatives(case: AccessCase) -> Iterator[AccessCase]:
 
 
 def _explain_right(rules: Sequence[Rule], case: AccessCase, settings: AuthorizerSettings) -> Explanation:
-    by_entry = {_entry(rule): rule for rule in rules}
+    by_entry = {entry_of(rule): rule for rule in rules}
     question = AclQuestion(
         case.principal,
         case.host,
@@ -188,18 +189,6 @@ def _explain_right(rules: Sequence[Rule], case: AccessCase, settings: Authorizer
     if case.principal in (settings.super_users or ()):
         return Explanation(case, True, reason, (), ())
     return Explanation(case, allowed, reason, deciding, tuple(_changes(by_entry, question, case, allowed)))
-
-
-def _entry(rule: Rule) -> AccessControlEntry:
-    return AccessControlEntry(
-        code_of("resource type", rule.resource_type),
-        rule.resource_name,
-        code_of("pattern type", rule.pattern_type),
-        rule.principal,
-        rule.host,
-        code_of("operation", rule.operation),
-        code_of("permission", rule.permission),
-    )
 
 
 def _changes(

@@ -15,6 +15,7 @@ from logctl.common.errors import UsageError
 from logctl.security.acl import CLUSTER_NAME as CLUSTER_NAME
 from logctl.security.acl import AclOperation as _Operation
 from logctl.security.acl import AclResource as _Resource
+from logctl.wire.access_control import AccessControlEntry
 from logctl.wire.addresses import java_spelling, network_of
 
 ANYONE: Final = "User:*"
@@ -291,3 +292,27 @@ def consumer_rules(
     """What a member of a consumer group needs."""
     rules = rules_for(who, [("topic", name) for name in topics], ("read", "describe"), pattern_type)
     return rules + rules_for(who, [("group", name) for name in groups], ("read",), pattern_type)
+
+
+def entry_of(rule: Rule) -> AccessControlEntry:
+    return AccessControlEntry(
+        code_of("resource type", rule.resource_type),
+        rule.resource_name,
+        code_of("pattern type", rule.pattern_type),
+        rule.principal,
+        rule.host,
+        code_of("operation", rule.operation),
+        code_of("permission", rule.permission),
+    )
+
+
+def rule_of(acl: AccessControlEntry) -> Rule:
+    return Rule(
+        principal=acl.principal,
+        host=acl.host,
+        resource_type=word_of("resource type", acl.resource_type),
+        resource_name=acl.resource_name,
+        pattern_type=word_of("pattern type", acl.pattern_type),
+        operation=word_of("operation", acl.operation),
+        permission=word_of("permission", acl.permission_type),
+    )

@@ -6,28 +6,25 @@ Rules have no state beyond being there, so the name of the resource is the rule 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.access.acl_rules import Filter, Rule, code_of, ineffective, rule_from, word_of
+from logctl.admin.access.acl_rules import Filter, Rule, entry_of, ineffective, rule_from, rule_of
 from logctl.admin.changes.acl_ranges import RANGES, unmatched_ranges
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.wording import counted
-from logctl.client.admin.acls import RANGES_SINCE, is_range, range_support
+from logctl.client.admin.acls import RANGES_SINCE, create_acls, delete_acls, describe_acls, is_range, range_support
 from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
 from logctl.client.names import or_near
-from logctl.client.routing import Cluster, refusal
+from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.services.sql.admin.service_rights import SERVICE_PRINCIPAL, open_definitions_warnings, reach_warnings
-from logctl.wire import errors
 
 EVERY: Final = Resource("acl", "*")
 """Looking at it shows every rule: {'rules': [{'principal': ..., ...}]}."""
 
-_ANY: Final = 1
-_AT_ONCE: Final = 500
 _RESTORES: Final = "restores"
 """In the arguments of an undo: the cluster had these rules, so they are stored again even if they had no effect."""
 _NO_AUTHORIZER: Final = "the brokers run without authorizer.class.name, so all access is allowed"
@@ -39,38 +36,16 @@ def list_rules(cluster: Cluster, wanted: Filter, deadline: Deadline) -> list[Rul
 
 
 def _all_rules(cluster: Cluster, deadline: Deadline) -> list[Rule]:
-    from logctl.wire.messages.describe_acls import DescribeAclsRequest
-
     need(cluster, "DescribeAcls", deadline)
-    request = DescribeAclsRequest(
-        resource_type_filter=_ANY,
-        resource_name_filter=None,
-        pattern_type_filter=_ANY,
-        principal_filter=None,
-        host_filter=None,
-        operation=_ANY,
-        permission_type=_ANY,
-    )
-    response = cluster.ask(request, deadline)
-    if response.error_code != errors.NONE:
-        raise _refused("ACLs", response.error_code, response.error_message)
-    return sorted(_rule(resource, entry) for resource in response.resources for entry in resource.acls)
+    acls = describe_acls(cluster, "ACLs", deadline)
+    if isinstance(acls, LogctlError):
+        raise _with_hint(acls)
+    return sorted(map(rule_of, acls))
 
 
-def _rule(resource: Any, entry: Any) -> Rule:
-    return Rule(
-        entry.principal,
-        entry.host,
-        word_of("resource type", resource.resource_type),
-        resource.resource_name,
-        word_of("pattern type", resource.pattern_type),
-        word_of("operation", entry.operation),
-        word_of("permission", entry.permission_type),
-    )
-
-
-def _refused(subject: str, code: int, said: str | None) -> LogctlError:
-    return refusal(subject, code, said, _NO_AUTHORIZER if code == errors.SECURITY_DISABLED else "")
+def _with_hint(error: LogctlError) -> LogctlError:
+    error.hint = _NO_AUTHORIZER if error.kafka_name == "SECURITY_DISABLED" else ""
+    return error
 
 
 def observe_acls(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
@@ -259,79 +234,19 @@ def grant(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dr
     rules = [rule_from(fields) for fields in arguments["rules"]]
     if range_resources(rules) and not arguments.get(_RESTORES) and not range_support(cluster, deadline).accepted:
         _refuse_ranges(rules)
-    return {} if dry else _by_parts(arguments, lambda rules: _create(cluster, rules, deadline))
+    subjects = {entry_of(rule): f"cannot add {rule}" for rule in rules}
+    return {} if dry else _outcomes(dict.fromkeys(rules), create_acls(cluster, subjects, deadline))
 
 
 def revoke(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
     """Remove rules by DeleteAcls, each by a filter that only it matches; Kafka cannot rehearse it."""
-    return {} if dry else _by_parts(arguments, lambda rules: _delete(cluster, rules, deadline))
+    rules = dict.fromkeys(rule_from(fields) for fields in arguments["rules"])
+    subjects = {entry_of(rule): f"cannot remove {rule}" for rule in rules}
+    return {} if dry else _outcomes(rules, delete_acls(cluster, subjects, deadline))
 
 
-def _by_parts(arguments: Mapping[str, Any], act: Callable[[list[Rule]], Outcomes]) -> Outcomes:
-    rules = [rule_from(fields) for fields in arguments["rules"]]
-    outcomes: Outcomes = {}
-    for start in range(0, len(rules), _AT_ONCE):
-        outcomes.update(act(rules[start : start + _AT_ONCE]))
-    return outcomes
-
-
-def _create(cluster: Cluster, rules: list[Rule], deadline: Deadline) -> Outcomes:
-    from logctl.wire.messages.create_acls import AclCreation, CreateAclsRequest
-
-    creations = [
-        AclCreation(
-            resource_type=code_of("resource type", rule.resource_type),
-            resource_name=rule.resource_name,
-            resource_pattern_type=code_of("pattern type", rule.pattern_type),
-            principal=rule.principal,
-            host=rule.host,
-            operation=code_of("operation", rule.operation),
-            permission_type=code_of("permission", rule.permission),
-        )
-        for rule in rules
-    ]
-    response = cluster.ask(CreateAclsRequest(creations=creations), deadline, _codes("results"))
-    return {
-        _resource(rule): _verdict(f"cannot add {rule}", result.error_code, result.error_message)
-        for rule, result in zip(rules, response.results, strict=True)
-    }
-
-
-def _delete(cluster: Cluster, rules: list[Rule], deadline: Deadline) -> Outcomes:
-    from logctl.wire.messages.delete_acls import DeleteAclsFilter, DeleteAclsRequest
-
-    filters = [
-        DeleteAclsFilter(
-            resource_type_filter=code_of("resource type", rule.resource_type),
-            resource_name_filter=rule.resource_name,
-            pattern_type_filter=code_of("pattern type", rule.pattern_type),
-            principal_filter=rule.principal,
-            host_filter=rule.host,
-            operation=code_of("operation", rule.operation),
-            permission_type=code_of("permission", rule.permission),
-        )
-        for rule in rules
-    ]
-    response = cluster.ask(DeleteAclsRequest(filters=filters), deadline, _codes("filter_results"))
-    return {
-        _resource(rule): _removed(rule, result) for rule, result in zip(rules, response.filter_results, strict=True)
-    }
-
-
-def _removed(rule: Rule, result: Any) -> LogctlError | None:
-    """A rule that nothing matched any more is gone, which is what was wanted."""
-    for answer in (result, *result.matching_acls):
-        if answer.error_code != errors.NONE:
-            return _verdict(f"cannot remove {rule}", answer.error_code, answer.error_message)
-    return None
-
-
-def _verdict(subject: str, code: int, said: str | None) -> LogctlError | None:
-    return None if code == errors.NONE else _refused(subject, code, said)
-
-
-def _codes(field: str) -> Callable[[Any], list[int]]:
-    return lambda answer: [result.error_code for result in getattr(answer, field)]
+def _outcomes(rules: Iterable[Rule], refusals: Iterable[LogctlError | None]) -> Outcomes:
+    return {_resource(rule): error and _with_hint(error) for rule, error in zip(rules, refusals, strict=True)}
 
 
 ACTIONS: Final = {"grant": grant, "revoke": revoke}

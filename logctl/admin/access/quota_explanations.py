@@ -10,9 +10,8 @@ from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
 from logctl.admin.access.quotas import LIMITS, Quota, Subject
-from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster, refusal
-from logctl.common.errors import LogctlError, UsageError
+from logctl.client.admin.quotas import ObservedRate
+from logctl.common.errors import UsageError
 from logctl.security.quotas import IP, Names, address, client, matches, normalized
 from logctl.wire.addresses import network_of
 
@@ -22,14 +21,6 @@ class AppliedLimit(NamedTuple):
 
     subject: Subject
     value: float
-
-
-class ObservedRate(NamedTuple):
-    """What a broker has counted. `pause_ms`: how long the client has to pause now."""
-
-    broker: int
-    rate: float
-    pause_ms: int
 
 
 class ExplainedQuota(NamedTuple):
@@ -68,25 +59,3 @@ def explain(quotas: Iterable[Quota], names: Names, observed: Mapping[str, Observ
         for key in LIMITS
         if (key == "connection_creation_rate") == (IP in names)
     ]
-
-
-def observe(
-    cluster: Cluster, names: Names, deadline: Deadline
-) -> tuple[dict[str, ObservedRate], dict[str, LogctlError]]:
-    """The highest rate of all brokers for each limit, and why a broker has not answered. Nothing where the cluster
-    cannot report it."""
-    from logctl.wire.messages.describe_quota_usage import DescribeQuotaUsageRequest
-
-    if not cluster.offers("DescribeQuotaUsage"):
-        return {}, {}
-    request = DescribeQuotaUsageRequest(names.get("user"), names.get("client-id"), names.get(IP))
-    gathered = cluster.scatter(dict.fromkeys(sorted(cluster.brokers), request), deadline)
-    failures: dict[str, LogctlError] = {f"broker {node}": error for node, error in gathered.missing.items()}
-    highest: dict[str, ObservedRate] = {}
-    for node, response in gathered.answers.items():
-        if response.error_code:
-            failures[f"broker {node}"] = refusal(f"cannot read the quota usage on broker {node}", response.error_code)
-        for one in response.usages:
-            if one.key not in highest or one.rate > highest[one.key].rate:
-                highest[one.key] = ObservedRate(node, one.rate, one.pause_ms)
-    return highest, failures

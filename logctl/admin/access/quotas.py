@@ -15,14 +15,14 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
+from logctl.client.admin.quotas import alter_quota, describe_quotas
 from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
 from logctl.client.names import near_names, or_near
-from logctl.client.routing import Cluster, refusal
+from logctl.client.routing import Cluster
 from logctl.common.amounts import is_small_rate, size_factor, small_rate_warning
-from logctl.common.errors import LogctlError, OperationFailed, UsageError
+from logctl.common.errors import LogctlError, UsageError
 from logctl.security.quotas import normalized, user_of
-from logctl.wire import errors
 
 EVERY: Final = Resource("quota", "*")
 """Looking at it shows every subject that has limits: {'subjects': [{'entity': ..., 'limits': ...}]}."""
@@ -213,20 +213,12 @@ def exact(value: float) -> int | float:
 
 def list_quotas(cluster: Cluster, deadline: Deadline) -> list[Quota]:
     """Every subject that has limits, in a fixed order. Raises OperationFailed, AccessDenied."""
-    from logctl.wire.messages.describe_client_quotas import DescribeClientQuotasRequest
-
     need(cluster, "DescribeClientQuotas", deadline)
-    response = cluster.ask(DescribeClientQuotasRequest(components=[], strict=False), deadline)
-    if response.error_code != errors.NONE:
-        raise refusal("cannot list the quotas", response.error_code, response.error_message)
-    found = [
-        Quota(
-            Subject(in_order((part.entity_type, part.entity_name) for part in entry.entity)),
-            {one.key: one.value for one in sorted(entry.values, key=lambda one: one.key)},
-        )
-        for entry in response.entries or ()
-    ]
-    return sorted(found, key=lambda quota: [(kind, name is None, name or "") for kind, name in quota.subject.parts])
+    described = describe_quotas(cluster, deadline)
+    if isinstance(described, LogctlError):
+        raise described
+    quotas = (Quota(Subject(in_order(entity)), limits) for entity, limits in described.items())
+    return sorted(quotas, key=lambda quota: [(kind, name is None, name or "") for kind, name in quota.subject.parts])
 
 
 def observe_quotas(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
@@ -391,22 +383,9 @@ def change(
     cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
 ) -> dict[Resource, LogctlError | None]:
     """The action of a ChangeQuota's step. `dry`: the broker validates only."""
-    from logctl.wire.messages import alter_client_quotas as wire
-
-    need(cluster, "AlterClientQuotas", deadline)
     subject = subject_from(arguments["entity"])
-    entity = [wire.AlterClientQuotasRequestEntityData(kind, name) for kind, name in subject.parts]
-    ops = [wire.OpData(key, value or 0.0, value is None) for key, value in arguments["limits"].items()]
-    entry = wire.AlterClientQuotasRequestEntryData(entity, ops)
-    request = wire.AlterClientQuotasRequest(entries=[entry], validate_only=dry)
-    response = cluster.ask(request, deadline, lambda answer: [result.error_code for result in answer.entries])
-    outcomes: dict[Resource, LogctlError | None] = {}
-    for result in response.entries:
-        failed = result.error_code != errors.NONE
-        said = f"cannot change the quota of {subject.phrase}"
-        outcomes[subject.resource] = refusal(said, result.error_code, result.error_message) if failed else None
-    unanswered = f"the cluster reported no result for the quota of {subject.phrase}: the quota may be unchanged"
-    return outcomes or {subject.resource: OperationFailed(unanswered)}
+    error = alter_quota(cluster, subject.parts, arguments["limits"], subject.phrase, deadline, validate_only=dry)
+    return {subject.resource: error}
 
 
 ACTIONS: Final = {"change": change}

@@ -72,15 +72,16 @@ def explain_(session: Session, *, user: User = None, client: Client = None, ip: 
 
     Without --user, the user is ANONYMOUS, as for every unauthenticated client. Only logctl nodes report usage.
     """
-    from logctl.admin.access.quota_explanations import explain, names_of, observe
+    from logctl.admin.access.quota_explanations import explain, names_of
     from logctl.admin.access.quotas import list_quotas, principal_warnings
+    from logctl.client.admin.quotas import quota_usage
 
     names = names_of(user, client, ip)
     for warning in principal_warnings(user):
         session.front_end.warn(warning)
     session.cluster.refresh(session.deadline)
     quotas = list_quotas(session.cluster, session.deadline)
-    observed, failures = observe(session.cluster, names, session.deadline)
+    observed, failures = quota_usage(session.cluster, names, session.deadline)
     items = [explained_limit(one) for one in explain(quotas, names, observed)]
     return EXPLAINED.view(items, failures, cluster_id=session.cluster.cluster_id)
 

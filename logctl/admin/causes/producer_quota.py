@@ -10,11 +10,12 @@ from typing import Final
 from logctl.admin.causes.evidence import Evidence, ProducerQuota
 from logctl.admin.causes.model import Cause, cause, change_remedy
 from logctl.admin.listings.units import rate_text
+from logctl.client.admin.quotas import describe_quotas
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.common.errors import LogctlError
 
 _LIMIT: Final = "producer_byte_rate"
-_DEFAULT_MATCH: Final = 1
 _RECENT_MS: Final = 7 * 86_400_000
 """A quota that has stayed for longer is taken to be intended."""
 
@@ -37,11 +38,8 @@ class QuotaReader:
 
 
 def _default_rate(cluster: Cluster, deadline: Deadline) -> float | None:
-    from logctl.wire.messages.describe_client_quotas import ComponentData, DescribeClientQuotasRequest
-
-    default = ComponentData(entity_type="client-id", match_type=_DEFAULT_MATCH, match=None)
-    entries = cluster.ask(DescribeClientQuotasRequest(components=[default], strict=True), deadline).entries or ()
-    return next((value.value for entry in entries for value in entry.values if value.key == _LIMIT), None)
+    quotas = describe_quotas(cluster, deadline, default_of="client-id")
+    return None if isinstance(quotas, LogctlError) else next(iter(quotas.values()), {}).get(_LIMIT)
 
 
 def _journalled_ms(cluster_id: str | None, rate: float) -> int | None:

@@ -1,20 +1,72 @@
-"""Asks a cluster whether its ACLs may have a range of addresses as their host (KIP-1276).
+"""ACLs: describe, create and delete them, and find out whether their host may be a range of addresses (KIP-1276).
 
 Apache Kafka before 4.4 stores any text as a host and compares it as text, so a range there matches no client.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
 from logctl.client.capabilities import ask_each
 from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster
+from logctl.client.routing import Cluster, item_codes, refusal_in, top_level
+from logctl.common.errors import LogctlError
+from logctl.wire.access_control import ANY, AccessControlEntry
 from logctl.wire.addresses import java_spelling, network_of
 
 RANGES_SINCE: Final = "4.4-IV1"
 _RANGES_SINCE_LEVEL: Final = 32
 _METADATA_VERSION: Final = "metadata.version"
+_PER_REQUEST: Final = 500
+
+
+def describe_acls(cluster: Cluster, subject: str, deadline: Deadline) -> list[AccessControlEntry] | LogctlError:
+    """Every ACL of the cluster, or the refusal, whose message begins with `subject`."""
+    from logctl.wire.messages.describe_acls import DescribeAclsRequest
+
+    response = cluster.ask(DescribeAclsRequest(ANY, None, ANY, None, None, ANY, ANY), deadline)
+    return refusal_in(response, subject) or [
+        AccessControlEntry(
+            *(resource.resource_type, resource.resource_name, resource.pattern_type),
+            *(acl.principal, acl.host, acl.operation, acl.permission_type),
+        )
+        for resource in response.resources
+        for acl in resource.acls
+    ]
+
+
+def create_acls(
+    cluster: Cluster, subjects: Mapping[AccessControlEntry, str], deadline: Deadline, *, retry: bool = True
+) -> Iterator[LogctlError | None]:
+    """Create the ACLs, and yield the refusal of each or None; a caller that stops sends no further request.
+
+    `subjects`: how the refusal of each ACL begins. `retry`: also when the results name another controller.
+    """
+    from logctl.wire.messages.create_acls import AclCreation, CreateAclsRequest
+
+    for acls in _parts(list(subjects)):
+        request = CreateAclsRequest([AclCreation(*acl) for acl in acls])
+        results = cluster.ask(request, deadline, item_codes("results") if retry else top_level).results
+        yield from (refusal_in(result, subjects[acl]) for acl, result in zip(acls, results, strict=True))
+
+
+def delete_acls(
+    cluster: Cluster, subjects: Mapping[AccessControlEntry, str], deadline: Deadline, *, retry: bool = True
+) -> Iterator[LogctlError | None]:
+    """Delete the ACLs, each by a filter that matches no other; as `create_acls`. An ACL that is gone is no error."""
+    from logctl.wire.messages.delete_acls import DeleteAclsFilter, DeleteAclsRequest
+
+    for acls in _parts(list(subjects)):
+        request = DeleteAclsRequest([DeleteAclsFilter(*acl) for acl in acls])
+        results = cluster.ask(request, deadline, item_codes("filter_results") if retry else top_level).filter_results
+        for acl, result in zip(acls, results, strict=True):
+            refusals = (refusal_in(part, subjects[acl]) for part in (result, *result.matching_acls))
+            yield next(filter(None, refusals), None)
+
+
+def _parts(acls: list[AccessControlEntry]) -> Iterator[list[AccessControlEntry]]:
+    return (acls[start : start + _PER_REQUEST] for start in range(0, len(acls), _PER_REQUEST))
 
 
 class RangeSupport(NamedTuple):

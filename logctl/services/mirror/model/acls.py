@@ -8,9 +8,10 @@ only these are ever deleted. `acl/failover/ENTRY` lists the ACLs that must exist
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from typing import Final, NamedTuple
 
+from logctl.client.admin.acls import create_acls, delete_acls, describe_acls
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import LogctlError, OperationFailed
@@ -30,17 +31,12 @@ from logctl.services.mirror.model.group_rules import is_followed
 from logctl.services.mirror.model.instance_status import MirrorProblem
 from logctl.services.mirror.model.names import HEARTBEATS_TOPIC, checkpoints_topic, state_topics
 from logctl.services.mirror.model.topic_plan import TopicsPlan
-from logctl.wire import errors
-from logctl.wire.access_control import ANY, EVERY_NAME, AccessControlEntry, AclResource, PatternType
-from logctl.wire.messages.create_acls import AclCreation, CreateAclsRequest
-from logctl.wire.messages.delete_acls import DeleteAclsFilter, DeleteAclsRequest
-from logctl.wire.messages.describe_acls import DescribeAclsRequest
+from logctl.wire.access_control import EVERY_NAME, AccessControlEntry, AclResource, PatternType
 from logctl.wire.messages.list_groups import ListGroupsRequest
 
 _MADE: Final = "acl/made/"
 _AT_FAILOVER: Final = "acl/failover/"
 _NARROWED: Final = "acl/narrowed/"
-_ACLS_PER_REQUEST: Final = 500
 _PROPAGATION_S: Final = 10.0
 
 
@@ -204,13 +200,13 @@ def apply_acls(target: Cluster, plan: AclsPlan, deadline: Deadline) -> None:
     denies. The last ALLOW of a resource is deleted only after its successors exist."""
     writer = ControlWriter(target, plan.mirror)
     writer.write(plan.records, deadline)
-    _create(target, [acl for acl in plan.to_add if is_deny(acl)], deadline)
+    _change(target, "add", [acl for acl in plan.to_add if is_deny(acl)], deadline)
     allows = [acl for acl in plan.to_delete if not is_deny(acl)]
     covered = {_pattern(acl) for acl in (*plan.present.difference(allows), *filter(is_deny, plan.to_add))}
-    _delete(target, [acl for acl in allows if _pattern(acl) in covered], deadline)
-    _create(target, [acl for acl in plan.to_add if not is_deny(acl)], deadline)
-    _delete(target, [acl for acl in allows if _pattern(acl) not in covered], deadline)
-    _delete(target, [acl for acl in plan.to_delete if is_deny(acl)], deadline)
+    _change(target, "delete", [acl for acl in allows if _pattern(acl) in covered], deadline)
+    _change(target, "add", [acl for acl in plan.to_add if not is_deny(acl)], deadline)
+    _change(target, "delete", [acl for acl in allows if _pattern(acl) not in covered], deadline)
+    _change(target, "delete", [acl for acl in plan.to_delete if is_deny(acl)], deadline)
     patience, backoff = deadline.at_most(min(_PROPAGATION_S, deadline.left_s / 2)), Backoff(0.01)
     while plan.to_add or plan.to_delete:
         present = read_acls(target, "target", deadline)
@@ -236,23 +232,15 @@ def held_back_acls(target: Cluster, definition: MirrorDefinition, deadline: Dead
 
 
 def read_acls(cluster: Cluster, side: str, deadline: Deadline) -> set[AccessControlEntry]:
-    response = cluster.ask(DescribeAclsRequest(ANY, None, ANY, None, None, ANY, ANY), deadline)
-    if response.error_code:
-        hint = f"grant the mirror's user the Describe permission on the {side} cluster"
-        if response.error_code == errors.SECURITY_DISABLED:
-            hint = (
-                f"the {side} cluster has no authorizer; set authorizer.class.name there, "
-                "or run the mirror without --acls"
-            )
-        raise refusal(f"cannot read the ACLs of the {side} cluster", response.error_code, response.error_message, hint)
-    return {
-        AccessControlEntry(
-            *(resource.resource_type, resource.resource_name, resource.pattern_type),
-            *(acl.principal, acl.host, acl.operation, acl.permission_type),
+    acls = describe_acls(cluster, f"cannot read the ACLs of the {side} cluster", deadline)
+    if not isinstance(acls, LogctlError):
+        return set(acls)
+    acls.hint = f"grant the mirror's user the Describe permission on the {side} cluster"
+    if acls.kafka_name == "SECURITY_DISABLED":
+        acls.hint = (
+            f"the {side} cluster has no authorizer; set authorizer.class.name there, or run the mirror without --acls"
         )
-        for resource in response.resources
-        for acl in resource.acls
-    }
+    raise acls
 
 
 def _groups(source: Cluster, definition: MirrorDefinition, deadline: Deadline) -> list[str]:
@@ -272,27 +260,14 @@ def _list_groups(cluster: Cluster, side: str, deadline: Deadline) -> list[str]:
     return [group.group_id for response in gathered.answers.values() for group in response.groups]
 
 
-def _create(target: Cluster, acls: Sequence[AccessControlEntry], deadline: Deadline) -> None:
-    for start in range(0, len(acls), _ACLS_PER_REQUEST):
-        creations = [AclCreation(*acl) for acl in acls[start : start + _ACLS_PER_REQUEST]]
-        for result in target.ask(CreateAclsRequest(creations), deadline).results:
-            if result.error_code:
-                raise _refused("add", result.error_code, result.error_message)
-
-
-def _delete(target: Cluster, acls: Sequence[AccessControlEntry], deadline: Deadline) -> None:
-    for start in range(0, len(acls), _ACLS_PER_REQUEST):
-        filters = [DeleteAclsFilter(*acl) for acl in acls[start : start + _ACLS_PER_REQUEST]]
-        for result in target.ask(DeleteAclsRequest(filters), deadline).filter_results:
-            for part in (result, *result.matching_acls):
-                if part.error_code:
-                    raise _refused("delete", part.error_code, part.error_message)
-
-
-def _refused(verb: str, code: int, message: str | None) -> LogctlError:
-    is_denied = code == errors.CLUSTER_AUTHORIZATION_FAILED
-    hint = "grant the mirror's user the Alter permission on the target cluster" if is_denied else ""
-    return refusal(f"cannot {verb} ACLs on the target cluster", code, message, hint)
+def _change(target: Cluster, verb: str, acls: Iterable[AccessControlEntry], deadline: Deadline) -> None:
+    """Add or delete the ACLs. Raises the first refusal."""
+    send = create_acls if verb == "add" else delete_acls
+    subjects = dict.fromkeys(acls, f"cannot {verb} ACLs on the target cluster")
+    for error in filter(None, send(target, subjects, deadline, retry=False)):
+        if error.kafka_name == "CLUSTER_AUTHORIZATION_FAILED":
+            error.hint = "grant the mirror's user the Alter permission on the target cluster"
+        raise error
 
 
 def _stored(control: MirrorControl, prefix: str) -> set[AccessControlEntry]:

@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from logctl.admin.access.quota_explanations import ObservedRate, explain, names_of
+from logctl.admin.access.quota_explanations import explain, names_of
 from logctl.admin.access.quotas import (
     EVERY,
     ChangeQuota,
@@ -20,6 +20,7 @@ from logctl.admin.access.quotas import (
 from logctl.admin.changes.executor import agrees
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Snapshot
+from logctl.client.admin.quotas import ObservedRate
 from logctl.common.errors import UsageError
 
 ALICE = Subject((("user", "alice"),))
