@@ -294,13 +294,13 @@ def _end_of(owner: int, runner: _Runner) -> None:
 def _prepared(port: int, settings: Mapping[str, str]) -> tuple[Scratch, list[ConfigFileEntry]]:
     from logctl.engine.config.config_file import ConfigFileEntry
     from logctl.engine.config.settings import Settings
-    from logctl.local.bundled import ephemeral
+    from logctl.local.bundled.ephemeral import temporary_node
+    from logctl.local.reporter import Reporter
 
     given = [ConfigFileEntry(name, value, f"settings[{name!r}]") for name, value in settings.items()]
     Settings.of(given)
-    ephemeral.sweep()
-    scratch = ephemeral.Scratch.make()
-    return scratch, ephemeral.entries(scratch, port, _PLACE) + given
+    start, scratch = temporary_node(port, given, _PLACE, Reporter())
+    return scratch, list(start.settings)
 
 
 def _read(scratch: Scratch | None) -> str:

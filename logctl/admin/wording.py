@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
-ENGINE_NAMES: Final = {"logctl": "logctl's own broker", "apache": "Apache Kafka"}
 NEEDS_RIGHT: Final = "the health check needs "
 """Begins the hint of a finding about a check that is not permitted."""
 

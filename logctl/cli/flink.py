@@ -46,11 +46,12 @@ def run_command(
       logctl flink run --detach
       logctl flink run --detach --heap 4g -c parallelism.default=2
     """
-    from logctl.cli.local.engine import flink_with_progress
+    from logctl.cli.local.terminal import TERMINAL
+    from logctl.local.jvm.install import install_flink
     from logctl.services.sql.server.flink.supervisor import FlinkSetup, parse_flink_settings, run_flink
 
     if not re.fullmatch(r"[1-9][0-9]*[mMgG]", heap):
         raise UsageError(f"--heap {heap} is not a size", "give a JVM heap size such as 512m or 2g")
     given = parse_flink_settings(settings or ())
-    setup = FlinkSetup(flink_with_progress().jars, port, heap, slots, given)
+    setup = FlinkSetup(install_flink(TERMINAL).jars, port, heap, slots, given)
     return lambda service: run_flink(service, setup)

@@ -264,14 +264,21 @@ def rehearse(
     Example:
       logctl playbook rehearse raise-replication-factor -p topic=orders --fault 2=kill:3
     """
+    from logctl.cli.local.terminal import TERMINAL
+    from logctl.cli.shell.playbook_run import PlaybookAccount
     from logctl.local.rehearsal.cluster import check_rehearsal, parse_fault, rehearse_steps, rehearsed
 
     playbook = _open(name)
     values = _values(playbook, parameters)
     faults = [parse_fault(one) for one in fault or ()]
     check_rehearsal(session, playbook, values, faults)
-    with rehearsed(session) as cluster:
-        rehearse_steps(cluster, playbook, values, faults)
+    with rehearsed(session, TERMINAL) as cluster:
+        events = rehearse_steps(cluster, playbook, values, faults)
+        PlaybookAccount(output.Format.TABLE, is_rehearsal=True).follow(events)
+        output.note(
+            f"the rehearsal of playbook {playbook.name} completed on a temporary test cluster; "
+            "the real cluster is unchanged"
+        )
 
 
 @local_listing(RUNS)

@@ -126,11 +126,11 @@ def run_command(
       logctl registry run --detach
       logctl registry run --host 0.0.0.0 --https-cert registry.pem --login app=env:APP_PASSWORD
     """
-    from logctl.common.extras import require_packages
+    from logctl.services.registry.model.packages import require_registry_packages
     from logctl.services.registry.server.protection import HttpsOptions, read_passwords, tls_contexts
     from logctl.services.runtime.listening import check_exposure
 
-    require_packages("the schema registry", PACKAGES)
+    require_registry_packages()
     store = _store_settings(topic, group, session_timeout, compatibility)
     is_secured = https_cert is not None and (bool(logins) or https_client_auth)
     check_exposure(host, is_secured=is_secured, insecure=insecure, how_to_secure="give --https-cert and --login")
@@ -145,14 +145,6 @@ def run_command(
         serve(service, ServerSettings(store, host, port, url, passwords, *tls))
 
     return main
-
-
-PACKAGES: Final = {
-    "aiohttp": "aiohttp",
-    "jsonschema": "jsonschema",
-    "google.protobuf": "protobuf",
-    "grpc_tools": "grpcio-tools",
-}
 
 
 def _store_settings(topic: str, group: str | None, session_timeout: str, level: str) -> StoreSettings:

@@ -38,3 +38,8 @@ def _folder(variable: str, below_home: str) -> Path:
         return Path.home() / below_home / "logctl"
     except RuntimeError:
         raise NoHome("cannot determine the home folder", f"set HOME, or set {variable} to a writable folder") from None
+
+
+def user_folders(folder: Path) -> dict[str, str]:
+    """Return the environment variables that put contexts, journal, data and cache into the folder."""
+    return {f"XDG_{name}_HOME": str(folder / "user" / name.lower()) for name in ("CONFIG", "STATE", "DATA", "CACHE")}

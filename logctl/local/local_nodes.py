@@ -19,6 +19,8 @@ import shlex
 import signal
 import struct
 import time
+from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import BinaryIO, Final
@@ -59,12 +61,20 @@ def log_dir_of(data: Path, node_id: int) -> Path:
     return data / f"node-{node_id}"
 
 
+def log_file_of(log_dir: Path) -> Path:
+    return log_dir.with_name(f"{log_dir.name}.log")
+
+
 def nodes_in(data: Path) -> list[LocalNode]:
     """The nodes of a data folder, or the one node whose log directory this is; empty when there is none."""
     if (data / "meta.properties").exists():
         return [describe(data)]
     found = [path for path in data.glob("node-*") if (path / "meta.properties").exists()]
     return [describe(path) for path in sorted(found, key=lambda path: (len(path.name), path.name))]
+
+
+def running_in(data: Path) -> list[LocalNode]:
+    return [node for node in nodes_in(data) if node.is_running]
 
 
 def describe(log_dir: Path) -> LocalNode:
@@ -166,6 +176,25 @@ def stop(node: LocalNode, timeout_s: float) -> None:
     """Stop a running node in order, and wait for its end. Raises DeadlineExceeded or OperationFailed."""
     ask_to_stop(node)
     wait_for_end(node, timeout_s)
+
+
+def stop_together(nodes: Sequence[LocalNode], timeout_s: float, report: Callable[[str], None]) -> None:
+    """Ask all nodes to stop, then wait for each: one after the other, the last would wait for a majority in vain."""
+    begun_s = time.monotonic()
+    for node in nodes:
+        ask_to_stop(node)
+    for node in nodes:
+        wait_for_end(node, timeout_s)
+        report(f"node {node.node_id} (process {node.pid}) stopped in {time.monotonic() - begun_s:.1f} s")
+
+
+def kill(node: LocalNode) -> bool:
+    """Send SIGKILL. Returns False for a node without a visible process."""
+    if node.pid is None or node.pid <= 0:
+        return False
+    with suppress(ProcessLookupError):
+        os.kill(node.pid, signal.SIGKILL)
+    return True
 
 
 def ask_to_stop(node: LocalNode) -> None:

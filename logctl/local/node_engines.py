@@ -16,7 +16,8 @@ from typing import Final, NamedTuple
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import OperationFailed
 
-ENGINES: Final = ("logctl", "apache")
+ENGINE_NAMES: Final = {"logctl": "logctl's own broker", "apache": "Apache Kafka"}
+ENGINES: Final = tuple(ENGINE_NAMES)
 APACHE_FOLDER: Final = "apache"
 APACHE_MEMORY: Final = "cluster.json"
 ENGINES_FILE: Final = "engines.json"

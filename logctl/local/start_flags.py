@@ -5,34 +5,28 @@ Shared by all ways to start nodes of a data folder: `logctl up` with either engi
 
 from __future__ import annotations
 
-import sys
-import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.common import metrics_listener
-from logctl.common.errors import OperationFailed, UsageError
-from logctl.common.node_description import LocalNode
+from logctl.common.errors import Declined, OperationFailed, UsageError
 from logctl.local import local_nodes, start_options
+from logctl.local.secured_folder import is_secured, make_private
 from logctl.local.start_options import StartOptions
+from logctl.tier.names import METADATA_TOPIC, SWITCH_SETTING, URL_SETTING
 
 if TYPE_CHECKING:
     from logctl.engine.config.config_file import ConfigFileEntry
 
 DEFAULT_PORT: Final = 9092
-TLS_FOLDER: Final = "tls"
-"""Of a data folder that was made with --secure."""
 SERVICES_FILE: Final = "services.txt"
 """Of a data folder: the value of --with at the last start."""
 FORMATS: Final = ("text", "json")
-FOREGROUND_PATIENCE_S: Final = 300.0
-"""How long several nodes may take to start in the foreground, where --timeout does not apply."""
-_EVERY_S: Final = 5.0
 
 
 class StartFlags(NamedTuple):
-    """The flags of a start that the folder stores. `settings` are texts name=value."""
+    """The options of a start; None where not given. `settings` are texts name=value."""
 
     port: int | None = None
     settings: Sequence[str] = ()
@@ -43,6 +37,39 @@ class StartFlags(NamedTuple):
     """The store of tiered storage may be replaced or removed."""
     check_store: bool = False
     """--tier was given."""
+    engine: str | None = None
+    nodes: int | None = None
+    controllers: str | None = None
+    kafka_version: str | None = None
+    kafka_home: Path | None = None
+    node_id: int | None = None
+    """The only node to start; None for all nodes of the folder."""
+    detach: bool = False
+    timeout_s: float = 60.0
+    """With `detach`: how long the nodes may take to become ready."""
+
+    def of_apache(self) -> list[str]:
+        """Return the given flags that only Apache Kafka has, as they are spelt."""
+        names = ("controllers", "kafka_version", "kafka_home", "heap")
+        return [f"--{name.replace('_', '-')}" for name in names if getattr(self, name) is not None]
+
+    def beyond_one_bundled_node(self) -> list[str]:
+        """Return `of_apache`, after --nodes if that flag asks for other than one node."""
+        return ([] if self.nodes in (None, 1) else ["--nodes"]) + self.of_apache()
+
+    def check_nodes(self) -> None:
+        if self.nodes is not None and self.nodes < 1:
+            raise UsageError(f"--nodes {self.nodes}: a cluster has at least one node")
+
+    def kafka(self) -> tuple[str | None, str | None]:
+        """Return the version and the folder of the Apache Kafka that the flags name. Raises UsageError."""
+        from logctl.local.jvm.kafka_jars import distribution_version
+
+        self.check_nodes()
+        if self.kafka_home is None:
+            return self.kafka_version, None
+        home = self.kafka_home.absolute()
+        return distribution_version(home) if self.kafka_version is None else self.kafka_version, str(home)
 
 
 class StartChoice(NamedTuple):
@@ -73,32 +100,32 @@ class StartChoice(NamedTuple):
             for name, text in texts.items()
         ]
 
-    def taken_over(self, asked: StartFlags) -> str:
+    def taken_over(self, flags: StartFlags) -> str:
         """A sentence that lists the options taken over from the last start; empty when there are none."""
         options = self.options
         taken = [f"{name}={text}" for name, text in options.shown().items() if name not in self.given]
         for node_id, own in options.of_nodes.items():
             taken += [f"{name}={text} (node {node_id})" for name, text in options.shown(node_id).items() if name in own]
-        taken += [f"--heap {options.heap}"] if options.heap and not asked.heap else []
-        taken += [f"--log-format {options.log_format}"] if options.log_format and not asked.log_format else []
+        taken += [f"--heap {options.heap}"] if options.heap and not flags.heap else []
+        taken += [f"--log-format {options.log_format}"] if options.log_format and not flags.log_format else []
         how = "; remove a setting with --unset NAME" if set(options.settings) - self.given or options.of_nodes else ""
         return f"options kept from the last start: {', '.join(taken)}{how}" if taken else ""
 
 
-def choose(folder: Path, asked: StartFlags) -> StartChoice:
+def choose(folder: Path, flags: StartFlags) -> StartChoice:
     """What was remembered, with what is asked for now. Raises UsageError; also where nodes that run were started
     otherwise, because they would go on as they are."""
-    check_format(asked.log_format)
+    check_format(flags.log_format)
     if "," in str(folder):
         raise UsageError(
             f"the path of the data folder {folder} contains a comma, which log.dirs would read as a separator",
             "choose another data folder with --data DIR",
         )
-    given = {entry.name: entry.text for entry in given_settings(asked.settings)}
+    given = {entry.name: entry.text for entry in given_settings(flags.settings)}
     before = start_options.load(folder)
-    after = before.without(asked.unset).with_settings(given)
-    after = after._replace(log_format=asked.log_format or before.log_format, heap=asked.heap or before.heap)
-    running = [node for node in local_nodes.nodes_in(folder) if node.is_running]
+    after = before.without(flags.unset).with_settings(given)
+    after = after._replace(log_format=flags.log_format or before.log_format, heap=flags.heap or before.heap)
+    running = local_nodes.running_in(folder)
     if running and after != before and (folder / start_options.FILE).exists():
         raise UsageError(
             f"node {running[0].node_id} is already running, so this command cannot change "
@@ -106,16 +133,11 @@ def choose(folder: Path, asked: StartFlags) -> StartChoice:
             "leave out the options that differ from those of the running nodes, "
             f"or stop all nodes first: `logctl down{local_nodes.data_flag(folder)}`",
         )
-    if after != before and not asked.change_tier:
-        from logctl.local.tier_store import refuse_other_store
-
-        refuse_other_store(folder, before, after)
-    if (folder / TLS_FOLDER).exists():
-        from logctl.admin.access.secured_folder import is_secured, make_private
-
-        if is_secured(folder):
-            make_private(folder)
-    return StartChoice(after._replace(port=asked.port or before.port), frozenset(given))
+    if after != before and not flags.change_tier:
+        _refuse_other_store(folder, before, after)
+    if is_secured(folder):
+        make_private(folder)
+    return StartChoice(after._replace(port=flags.port or before.port), frozenset(given))
 
 
 def _differences(before: StartOptions, after: StartOptions) -> str:
@@ -171,40 +193,41 @@ def given_settings(settings: Sequence[str]) -> list[ConfigFileEntry]:
     return entries
 
 
-def metrics_text(node: LocalNode) -> str:
-    """The end of the sentence about a node that is ready."""
-    return f"; metrics at {node.metrics_url}" if node.metrics_url else ""
+def _refuse_other_store(folder: Path, before: StartOptions, after: StartOptions) -> None:
+    """Raises Declined if the nodes would lose the store that they may have uploaded to."""
+    old, new = store_in(before.of(1)), store_in(after.of(1))
+    if old is None or old == new or not _has_used_store(folder, before):
+        return
+    if new is None:
+        change = "if the nodes start without tiered storage"
+        way = "if no topic has records in tiered storage any more"
+    else:
+        change = f"if the nodes switch to {new}"
+        way = "if the new tiered storage location holds the segments uploaded so far, or a copy of them"
+    raise Declined(
+        f"the nodes in data folder {folder} have used tiered storage in {old}; "
+        f"{change}, uploaded records would be unreadable",
+        f"{way}, repeat the `logctl up` command with --change-tier",
+    )
 
 
-def next_steps(folder: Path, addresses: Sequence[str]) -> str:
-    """What to do with nodes that are ready: lines that work wherever the folder is, and whatever else runs."""
-    where = f"-b {addresses[0]}"
-    if (folder / TLS_FOLDER).exists():
-        from logctl.admin.nodes.local_start import way_in
+def store_in(settings: Mapping[str, str]) -> str | None:
+    """The URL in one spelling; None if tiered storage is off. Raises UsageError."""
+    switch = settings.get(SWITCH_SETTING, "true" if settings.get(URL_SETTING) else "false")
+    if switch.strip().lower() != "true":
+        return None
+    if "${" in settings.get(URL_SETTING, ""):
+        return settings[URL_SETTING]
+    from logctl.tier.location import url_in
+    from logctl.tier.store_url import parse_url
 
-        where = way_in(folder, addresses) or where
-    return f"next: logctl topic create NAME {where}; stop the nodes with `logctl down{local_nodes.data_flag(folder)}`"
+    url = url_in(settings)
+    return url and parse_url(url).text
 
 
-class StartProgress:
-    """Shows the progress of a long start: on a terminal in one line that is written over, elsewhere every five
-    seconds."""
-
-    def __init__(self) -> None:
-        from logctl.cli.shell.output import Progress
-
-        self._progress = Progress()
-        self._shown_s = time.monotonic()
-
-    def show(self, sentence: str) -> None:
-        from logctl.admin.listings.text import neutral
-        from logctl.cli.shell.output import note
-
-        if self._progress.due():
-            self._progress.show_line(neutral(sentence)[:79])
-        elif not sys.stderr.isatty() and time.monotonic() - self._shown_s >= _EVERY_S:
-            self._shown_s = time.monotonic()
-            note(neutral(sentence))
-
-    def clear(self) -> None:
-        self._progress.clear()
+def _has_used_store(folder: Path, options: StartOptions) -> bool:
+    """The topic of remote metadata is created with the first tiered topic. Log directories elsewhere are assumed to
+    hold it."""
+    if any({"log.dirs", "log.dir"} & own.keys() for own in (options.settings, *options.of_nodes.values())):
+        return True
+    return any(any(Path(node.log_dir).glob(f"{METADATA_TOPIC}-*")) for node in local_nodes.nodes_in(folder))

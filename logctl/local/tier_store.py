@@ -1,32 +1,31 @@
-"""`logctl up --tier URL`: the setting that it stands for, the check of a new store, and the guard of a used one."""
+"""`logctl up --tier URL`: the setting that it stands for, and the check of a new store."""
 
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
 from pathlib import Path
 
-from logctl.common.errors import Declined, OperationFailed, UsageError
-from logctl.local import local_nodes, start_options
-from logctl.local.start_flags import StartFlags, choose, given_settings
-from logctl.local.start_options import StartOptions
-from logctl.tier.names import METADATA_TOPIC, SECRET_SETTINGS, SWITCH_SETTING, URL_SETTING
+from logctl.common.errors import OperationFailed, UsageError
+from logctl.local import start_options
+from logctl.local.reporter import Reporter
+from logctl.local.start_flags import StartFlags, choose, given_settings, store_in
+from logctl.tier.names import SECRET_SETTINGS, SWITCH_SETTING, URL_SETTING
 
 
-def with_store(asked: StartFlags, tier: str | None) -> StartFlags:
+def with_store(flags: StartFlags, tier: str | None) -> StartFlags:
     """The flags with the setting for --tier, and with absolute paths to the store's secrets. Raises UsageError."""
-    asked = asked._replace(settings=[_anchored(text) for text in asked.settings])
+    flags = flags._replace(settings=[_anchored(text) for text in flags.settings])
     if tier is None:
-        return asked
+        return flags
     from logctl.tier.location import url_of
 
-    if URL_SETTING in (*asked.unset, *(entry.name for entry in given_settings(asked.settings))):
+    if URL_SETTING in (*flags.unset, *(entry.name for entry in given_settings(flags.settings))):
         raise UsageError(
             f"--tier sets {URL_SETTING}, so it cannot be combined with -c or --unset for that setting",
             f"give either --tier or the setting {URL_SETTING}, not both",
         )
     try:
-        return asked._replace(settings=[*asked.settings, f"{URL_SETTING}={url_of(tier)}"], check_store=True)
+        return flags._replace(settings=[*flags.settings, f"{URL_SETTING}={url_of(tier)}"], check_store=True)
     except UsageError as error:
         raise UsageError(f"--tier: {error.message}", error.hint) from None
 
@@ -40,45 +39,45 @@ def _anchored(setting: str) -> str:
     return f"{name}={anchored(text.strip())}"
 
 
-def prepare_store(folder: Path | None, asked: StartFlags, *, folders_only: bool = False) -> None:
+def prepare_store(folder: Path | None, flags: StartFlags, reporter: Reporter, *, folders_only: bool = False) -> None:
     """Check the store of --tier, and create it if it is a folder. Neither happens for the store that the data folder
     has already: a start must not depend on a bucket, nor create a folder where a volume is not mounted."""
-    if not asked.check_store:
+    if not flags.check_store:
         return
-    from logctl.cli.shell.output import note
     from logctl.engine.config.config_providers import resolved
     from logctl.tier.location import open_store
     from logctl.tier.probe import probe
     from logctl.tier.store_url import parse_url
 
-    entries = given_settings(asked.settings) if folder is None else choose(folder, asked).entries(1)
+    entries = given_settings(flags.settings) if folder is None else choose(folder, flags).entries(1)
     settings = {entry.name: entry.text for entry in resolved(entries)}
-    if (url := _store_in(settings)) is None:
+    if (url := store_in(settings)) is None:
         raise UsageError(f"--tier has no effect with {SWITCH_SETTING}=false", f"remove the setting {SWITCH_SETTING}")
     parsed = parse_url(url)
-    is_known = folder is not None and _store_in(start_options.load(folder).of(1)) == url
+    is_known = folder is not None and store_in(start_options.load(folder).of(1)) == url
     if is_known or (folders_only and parsed.scheme != "file"):
         return
     store = open_store(url, settings)
     if parsed.scheme == "file":
         _make_store_folder(Path(parsed.path), folder)
     probe(store)
-    note(f"tiered storage uses {store.url}; turn it on for a topic with `logctl tier enable TOPIC`")
+    reporter.note(f"tiered storage uses {store.url}; turn it on for a topic with `logctl tier enable TOPIC`")
     if folder is None:
-        note("uploaded segments remain in tiered storage when the node stops, unless their topics are deleted first")
+        reporter.note(
+            "uploaded segments remain in tiered storage when the node stops, unless their topics are deleted first"
+        )
 
 
-def warn_of_missing_folder(folder: Path, asked: StartFlags) -> None:
+def warn_of_missing_folder(folder: Path, flags: StartFlags, reporter: Reporter) -> None:
     """Nodes start without their store, and report its absence only when a task needs the store."""
     if not start_options.load(folder).of(1).get(URL_SETTING, "").strip().startswith("file:"):
         return
-    from logctl.cli.shell.output import note
     from logctl.tier.store_url import parse_url
 
-    url = _store_in(choose(folder, asked).options.of(1)) or ""
+    url = store_in(choose(folder, flags).options.of(1)) or ""
     if url.startswith("file:") and "${" not in url and not os.path.isdir(path := parse_url(url).path):
-        note(
-            f"warning: the folder {path} of tiered storage does not exist, so uploads and remote reads will fail; "
+        reporter.warn(
+            f"the folder {path} of tiered storage does not exist, so uploads and remote reads will fail; "
             "mount its volume, or move the folder back"
         )
 
@@ -93,43 +92,3 @@ def _make_store_folder(path: Path, data: Path | None) -> None:
     except OSError as error:
         hint = "choose another folder for tiered storage with --tier"
         raise OperationFailed(f"cannot create the folder {path} for tiered storage: {error.strerror}", hint) from None
-
-
-def refuse_other_store(folder: Path, before: StartOptions, after: StartOptions) -> None:
-    """Raises Declined if the nodes would lose the store that they may have uploaded to."""
-    old, new = _store_in(before.of(1)), _store_in(after.of(1))
-    if old is None or old == new or not _has_used_store(folder, before):
-        return
-    if new is None:
-        change = "if the nodes start without tiered storage"
-        way = "if no topic has records in tiered storage any more"
-    else:
-        change = f"if the nodes switch to {new}"
-        way = "if the new tiered storage location holds the segments uploaded so far, or a copy of them"
-    raise Declined(
-        f"the nodes in data folder {folder} have used tiered storage in {old}; "
-        f"{change}, uploaded records would be unreadable",
-        f"{way}, repeat the `logctl up` command with --change-tier",
-    )
-
-
-def _store_in(settings: Mapping[str, str]) -> str | None:
-    """The URL in one spelling; None if tiered storage is off. Raises UsageError."""
-    switch = settings.get(SWITCH_SETTING, "true" if settings.get(URL_SETTING) else "false")
-    if switch.strip().lower() != "true":
-        return None
-    if "${" in settings.get(URL_SETTING, ""):
-        return settings[URL_SETTING]
-    from logctl.tier.location import url_in
-    from logctl.tier.store_url import parse_url
-
-    url = url_in(settings)
-    return url and parse_url(url).text
-
-
-def _has_used_store(folder: Path, options: StartOptions) -> bool:
-    """The topic of remote metadata is created with the first tiered topic. Log directories elsewhere are assumed to
-    hold it."""
-    if any({"log.dirs", "log.dir"} & own.keys() for own in (options.settings, *options.of_nodes.values())):
-        return True
-    return any(any(Path(node.log_dir).glob(f"{METADATA_TOPIC}-*")) for node in local_nodes.nodes_in(folder))

@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 import pytest
 
-from logctl.cli.registry import PACKAGES
+from logctl.services.registry.model.packages import PACKAGES
 
 ROOT = Path(__file__).parents[2] / "logctl"
 

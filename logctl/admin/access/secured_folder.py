@@ -1,10 +1,4 @@
-"""What the nodes of a data folder need for TLS, passwords and ACLs.
-
-    DATA/tls/                    an authority, and the certificate of the folder's nodes (`logctl tls list`)
-    DATA/tls/admin.properties    client properties of the first user, as --command-config and Apache's tools take them
-
-A context of the folder's name uses the properties.
-"""
+"""Makes the certificates, the logins and the context of a secured data folder (`local/secured_folder.py`)."""
 
 from __future__ import annotations
 
@@ -14,26 +8,10 @@ from typing import Final
 
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.local import local_nodes
-from logctl.local.start_options import load
-from logctl.security.node_principal import NODE_PRINCIPAL, NODE_RULE
+from logctl.local.secured_folder import ADMIN, admin_properties, login_properties, make_private
 from logctl.security.secrets import Secret
 
-ADMIN: Final = "admin"
 CERTIFICATE_DAYS: Final = 825
-_LISTENERS: Final = "listener.security.protocol.map"
-
-
-def admin_properties(folder: Path) -> Path:
-    return login_properties(folder, ADMIN)
-
-
-def login_properties(folder: Path, user: str) -> Path:
-    return folder / "tls" / f"{user}.properties"
-
-
-def is_secured(folder: Path) -> bool:
-    """Its nodes were started so. A first start that has failed leaves the files, but no settings."""
-    return admin_properties(folder).exists() and _LISTENERS in load(folder).settings
 
 
 def make_files(folder: Path) -> None:
@@ -50,35 +28,6 @@ def make_admin(folder: Path) -> None:
     if not admin_properties(folder).exists():
         write_login(folder, ADMIN, new_password())
     make_private(folder)
-
-
-def make_private(folder: Path) -> None:
-    """Keep other local users from the records, and from secrets in the metadata log. Raises OperationFailed."""
-    try:
-        if folder.stat().st_mode & 0o077:
-            folder.chmod(0o700)
-    except OSError as error:
-        hint = "give --data a folder owned by the system user that runs logctl"
-        raise OperationFailed(
-            f"cannot restrict the permissions of {folder} to its owner: {error.strerror}", hint
-        ) from None
-
-
-def secured_settings(folder: Path, client_listener: str) -> dict[str, str]:
-    """Clients log in; nodes know each other by their certificates."""
-    tls = admin_properties(folder).parent
-    settings = {
-        _LISTENERS: f"{client_listener}:SASL_SSL,CONTROLLER:SSL,INTERNAL:SSL",
-        "ssl.keystore.location": str(tls / "node.pem"),
-        "ssl.truststore.location": str(tls / "ca.pem"),
-        "sasl.enabled.mechanisms": "SCRAM-SHA-512,SCRAM-SHA-256",
-        "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-        "super.users": f"User:{ADMIN};{NODE_PRINCIPAL}",
-    }
-    for name in ("controller", "internal"):
-        settings[f"listener.name.{name}.ssl.client.auth"] = "required"
-        settings[f"listener.name.{name}.ssl.principal.mapping.rules"] = NODE_RULE
-    return settings
 
 
 def new_password() -> Secret:

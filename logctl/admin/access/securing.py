@@ -20,7 +20,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from logctl.admin.access.secured_folder import ADMIN, admin_properties, is_secured, make_files, secured_settings
+from logctl.admin.access.secured_folder import make_files
 from logctl.admin.access.users import Credential, list_users, set_password
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Step
@@ -31,6 +31,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import Declined, OperationFailed, UsageError
 from logctl.local import start_options
+from logctl.local.secured_folder import ADMIN, admin_properties, is_secured, secured_settings
 from logctl.security.first_users import from_properties
 
 if TYPE_CHECKING:

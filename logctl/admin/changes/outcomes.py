@@ -10,7 +10,8 @@ from typing import Any, Final
 from logctl.admin.changes.config_values import unset_value_term
 from logctl.admin.changes.events import Progressed, Verified
 from logctl.admin.listings.units import duration_text, rate_text, size_text, time_text
-from logctl.admin.wording import ENGINE_NAMES, counted
+from logctl.admin.wording import counted
+from logctl.local.node_engines import ENGINE_NAMES
 
 _FEW: Final = 6
 

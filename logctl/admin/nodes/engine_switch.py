@@ -6,8 +6,6 @@ start with the new engine is started with its previous engine again, and the ope
 
 from __future__ import annotations
 
-import subprocess
-import sys
 from collections.abc import Callable, Generator, Mapping
 from contextlib import nullcontext, suppress
 from itertools import chain
@@ -20,15 +18,17 @@ from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Sna
 from logctl.admin.nodes.restart import LocalNodeService, RestartNodes, rolled
 from logctl.admin.nodes.rolling import NODE_TIMEOUT_S, RollingOptions
 from logctl.admin.nodes.tiered_switch import ClusterTiering, cluster_tiering
-from logctl.admin.wording import ENGINE_NAMES
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common import metrics_listener
 from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageError
+from logctl.common.node_description import LocalNode
 from logctl.local import local_nodes, start_options
+from logctl.local.jvm.install import install_kafka
 from logctl.local.jvm.kafka_jars import VERSION
 from logctl.local.jvm.tier_plugin import fetch_plugin
-from logctl.local.node_engines import ENGINES, kafka_version_of, load_engines, save_engines
+from logctl.local.node_engines import ENGINE_NAMES, ENGINES, engine_of, kafka_version_of, load_engines, save_engines
+from logctl.local.reporter import Reporter
 from logctl.tier.engines import apache_obstacle, kafka_version_for, needs_fetched_plugin
 
 LOSSES: Final = {
@@ -114,7 +114,7 @@ class SwitchLocalNodes(NamedTuple):
         resources = tuple(change.resource for change in changes)
         return Plan(title, changes, steps, (), warnings, snapshot.cluster_id, SnapshotRequest(resources=resources))
 
-    def _step(self, node: local_nodes.LocalNode, previous: str) -> Step:
+    def _step(self, node: LocalNode, previous: str) -> Step:
         arguments = {**self.restart.arguments(node), "timeout_s": self.restart.options.timeout_s or NODE_TIMEOUT_S}
         back = f"restart node {node.node_id} with {ENGINE_NAMES[previous]}"
         undo = Undo("engine.switch", back, {**arguments, "engine": previous}, Risk.DISRUPTIVE)
@@ -200,20 +200,17 @@ class _SwitchedService(LocalNodeService):
 
 
 def _install_apache(folder: Path, kafka_version: str | None) -> None:
-    """Checks Java and fetches missing artifacts, in a child process: the administration suite imports no engine."""
+    """Check Java, and fetch missing artifacts. Raises OperationFailed."""
     engines = load_engines(folder)
-    if engines.kafka_home is not None or local_nodes.engine_of(folder) == "apache":
+    if engines.kafka_home is not None or engine_of(folder) == "apache":
         return  # the folder has run with its own choice of Apache Kafka
-    version = ["--version", kafka_version] if kafka_version else []
-    command = [sys.executable, "-P", "-m", "logctl", "engine", "install", "apache", *version]
-    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
-    if done.returncode:
-        lines = done.stderr.splitlines()
-        reason = next((line.removeprefix("error: ") for line in lines if line.startswith("error: ")), done.stderr)
+    try:
+        install_kafka(kafka_version, Reporter())
+    except LogctlError as error:
         raise OperationFailed(
-            f"Apache Kafka cannot run on this machine: {reason}",
+            f"Apache Kafka cannot run on this machine: {error.message}",
             "the node was not stopped; run `logctl engine install apache`, then repeat the command",
-        )
+        ) from error
 
 
 def or_put_back(

@@ -1,45 +1,142 @@
-"""`logctl up --secure`: TLS, passwords and ACLs from the first start of a data folder on.
+"""The start of a data folder's nodes, with what `local` cannot do: certificates, contexts, and changes of the cluster.
 
-The settings are stored like those given with -c, so every later `logctl up` is the same.
+The client is imported on use, because a node in the foreground starts through this module too.
 """
 
 from __future__ import annotations
 
 import shlex
-from collections.abc import Sequence
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from logctl.admin.access.secured_folder import admin_properties, is_secured, make_files, save_context, secured_settings
-from logctl.cli.shell.output import note, warn
-from logctl.common.errors import Declined, UsageError
-from logctl.local import local_nodes
+from logctl.common.errors import LogctlError, UsageError
+from logctl.local import lifecycle, local_nodes
+from logctl.local.local_cluster import load_layout, save_layout
+from logctl.local.node_identity import is_protected
+from logctl.local.reporter import Reporter
+from logctl.local.secured_folder import admin_properties, is_secured, secured_settings
 from logctl.local.start_flags import StartFlags, given_settings
 from logctl.local.start_options import load
+from logctl.local.start_plan import FOREGROUND_TIMEOUT_S, ReadyNodes
 
 if TYPE_CHECKING:
-    from logctl.admin.access.users import Secret
+    from logctl.admin.changes.operation import Operation
+    from logctl.admin.contexts.session import Session
 
 _LOG_DIRECTORIES: Final = ("log.dirs", "log.dir", "metadata.log.dir")
+_LISTED_TIMEOUT_S: Final = 10.0
+
+CarryOut = Callable[["Session", "Operation"], object]
+"""Plans a change and carries the plan out, without a question."""
 
 
-def secured(folder: Path, asked: StartFlags) -> StartFlags:
+def bring_folder_up(folder: Path, flags: StartFlags, reporter: Reporter, carry_out: CarryOut, *, secure: bool) -> None:
+    """Do `start_folder` with the engine and the tiered storage of the flags. `secure`: set a new folder up with TLS,
+    passwords and ACLs; the folder stores these settings like any others."""
+    from logctl.local.engine_choice import prepare_folder
+
+    flags = prepare_folder(folder, flags, reporter)
+    if secure:
+        flags = _secured(folder, flags)
+    _close_outer_folders(folder, flags, reporter)
+    start_folder(folder, flags, reporter, carry_out)
+
+
+def start_folder(folder: Path, flags: StartFlags, reporter: Reporter, carry_out: CarryOut | None = None) -> None:
+    """Do `lifecycle.start`, and make the cluster usable. With `carry_out`, added nodes get their votes."""
+
+    def on_ready(ready: ReadyNodes) -> None:
+        if carry_out is not None:
+            give_votes(folder, flags.timeout_s if flags.detach else FOREGROUND_TIMEOUT_S, carry_out)
+        if ready.ports:
+            _wait_until_listed(folder, ready.ports)
+        if ready.addresses:
+            down = f"logctl down{local_nodes.data_flag(folder)}"
+            options = _client_options(folder, ready.addresses, reporter)
+            reporter.note(f"next: logctl topic create NAME {options}; stop the nodes with `{down}`")
+
+    lifecycle.start(folder, flags, reporter, on_ready)
+
+
+def give_votes(folder: Path, timeout_s: float, carry_out: CarryOut) -> None:
+    """Finish the growth of a cluster (`local/bundled/growth.py`) while all its nodes run. Raises LogctlError."""
+    layout = load_layout(folder)
+    if layout is None or not layout.growing:
+        return
+    from logctl.admin.contexts.session import ClusterTarget, open_session
+    from logctl.admin.nodes.join import wait_until_in
+    from logctl.admin.nodes.quorum_growth import Candidate, GrowQuorum
+    from logctl.client.deadline import Deadline
+
+    candidates = []
+    for member in layout.members:
+        identity = local_nodes.read_properties(local_nodes.log_dir_of(folder, member.node_id) / "meta.properties")
+        if member.votes:
+            listeners = (f"CONTROLLER://127.0.0.1:{member.inner_port}",)
+            candidates.append(Candidate(member.node_id, identity["directory.id"], listeners))
+    addresses = ",".join(f"127.0.0.1:{member.port}" for member in layout.members)
+    with open_session(ClusterTarget(addresses, command_config=_login(folder)), timeout_s) as session:
+        deadline = Deadline(timeout_s)
+        for member in layout.members:
+            wait_until_in(session.cluster, member.node_id, deadline)
+        carry_out(session.renewed(), GrowQuorum(candidates))
+    save_layout(folder, layout.with_voters_in_log())
+
+
+def _wait_until_listed(folder: Path, ports: Mapping[int, int]) -> None:
+    """Wait until the started brokers list each other: a broker is ready a moment before the others learn of it.
+
+    Brokers that need a login of the user's own are not asked. A broker that does not answer ends the wait.
+    """
+    from logctl.admin.contexts.session import ClusterTarget, open_session
+    from logctl.admin.nodes.join import wait_until_all_list
+
+    if (login := _login(folder)) is None and is_protected(load(folder).settings):
+        return
+    target = ClusterTarget(",".join(f"127.0.0.1:{port}" for port in ports.values()), command_config=login)
+    with suppress(LogctlError), open_session(target, _LISTED_TIMEOUT_S) as session:
+        wait_until_all_list(session.cluster, set(ports), session.deadline)
+
+
+def _login(folder: Path) -> str | None:
+    return str(admin_properties(folder)) if is_secured(folder) else None
+
+
+def _client_options(folder: Path, addresses: Sequence[str], reporter: Reporter) -> str:
+    """Return the options that select the nodes. A secured folder gets a context, once all its nodes have TLS."""
+    if (login := _login(folder)) is None or load(folder).settings.get("ssl.mode") == "allow":
+        return f"-b {addresses[0]}"
+    from logctl.admin.access.secured_folder import save_context
+
+    try:
+        save_context(folder, addresses)
+    except UsageError as error:
+        reporter.note(f"the cluster's connection settings were not saved as a context: {error.message}")
+        return f"-b {addresses[0]} --command-config {shlex.quote(login)}"
+    return f"-C {folder.name}"
+
+
+def _secured(folder: Path, flags: StartFlags) -> StartFlags:
     """The flags with what a secured start needs, which is made first; the same where that was done before. Raises
     LogctlError."""
     if is_secured(folder):
-        return asked
+        return flags
     if local_nodes.nodes_in(folder) and not admin_properties(folder).exists():
         raise UsageError(
             f"--secure needs a new data folder: the nodes of {folder} were started without --secure, and suddenly "
             "requiring a login could lock out their clients",
             "start with a new --data folder, or secure the running nodes with `logctl node secure`",
         )
+    from logctl.admin.access.secured_folder import make_files
+
     make_files(folder)
     settings = [f"{name}={text}" for name, text in secured_settings(folder, "SASL_SSL").items()]
-    return asked._replace(settings=(*settings, *asked.settings))
+    return flags._replace(settings=(*settings, *flags.settings))
 
 
-def close_outer_folders(folder: Path, asked: StartFlags) -> None:
+def _close_outer_folders(folder: Path, flags: StartFlags, reporter: Reporter) -> None:
     """Close the log directories and the folder of tiered storage that a secured data folder has outside itself, or warn
     of them. Only directories that this command names are created: a volume may be not mounted."""
     if not admin_properties(folder).exists():
@@ -48,11 +145,11 @@ def close_outer_folders(folder: Path, asked: StartFlags) -> None:
     from logctl.tier.names import URL_SETTING
     from logctl.tier.store_url import parse_url
 
-    stored, given = load(folder), {entry.name: entry.text for entry in given_settings(asked.settings)}
+    stored, given = load(folder), {entry.name: entry.text for entry in given_settings(flags.settings)}
     paths: dict[str, bool] = {}
     for settings in (stored.settings, *stored.of_nodes.values()):
         for name, text in {**settings, **given}.items():
-            if name in asked.unset or "${" in text:
+            if name in flags.unset or "${" in text:
                 continue
             if name in _LOG_DIRECTORIES:
                 paths |= {path.strip(): name in given for path in text.split(",") if path.strip()}
@@ -61,50 +158,4 @@ def close_outer_folders(folder: Path, asked: StartFlags) -> None:
     for path, create in paths.items():
         is_inside = Path(path).resolve().is_relative_to(folder.resolve())
         if not is_inside and (warning := close_if_unused(Path(path), create=create)):
-            warn(warning)
-
-
-def confirm_open_listeners(folder: Path | None, settings: Sequence[str]) -> None:
-    """Ask before settings open a listener beyond loopback that needs no login. Without a terminal it is a warning, so
-    that scripts keep working. Raises Declined."""
-    from logctl.admin.nodes.open_listeners import open_listeners
-
-    before = {} if folder is None else dict(load(folder).settings)
-    after = before | {entry.name: entry.text for entry in given_settings(settings)}
-    opened = [one for one in open_listeners(after) if one not in open_listeners(before)]
-    if not opened:
-        return
-    from logctl.cli.shell.confirm import agreed, can_ask
-
-    warn(
-        f"the nodes are about to listen on {', '.join(opened)}, which lets other machines read and delete all data "
-        "without a login; --insecure accepts this risk and turns off this warning"
-    )
-    if can_ask() and not agreed("Start the nodes although other machines can access them without a login"):
-        raise Declined(
-            "no node was started: opening a listener without a login was not confirmed",
-            "docs/security.md shows how to make clients log in on a listener",
-        )
-
-
-def first_users(folder: Path) -> dict[str, Secret]:
-    """The users that the cluster of a folder begins with; none without --secure."""
-    path = admin_properties(folder)
-    if not path.exists():
-        return {}
-    from logctl.security.first_users import from_properties
-
-    return from_properties(path)
-
-
-def way_in(folder: Path, addresses: Sequence[str]) -> str | None:
-    """The options that select the nodes of a secured folder: a context, which is made or brought up to date. None
-    without --secure, and while some nodes may not have TLS yet."""
-    if not is_secured(folder) or load(folder).settings.get("ssl.mode") == "allow":
-        return None
-    try:
-        save_context(folder, addresses)
-    except UsageError as error:
-        note(f"the cluster's connection settings were not saved as a context: {error.message}")
-        return f"-b {addresses[0]} --command-config {shlex.quote(str(admin_properties(folder)))}"
-    return f"-C {folder.name}"
+            reporter.warn(warning)

@@ -22,6 +22,7 @@ from logctl.admin.nodes.start import resume, start_node
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import Declined, OperationFailed, UsageError
+from logctl.common.node_description import LocalNode
 from logctl.local import local_nodes, node_identity, start_options
 
 if TYPE_CHECKING:
@@ -55,7 +56,7 @@ class RestartRequest(NamedTuple):
 
 
 class RestartNodes(NamedTuple):
-    nodes: tuple[local_nodes.LocalNode, ...]
+    nodes: tuple[LocalNode, ...]
     folder: str
     facts: RollingFacts
     options: RollingOptions = RollingOptions()
@@ -87,17 +88,17 @@ class RestartNodes(NamedTuple):
             SnapshotRequest(resources=resources),
         )
 
-    def arguments(self, node: local_nodes.LocalNode) -> dict[str, Any]:
+    def arguments(self, node: LocalNode) -> dict[str, Any]:
         """What `LocalNodeService` and `roll_node` need."""
         return {"node_id": node.node_id, "log_dir": node.log_dir, "folder": self.folder, **self.options._asdict()}
 
-    def _step(self, node: local_nodes.LocalNode) -> Step:
+    def _step(self, node: LocalNode) -> Step:
         arguments = {**self.arguments(node), "since_ms": node.started_ms}
         sentence = f"restart {self.facts.name(node.node_id)}, and wait until its replicas are in sync"
         return Step("restart.node", sentence, arguments, Risk.DISRUPTIVE, (_restart(node),))
 
 
-def _restart(node: local_nodes.LocalNode) -> Resource:
+def _restart(node: LocalNode) -> Resource:
     return _named(node.node_id, node.started_ms, node.log_dir)
 
 
@@ -133,7 +134,7 @@ class LocalNodeService:
                 "restart the node on the host or in the container where it runs",
             )
 
-    def describe(self) -> local_nodes.LocalNode:
+    def describe(self) -> LocalNode:
         return local_nodes.describe(self._log_dir)
 
     def prepare(self, deadline: Deadline) -> bool:

@@ -9,8 +9,7 @@ from __future__ import annotations
 
 import os
 import signal
-import subprocess
-import sys
+import threading
 from collections.abc import Generator, Iterable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -20,6 +19,7 @@ from logctl.admin.changes.events import Event, Outcomes, Progressed
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.nodes.local_node import EMPTIED, emptied_nodes, local_nodes_of
+from logctl.admin.nodes.local_start import start_folder
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import Cancelled, DeadlineExceeded, LogctlError, OperationFailed, UsageError
@@ -27,6 +27,8 @@ from logctl.common.node_description import LocalNode
 from logctl.local import local_nodes
 from logctl.local.local_cluster import load_layout
 from logctl.local.node_faults import FREE_SPACE_HINT, full_volume
+from logctl.local.reporter import Reporter
+from logctl.local.start_flags import StartFlags
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -34,8 +36,6 @@ if TYPE_CHECKING:
 _KIND: Final = "process"
 _RUNNING: Final = {"state": "running"}
 _METADATA_S: Final = 2.0
-_ERRORS: Final[Mapping[int, type[LogctlError]]] = {2: UsageError, 6: DeadlineExceeded}
-"""By the exit code of `logctl node start`."""
 
 
 class StartRequest(NamedTuple):
@@ -145,31 +145,33 @@ def observe_processes(cluster: Cluster, names: tuple[str, ...], deadline: Deadli
 # -- doing -------------------------------------------------------------------------------------------------------------
 
 
-class _Starter:
-    """`logctl node start --detach` as a child process, because the administration suite does not import the engine."""
+class _Starter(threading.Thread):
+    """The start of one node. In a thread of its own, the start goes on when the wait for the node is interrupted."""
 
     def __init__(self, folder: Path, node_id: int, timeout_s: float) -> None:
-        self._folder, self._node_id = folder, node_id
-        words = ["node", "start", str(node_id), "--detach", "--data", str(folder)]
-        self.process = subprocess.Popen(
-            [sys.executable, "-P", "-m", "logctl", *words, "--timeout", f"{max(1.0, timeout_s):.0f}s"],
-            stdin=subprocess.DEVNULL,
-            stdout=subprocess.DEVNULL,
-            stderr=subprocess.PIPE,
-            text=True,
-            start_new_session=True,
-        )
+        import ssl  # noqa: F401 - before the engine, which hides ssl from all threads while it imports asyncio
+
+        super().__init__(name=f"start of node {node_id}", daemon=True)
+        self._folder, self._node_id, self._timeout_s = folder, node_id, max(1.0, timeout_s)
+        self._error: Exception | None = None
+        self.start()
+
+    def run(self) -> None:
+        flags = StartFlags(node_id=self._node_id, detach=True, timeout_s=self._timeout_s)
+        try:
+            start_folder(self._folder, flags, Reporter())
+        except Exception as error:
+            self._error = error
 
     def failure(self, verb: str = "start") -> LogctlError | None:
-        """Waits for the command; None if the node is ready."""
-        lines = self.process.communicate()[1].strip().splitlines() or ["the node printed no error"]
-        if not self.process.returncode:
+        """Wait for the start; returns None if the node is ready."""
+        self.join()
+        if self._error is None:
             return None
-        reason = next((line for line in lines if line.startswith("error: ")), lines[-1]).removeprefix("error: ")
-        log = f"see the node's log, {self._folder / f'node-{self._node_id}.log'}"
-        hint = next((line.removeprefix("hint: ") for line in lines if line.startswith("hint: ")), log)
-        kind = _ERRORS.get(self.process.returncode, OperationFailed)
-        return kind(f"node {self._node_id} failed to {verb}: {reason}", hint)
+        error = self._error if isinstance(self._error, LogctlError) else OperationFailed(repr(self._error))
+        kind = next((kind for kind in (UsageError, DeadlineExceeded) if isinstance(error, kind)), OperationFailed)
+        hint = error.hint or f"see the node's log, {self._folder / f'node-{self._node_id}.log'}"
+        return kind(f"node {self._node_id} failed to {verb}: {error.message}", hint)
 
 
 def start_node(folder: Path, node_id: int, timeout_s: float) -> None:
@@ -204,7 +206,7 @@ def _starting(cluster: Cluster, nodes: Sequence[LocalNode], deadline: Deadline) 
         backoff.pause(deadline)
         for node in list(pending):
             starter = starters[node.node_id]
-            if starter is not None and starter.process.poll() is None:
+            if starter is not None and starter.is_alive():
                 continue
             failure = starter.failure() if starter is not None else None
             starters[node.node_id] = None

@@ -57,8 +57,8 @@ from logctl.admin.remote.node_settings import (
 from logctl.admin.remote.site_security import SiteSecurity
 from logctl.admin.remote.survey import MachineSurvey
 from logctl.admin.remote.votes import vote_step
-from logctl.admin.wording import ENGINE_NAMES
 from logctl.common.errors import OperationFailed, StalePlan, UsageError
+from logctl.local.node_engines import ENGINE_NAMES
 
 KIND: Final = "machine"
 _DECIDED: Final = (*FILES, "service")

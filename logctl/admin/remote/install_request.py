@@ -8,7 +8,6 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from logctl.admin.access.secured_folder import ADMIN
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe
 from logctl.admin.contexts.contexts import Context, command_config_of
 from logctl.admin.contexts.inventory import RemoteHost, hosts_of, select
@@ -48,6 +47,7 @@ from logctl.admin.remote.survey import MachineSurvey, SiteSurvey, refuse_other_s
 from logctl.common.errors import LogctlError, UsageError
 from logctl.common.files.sizes import SETTINGS_MAX_BYTES
 from logctl.common.shorthands import with_synonyms
+from logctl.local.secured_folder import ADMIN
 from logctl.security.node_principal import NODE_PRINCIPAL
 
 if TYPE_CHECKING:

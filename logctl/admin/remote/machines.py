@@ -6,7 +6,6 @@ import json
 from collections.abc import Callable, Generator, Mapping, Sequence
 from typing import Any, Final
 
-from logctl.admin.access.secured_folder import ADMIN
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.contexts.inventory import RemoteHost, inventory
@@ -23,6 +22,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed, StalePlan
 from logctl.common.files.sizes import ARTIFACT_MAX_BYTES, read_file
+from logctl.local.secured_folder import ADMIN
 
 _SETUP_TIMEOUT_S: Final = 300.0
 

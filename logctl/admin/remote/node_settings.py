@@ -10,11 +10,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from logctl.admin.access.secured_folder import secured_settings
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.contexts.inventory_fields import ROLES
 from logctl.admin.remote.node_files import KEYSTORE_SUFFIX, data_directories, places_of
 from logctl.common.errors import UsageError
+from logctl.local.secured_folder import secured_settings
 from logctl.security.exposure import protocols_of, requires_login
 from logctl.security.node_principal import NODE_RULE
 from logctl.security.sasl.jaas import SCRAM_MODULE

@@ -34,12 +34,12 @@ from logctl.admin.remote.machines import (
 from logctl.admin.remote.node_files import EngineFlags, file_bytes, places_of
 from logctl.admin.remote.nodes import RemoteNodes
 from logctl.admin.remote.services import InventoryNodes, RemoteService, host_named, service_run
-from logctl.admin.wording import ENGINE_NAMES
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import OperationFailed, StalePlan, UsageError
 from logctl.common.files.sizes import ARTIFACT_MAX_BYTES, read_file
 from logctl.local.jvm.kafka_jars import VERSION
+from logctl.local.node_engines import ENGINE_NAMES
 
 _KIND: Final = "program"
 _QUERY_S: Final = 60.0

@@ -13,11 +13,12 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from logctl.admin.access.secured_folder import ADMIN, CERTIFICATE_DAYS, admin_properties, make_admin
+from logctl.admin.access.secured_folder import CERTIFICATE_DAYS, make_admin
 from logctl.admin.contexts.contexts import site_folder
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files.sizes import KEYS_MAX_BYTES, read_file
+from logctl.local.secured_folder import ADMIN, admin_properties
 from logctl.security.secrets import Secret
 
 if TYPE_CHECKING:

@@ -21,9 +21,13 @@ TAKES_WORDS = True
 def run(given: GivenOptions) -> int:
     if len(given.plain) != 1:
         raise Misused(PURPOSE)
-    from logctl.cli.local.foreground import guarded, run_config
+    from logctl.cli.local.foreground import guarded
+    from logctl.cli.local.terminal import TERMINAL
+    from logctl.local.bundled.single_node import run_config
+    from logctl.local.start_flags import StartFlags
 
-    code = guarded(lambda: run_config(given.plain[0], given.texts("override"), "text", as_in_file=True))
+    flags = StartFlags(settings=given.texts("override"))
+    code = guarded(lambda: run_config(given.plain[0], flags, TERMINAL, as_in_file=True))
     return code if code in (0, 130) else 1
 
 

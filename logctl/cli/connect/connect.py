@@ -89,7 +89,8 @@ def run_command(
       logctl connect run -C prod -c group.id=billing --systemd-unit
     """
     from logctl.admin.contexts.java_properties import java_properties
-    from logctl.cli.local.engine import jars_of
+    from logctl.cli.local.terminal import TERMINAL
+    from logctl.local.jvm.install import jars_of
     from logctl.services.connect.model.masked_texts import embedded_secrets
     from logctl.services.connect.server.plugins import plugins_home
     from logctl.services.connect.server.setting_sources import read_settings
@@ -102,7 +103,7 @@ def run_command(
     bootstrap = ",".join(map(str, call.connection_settings.addresses))
     check_bootstrap(given, bootstrap)
     security, home = java_properties(call.target, call.connection_settings, call.ask), plugins_home(plugins)
-    jars = jars_of(kafka_version or KAFKA_VERSION, kafka_home)
+    jars = jars_of(kafka_version or KAFKA_VERSION, kafka_home, TERMINAL)
     secrets = {secret for value in given.values() for secret in embedded_secrets(value)}
     setup = WorkerSetup(given, bootstrap, security, jars, home, heap, log_level, secrets)
     return lambda service: run_worker(service, setup)

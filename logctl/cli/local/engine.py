@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, TypedDict
 
@@ -12,8 +11,9 @@ import typer
 from logctl.admin.listings.columns import DETAIL, Column, plain
 from logctl.admin.listings.listing import Listing, View
 from logctl.admin.listings.units import size_text
+from logctl.cli.local.terminal import TERMINAL
 from logctl.cli.shell.command import local_listing
-from logctl.cli.shell.output import Progress, note
+from logctl.cli.shell.output import note
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
@@ -159,29 +159,20 @@ def install_command(
             "name the engine to install: apache or flink",
         )
     from logctl.local import apache
+    from logctl.local.jvm.install import install_kafka
 
     jdk = apache.jdk()
     if kafka_home is not None:
         found = _registered(kafka_home, version)
     else:
-        wanted = version or apache.VERSION
-        there = apache.installed(wanted)
-        if there is None or there.trouble:
-            if there is not None and there.source == "distribution":
-                raise UsageError(
-                    f"Apache Kafka {wanted} was installed with --kafka-home {there.place}, but {there.trouble}",
-                    f"restore {there.place}, or name another unpacked Kafka distribution with --kafka-home DIR",
-                )
-            fetch_with_progress(wanted)
-        there = apache.installed(wanted)
-        assert there is not None
-        found = there
+        found = install_kafka(version, TERMINAL)
     note(f"Apache Kafka {found.version} is installed in {found.place} ({len(found.jars)} jars), with Java "
          f"{jdk.version} from {jdk.binary}; next: logctl up --engine apache")  # fmt: skip
 
 
 def _install_flink(version: str | None, kafka_home: Path | None) -> None:
     from logctl.local.jvm.flink_jars import FLINK_VERSION
+    from logctl.local.jvm.install import install_flink
 
     if kafka_home is not None:
         raise UsageError("--kafka-home is for Apache Kafka, not for Flink", "leave out --kafka-home")
@@ -190,24 +181,11 @@ def _install_flink(version: str | None, kafka_home: Path | None) -> None:
             f"only Apache Flink {FLINK_VERSION} can be installed, not {version}",
             "leave out --version, or use the SQL gateway of another Flink installation with `logctl sql --flink URL`",
         )
-    found = flink_with_progress()
+    found = install_flink(TERMINAL)
     note(
         f"Apache Flink {found.version} is installed in {found.place} ({len(found.jars)} jars); "
         "next: logctl up --with flink"
     )
-
-
-def flink_with_progress() -> Installed:
-    """Apache Flink's jars, downloaded if any is missing. Raises UsageError without a Java runtime."""
-    from logctl.local.jvm import flink_jars, jdk
-
-    jdk.jdk("Apache Flink")
-    found = flink_jars.installed_flink()
-    if found is not None and not found.trouble:
-        return found
-    note(f"Apache Flink {flink_jars.FLINK_VERSION} is not installed: downloading about 150 MB with Maven")
-    with _download_progress("flink") as count_file:
-        return flink_jars.fetch_flink(count_file)
 
 
 def _registered(home: Path, version: str | None) -> Installed:
@@ -217,42 +195,3 @@ def _registered(home: Path, version: str | None) -> Installed:
     if version is not None and version != found:
         raise UsageError(f"{home} holds Apache Kafka {found}, not version {version}", "leave out --version")
     return kafka_jars.register(home)
-
-
-def jars_of(version: str, kafka_home: Path | None = None) -> list[Path]:
-    """Apache Kafka's jars, downloaded if they are missing. Raises UsageError without a Java runtime."""
-    from logctl.local.jvm import jdk, kafka_jars
-
-    jdk.java()
-    if kafka_home is None and kafka_jars.installed(version) is None:
-        fetch_with_progress(version)
-    return kafka_jars.artifacts(version, kafka_home=kafka_home)
-
-
-def fetch_with_progress(version: str) -> None:
-    """Let Maven fetch that version, and report the progress."""
-    from logctl.local import apache
-
-    note(f"Apache Kafka {version} is not installed: downloading about 120 MB with Maven")
-    with _download_progress("apache") as count_file:
-        apache.fetch(version, count_file)
-
-
-@contextmanager
-def _download_progress(engine: str) -> Iterator[Callable[[str], None]]:
-    progress, count = Progress(), 0
-
-    def count_file(name: str) -> None:
-        nonlocal count
-        count += 1
-        if progress.due():
-            progress.show_line(f"downloaded {count} files in {progress.elapsed_s:.0f} s; latest: {name}"[:100])
-
-    try:
-        yield count_file
-    except KeyboardInterrupt:
-        progress.clear()
-        note(f"interrupted: nothing was installed; the next `logctl engine install {engine}` resumes the download")
-        raise
-    finally:
-        progress.clear()

@@ -11,17 +11,20 @@ import os
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Collection, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
+from logctl.cli.local.terminal import TERMINAL, carry_out_change
 from logctl.cli.shell.output import note, warn
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import LogctlError, UsageError
-from logctl.local import local_nodes
+from logctl.local import lifecycle, local_nodes
 from logctl.local.metrics_ports import stored_metrics_address
-from logctl.local.start_flags import FOREGROUND_PATIENCE_S, SERVICES_FILE
+from logctl.local.secured_folder import admin_properties, is_secured
+from logctl.local.start_flags import SERVICES_FILE, StartFlags
+from logctl.local.start_plan import FOREGROUND_TIMEOUT_S
 
 if TYPE_CHECKING:
     from logctl.local.services import LocalService
@@ -37,34 +40,32 @@ Wanted = dict[str, int | None]
 """Kind of service -> its port, if one was given."""
 
 
-def up_with_services(
-    folder: Path,
-    given: str | None,
-    start_nodes: Callable[[bool, float], None],
-    wait_s: float,
-    *,
-    detach: bool,
-    free_ports: bool,
-) -> None:
-    """`given`: the value of --with. `start_nodes` takes `detach` and the time limit."""
+def up_with_services(folder: Path, flags: StartFlags, given: str | None, *, secure: bool) -> None:
+    """Start the nodes, and then the services. `given`: the value of --with."""
+    from logctl.admin.nodes.local_start import bring_folder_up
+
     wanted = parse_services(_remembered(folder) if given is None else given)
     if given is not None:
         _forget_ended(folder, DEFAULT_PORTS.keys() - wanted.keys())
     if not wanted:
         if given is not None and folder.is_dir():
             (folder / SERVICES_FILE).unlink(missing_ok=True)
-        start_nodes(detach, wait_s)
+        bring_folder_up(folder, flags, TERMINAL, carry_out_change, secure=secure)
         return
     if given is None:
         note(f"services kept from the last start: {_text(wanted)}; give `--with none` to start only the nodes")
     _prepare(wanted)
-    if detach:
-        start_nodes(True, wait_s)
-        _start_services(folder, wanted, wait_s, free_ports)
+
+    def start_all(timeout_s: float) -> None:
+        detached = flags._replace(detach=True, timeout_s=timeout_s)
+        bring_folder_up(folder, detached, TERMINAL, carry_out_change, secure=secure)
+        _start_services(folder, wanted, timeout_s, free_ports=flags.port == 0)
+
+    if flags.detach:
+        start_all(flags.timeout_s)
         return
     with suppress(KeyboardInterrupt), _stopped_at_exit(folder) as earlier:
-        start_nodes(True, FOREGROUND_PATIENCE_S)
-        _start_services(folder, wanted, FOREGROUND_PATIENCE_S, free_ports)
+        start_all(FOREGROUND_TIMEOUT_S)
         if _processes(folder) - earlier:
             note(
                 "press Ctrl-C to stop the nodes and services that this command started; "
@@ -113,27 +114,25 @@ def _remembered(folder: Path) -> str:
 def _prepare(wanted: Wanted) -> None:
     """Missing packages and programs are reported before a node starts, and downloads have no time limit."""
     if "registry" in wanted:
-        from logctl.cli.registry import PACKAGES
-        from logctl.common.extras import require_packages
+        from logctl.services.registry.model.packages import require_registry_packages
 
-        require_packages("the schema registry", PACKAGES)
+        require_registry_packages()
     if "connect" in wanted:
-        from logctl.cli.local.engine import jars_of
+        from logctl.local.jvm.install import jars_of
         from logctl.services.connect.server import KAFKA_VERSION
 
-        jars_of(KAFKA_VERSION)
+        jars_of(KAFKA_VERSION, None, TERMINAL)
     if "sql" in wanted:
         from logctl.services.sql.model.packages import require_sql_packages
 
         require_sql_packages()
     if "flink" in wanted:
-        from logctl.cli.local.engine import flink_with_progress
+        from logctl.local.jvm.install import install_flink
 
-        flink_with_progress()
+        install_flink(TERMINAL)
 
 
 def _start_services(folder: Path, wanted: Wanted, wait_s: float, free_ports: bool) -> None:
-    from logctl.admin.access.secured_folder import is_secured
     from logctl.cli.service.background import start_in_background
 
     # Written first: if a service fails to start, the next `logctl up` must try all services again.
@@ -174,8 +173,6 @@ def _start_services(folder: Path, wanted: Wanted, wait_s: float, free_ports: boo
 
 def _cluster_options(folder: Path, kind: str, wait_s: float, *, is_running: bool) -> list[str]:
     """The options with which a service reaches the nodes. In a secured folder, the SQL service's login is set up."""
-    from logctl.admin.access.secured_folder import admin_properties, is_secured
-
     addresses = local_nodes.addresses_in(folder)
     options = ["--bootstrap-server", ",".join(addresses)]
     if not is_secured(folder):
@@ -279,13 +276,12 @@ def _processes(folder: Path) -> set[int]:
 
 
 def _stop_started(folder: Path, earlier: Collection[int]) -> None:
-    from logctl.local.bundled.engine import stop_all
-
     try:
         stop_services_of(folder, _STOP_S, earlier)
     finally:
         nodes = local_nodes.nodes_in(folder)
-        stop_all([node for node in nodes if node.pid and node.pid > 0 and node.pid not in earlier], _STOP_S)
+        started = [node for node in nodes if node.pid and node.pid > 0 and node.pid not in earlier]
+        lifecycle.stop_nodes(started, _STOP_S, TERMINAL)
 
 
 @contextmanager

@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import asdict, replace
+from dataclasses import asdict
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, TypedDict
+from typing import Annotated, TypedDict
 
 import typer
 
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, plain, size
 from logctl.admin.listings.listing import Listing, View
 from logctl.admin.listings.units import time_text
-from logctl.cli.local.foreground import run_config
+from logctl.cli.local.terminal import TERMINAL
 from logctl.cli.local.up import (
     Controllers,
     Count,
@@ -32,15 +32,12 @@ from logctl.cli.shell.command import StartingOptions, local_listing, starting
 from logctl.cli.shell.output import note
 from logctl.cli.shell.registered import add_changes, add_reads
 from logctl.common.durations import parse_timeout_s
-from logctl.common.errors import Declined, UsageError
-from logctl.common.node_description import LocalNode
-from logctl.local import local_nodes
-from logctl.local.node_engines import engine_of, is_switched, load_engines
-from logctl.local.start_flags import DEFAULT_PORT, StartFlags, check_format, choose, given_settings, no_such_node
-from logctl.local.start_options import StartOptions, load, save
-
-if TYPE_CHECKING:
-    from logctl.local.apache.engine import ApacheFlags
+from logctl.common.errors import UsageError
+from logctl.local import lifecycle, local_nodes
+from logctl.local.start_flags import StartFlags, check_format
+from logctl.local.start_options import StartOptions, load
+from logctl.local.start_plan import NodeStatus
+from logctl.security.secrets import Secret
 
 node_app = typer.Typer(
     name="node", help="Run, format and inspect nodes, on this machine and on others.", no_args_is_help=True
@@ -120,27 +117,37 @@ def start(
       logctl node start 2 --detach
       logctl node start --config server.properties
     """
-    from logctl.local.apache.engine import ApacheFlags, start_by_config
-
     if (config is None) == (not nodes and options.plan_file is None):
         raise UsageError("give either --config FILE or the id of a node in the data folder")
-    flags = ApacheFlags(None, None, kafka_version, kafka_home, heap)
+    flags = StartFlags(
+        settings=settings or (),
+        log_format=log_format,
+        heap=heap,
+        engine=engine,
+        kafka_version=kafka_version,
+        kafka_home=kafka_home,
+        detach=detach,
+    )
     check_format(log_format)
     if translate and (config is None or engine != "apache"):
         raise UsageError("--translate requires --config and --engine apache")
     if config is None:
-        if settings or engine or flags.given():
+        if settings or engine or flags.of_apache():
             raise UsageError(
                 "`logctl node start NODE` uses the options that `logctl up` stored, and cannot override them",
                 "to use -c, --engine, --heap, --kafka-version or --kafka-home, start the node with `logctl up` or "
                 "`logctl node start --config FILE`",
             )
-        return start_local(options, nodes or [], data, StartFlags(log_format=log_format), detach)
+        return start_local(options, nodes or [], data, flags)
     _refuse_options_of_node_ids(options, detach, data)
-    if _is_apache(engine, flags):
-        start_by_config(str(config), given_settings(settings or ()), log_format or "text", flags, translate=translate)
+    if _is_apache(flags):
+        from logctl.local.apache import foreground
+
+        foreground.run_config(str(config), flags, TERMINAL, translate=translate)
     else:
-        run_config(str(config), settings or (), log_format or "text")
+        from logctl.local.bundled import single_node
+
+        single_node.run_config(str(config), flags, TERMINAL)
     return None
 
 
@@ -163,15 +170,14 @@ def _refuse_options_of_node_ids(options: StartingOptions, detach: bool, data: Pa
         )
 
 
-def _is_apache(engine: str | None, flags: ApacheFlags) -> bool:
-    if engine not in (None, "logctl", "apache"):
-        raise UsageError(f"--engine must be logctl or apache, not {engine!r}")
-    if engine != "apache" and flags.given():
+def _is_apache(flags: StartFlags) -> bool:
+    if flags.engine not in (None, "logctl", "apache"):
+        raise UsageError(f"--engine must be logctl or apache, not {flags.engine!r}")
+    if flags.engine != "apache" and (given := flags.beyond_one_bundled_node()):
         raise UsageError(
-            f"{flags.given()[0]} applies only to Apache Kafka nodes",
-            f"add --engine apache, or leave out {flags.given()[0]}",
+            f"{given[0]} applies only to Apache Kafka nodes", f"add --engine apache, or leave out {given[0]}"
         )
-    return engine == "apache"
+    return flags.engine == "apache"
 
 
 @node_app.command()
@@ -189,25 +195,7 @@ def stop(
       logctl node stop 2
     """
     wait_s = parse_timeout_s(timeout)
-    folder = (data or local_nodes.data_home()).absolute()
-    known = {node.node_id: node for node in local_nodes.nodes_in(folder)}
-    strangers = [node_id for node_id in nodes if node_id not in known]
-    if strangers:
-        raise no_such_node(folder, strangers[0], list(known))
-    for node_id in nodes:
-        if not known[node_id].is_running:
-            note(f"node {node_id} is not running")
-    running = [known[node_id] for node_id in dict.fromkeys(nodes) if known[node_id].is_running]
-    for one in running:
-        if one.pid is None or one.pid <= 0:
-            raise Declined(
-                f"cannot stop node {one.node_id}: its log directory is locked by a process that logctl cannot see, "
-                "for example in another container",
-                f"stop node {one.node_id} from the container or machine that started it",
-            )
-    from logctl.local.bundled.engine import stop_all
-
-    stop_all(running, wait_s)
+    lifecycle.stop((data or local_nodes.data_home()).absolute(), wait_s, TERMINAL, nodes)
 
 
 @node_app.command("format")
@@ -250,66 +238,48 @@ def format_(
       logctl node format --config server.properties
       logctl node format --config server.properties --user admin=file:/etc/logctl/admin.password
     """
-    from logctl.local.apache.engine import ApacheFlags, format_by_config, format_folder
-
     if (config is None) == (data is None):
         raise UsageError("select the log directories to format with either --config FILE or --data DIR")
-    flags = ApacheFlags(nodes, controllers, kafka_version, kafka_home)
+    flags = StartFlags(
+        port=port,
+        settings=settings or (),
+        engine=engine,
+        nodes=nodes,
+        controllers=controllers,
+        kafka_version=kafka_version,
+        kafka_home=kafka_home,
+    )
     if sum((standalone, first is not None, joining)) > 1:
         raise UsageError("--standalone, --initial-controllers and --no-initial-controllers exclude each other")
-    if _is_apache(engine, flags):
-        if data is None:
-            options = _storage_options(standalone, first, joining, users or ())
-            format_by_config(str(config), cluster_id, given_settings(settings or ()), flags, options)
-        elif standalone or first is not None or users:
-            raise UsageError(
-                "for an Apache Kafka node, the options --standalone, --initial-controllers and --user require --config",
-                "give --config FILE instead of --data, or leave out --standalone, --initial-controllers and --user",
-            )
-        else:
-            format_folder(data.absolute(), cluster_id, StartFlags(port, settings or ()), flags)
+    if not _is_apache(flags):
+        from logctl.local.bundled.single_node import format_storage
+
+        folder, voters = data and data.absolute(), "standalone" if standalone else first or ""
+        for message in format_storage(config, folder, flags, cluster_id, voters, lambda: _passwords(users)):
+            note(message)
         return
-    voters = "standalone" if standalone else first or ""
-    _format_bundled(config, data, cluster_id, settings, port, voters, users or ())
-
-
-def _storage_options(standalone: bool, first: str | None, joining: bool, users: Sequence[str]) -> list[str]:
-    """The same options for Apache's kafka-storage."""
-    from logctl.cli.shell.prompts import ask_unseen
+    from logctl.local.apache.engine import format_folder
+    from logctl.local.apache.foreground import format_config
     from logctl.local.apache.scripts import scram_options
-    from logctl.security.first_users import from_flags
-
-    options = ["--standalone"] if standalone else ["--no-initial-controllers"] if joining else []
-    options += [] if first is None else ["--initial-controllers", first]
-    return options + scram_options(from_flags(users, ask_unseen))
-
-
-def _format_bundled(
-    config: Path | None,
-    data: Path | None,
-    cluster_id: str | None,
-    settings: list[str] | None,
-    port: int | None,
-    voters: str,
-    users: Sequence[str],
-) -> None:
-    from logctl.cli.shell.prompts import ask_unseen
-    from logctl.engine.config.config_file import read_config
-    from logctl.engine.node import format_node
-    from logctl.local.bundled.process import local_entries
-    from logctl.security.first_users import from_flags
 
     if data is None:
-        chosen = None
-        entries = read_config(str(config)) + given_settings(settings or ())
+        options = ["--standalone"] if standalone else ["--no-initial-controllers"] if joining else []
+        options += [] if first is None else ["--initial-controllers", first]
+        format_config(str(config), flags, cluster_id, options + scram_options(_passwords(users)), TERMINAL)
+    elif standalone or first is not None or users:
+        raise UsageError(
+            "for an Apache Kafka node, the options --standalone, --initial-controllers and --user require --config",
+            "give --config FILE instead of --data, or leave out --standalone, --initial-controllers and --user",
+        )
     else:
-        chosen = choose(data.absolute(), StartFlags(port, settings or ()))
-        at = chosen.options.port or DEFAULT_PORT
-        entries = local_entries(local_nodes.log_dir_of(data.absolute(), 1), at) + chosen.entries(1)
-    for sentence in format_node(entries, cluster_id, voters, from_flags(users, ask_unseen)):
-        note(sentence)
-    if data is not None and chosen is not None:
-        save(data.absolute(), chosen.options)  # `logctl up` starts it so
+        format_folder(data.absolute(), flags, cluster_id, TERMINAL)
+
+
+def _passwords(users: Sequence[str] | None) -> dict[str, Secret]:
+    from logctl.cli.shell.prompts import ask_unseen
+    from logctl.security.first_users import from_flags
+
+    return from_flags(users or (), ask_unseen)
 
 
 class LocalNodeItem(TypedDict):
@@ -374,53 +344,26 @@ def status(session: None, data: Data = None) -> View:
       logctl node status -o json
     """
     folder = (data or local_nodes.data_home()).absolute()
-    nodes = local_nodes.nodes_in(folder)
+    nodes = lifecycle.status(folder)
     if not nodes:
         note(f"there is no node in {folder}; start a node with `logctl up`, or name another folder with --data DIR")
-    options, version = load(folder), _kafka_version(folder)
-    items = [_item(node, options, version) for node in nodes]
+    options = load(folder)
+    items = [_item(node, options) for node in nodes]
     for item in items:
         if item["reason"]:
             note(f"node {item['node_id']} died: {item['reason']}")
     return STATUS.view(items)
 
 
-def _kafka_version(folder: Path) -> str | None:
-    if engine_of(folder) != "apache" and not is_switched(folder):
-        return None
-    from logctl.local.apache import VERSION, layout
-
-    before = layout.load(folder) if engine_of(folder) == "apache" else None
-    return before.version if before else load_engines(folder).kafka_version or VERSION
-
-
-def _item(node: LocalNode, options: StartOptions, kafka_version: str | None) -> LocalNodeItem:
-    node = _as_it_is(node)
-    item: LocalNodeItem = {
+def _item(status: NodeStatus, options: StartOptions) -> LocalNodeItem:
+    node = status.node
+    return {
         "name": f"node-{node.node_id}",
         **asdict(node),  # type: ignore[typeddict-item]  # the same fields, as a test of the schema sees
         "metadata_end": local_nodes.metadata_end(node),
         "memory_bytes": None if node.pid is None else local_nodes.memory_bytes(node.pid),
-        "reason": _reason(node),
+        "reason": status.reason,
         "settings": options.shown(node.node_id),
         "heap": options.heap if node.engine == "apache" else None,
-        "kafka_version": kafka_version if node.engine == "apache" else None,
+        "kafka_version": status.kafka_version,
     }
-    return item
-
-
-def _as_it_is(node: LocalNode) -> LocalNode:
-    """A node of Apache Kafka whose starting process has ended counts as starting until it answers a request."""
-    if node.engine != "apache" or node.state != "starting" or not node.addresses:
-        return node
-    from logctl.local.bundled.process import answers
-
-    return replace(node, state="running") if answers(node.addresses[0], 1.0) else node
-
-
-def _reason(node: LocalNode) -> str | None:
-    if node.engine != "apache" or node.state != "died":
-        return None
-    from logctl.local.apache.cluster import failure_of
-
-    return failure_of(node)

@@ -6,13 +6,12 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from logctl.cli.local.foreground import run_up
-from logctl.cli.local.up import several, start_one_detached
+from logctl.admin.nodes.local_start import start_folder
+from logctl.cli.local.terminal import TERMINAL, carry_out_change
 from logctl.common.durations import parse_timeout_s
 from logctl.common.errors import UsageError
 from logctl.local import known_folders, local_nodes
-from logctl.local.node_engines import engine_of
-from logctl.local.start_flags import StartFlags, no_such_node
+from logctl.local.start_flags import StartFlags
 
 if TYPE_CHECKING:
     from logctl.cli.shell.command import StartingOptions
@@ -20,18 +19,17 @@ if TYPE_CHECKING:
 _CLUSTER_FLAGS: Final = frozenset(("bootstrap", "context", "command_config", "properties"))
 
 
-def start_local(
-    options: StartingOptions, node_ids: Sequence[int], data: Path | None, asked: StartFlags, detach: bool
-) -> int | None:
-    """The change itself starts each node with `--data DIR --detach`, so that form stays direct."""
+def start_local(options: StartingOptions, node_ids: Sequence[int], data: Path | None, flags: StartFlags) -> int | None:
+    """Start the nodes; returns the exit code of the change, if the start was one."""
     names_cluster = not options.typed.isdisjoint(_CLUSTER_FLAGS)
     folder = data.absolute() if data else None if names_cluster else _default_folder(node_ids)
     if folder is not None and len(node_ids) == 1 and not options.typed:
         node = next((node for node in local_nodes.nodes_in(folder) if node.node_id == node_ids[0]), None)
-        if node is None or ((data or asked.log_format or not detach) and not local_nodes.is_suspended(node)):
-            _start_one(folder, node_ids[0], asked, detach, parse_timeout_s(options.common.timeout))
+        if node is None or ((data or flags.log_format or not flags.detach) and not local_nodes.is_suspended(node)):
+            flags = flags._replace(node_id=node_ids[0], timeout_s=parse_timeout_s(options.common.timeout))
+            start_folder(folder, flags, TERMINAL, carry_out_change)
             return None
-    if asked.log_format:
+    if flags.log_format:
         raise UsageError(
             "--log-format works only when starting one local node, without options such as -b, -C or --dry-run",
             "omit --log-format, or give --data DIR and the id of one node whose process is not paused (SIGSTOP)",
@@ -65,21 +63,3 @@ def _start_as_change(
             return carry_out_file(session, options.plan_file, flags)
         operation = find("node", "start").operation({"nodes": node_ids, "data": folder and str(folder)})
         return change(session, operation, flags)
-
-
-def _start_one(folder: Path, node_id: int, asked: StartFlags, detach: bool, wait_s: float) -> None:
-    """Start a node of the folder that is down, as it was started before."""
-    from logctl.local.apache import engine as apache_nodes
-    from logctl.local.bundled import engine as several_nodes
-
-    known = [node.node_id for node in local_nodes.nodes_in(folder)]
-    if engine_of(folder) == "apache":
-        apache_nodes.start_member(folder, node_id, asked, detach, wait_s)
-    elif several(folder, None):
-        several_nodes.start_member(folder, node_id, asked, wait_s, detach=detach)
-    elif node_id not in known:
-        raise no_such_node(folder, node_id, known)
-    elif detach:
-        start_one_detached(folder, asked, wait_s)
-    else:
-        run_up(folder, asked)

@@ -14,7 +14,6 @@ from __future__ import annotations
 
 from logctl.local.apache.node import ApacheNode, NodeFiles, new_cluster_id
 from logctl.local.apache.scripts import ToolResult, run_tool
-from logctl.local.bundled.process import answers
 from logctl.local.jvm.jdk import JAVA_AT_LEAST, java, jdk
 from logctl.local.jvm.kafka_jars import (
     VERSION,
@@ -28,6 +27,7 @@ from logctl.local.jvm.kafka_jars import (
     register,
 )
 from logctl.local.jvm.reasons import decisive_line
+from logctl.local.probe import answers
 
 __all__ = [
     "JAVA_AT_LEAST", "VERSION", "ApacheNode", "NodeFiles", "ToolResult", "all_installed", "answers", "artifacts",

@@ -31,8 +31,9 @@ from logctl.common.node_description import LocalNode, publish, withdraw
 from logctl.common.process_lock import lock_holder
 from logctl.local import local_nodes
 from logctl.local.apache.layout import ApacheMember, files_of
-from logctl.local.apache.node import ApacheNode, new_cluster_id, why_failed
+from logctl.local.apache.node import ApacheNode, new_cluster_id
 from logctl.local.apache.temporary_controllers import TemporaryControllers
+from logctl.local.local_nodes import log_file_of
 from logctl.local.node_engines import APACHE_FOLDER
 
 _POLL_S: Final = 0.05
@@ -416,15 +417,6 @@ def _still_there(left: Sequence[LocalNode], timeout_s: float) -> DeadlineExceede
 
 
 # -- helpers -----------------------------------------------------------------------------------------------------------
-
-
-def log_file_of(log_dir: Path) -> Path:
-    return log_dir.with_name(f"{log_dir.name}.log")
-
-
-def failure_of(node: LocalNode) -> str | None:
-    """The decisive line in the log of a node's last run; None when there is no failure in it."""
-    return why_failed(files_of(Path(node.log_dir)))
 
 
 def _died(node: ApacheNode) -> OperationFailed:

@@ -25,11 +25,11 @@ from logctl.common.errors import DeadlineExceeded, OperationFailed
 from logctl.common.files.properties import escaped
 from logctl.common.ports import refuse_taken
 from logctl.local.apache.scripts import run_tool
-from logctl.local.bundled.process import answers
 from logctl.local.jvm.jdk import java_command, java_environment, performance_flags
 from logctl.local.jvm.kafka_jars import VERSION, artifacts
 from logctl.local.jvm.reasons import decisive_line, failure_line
 from logctl.local.local_nodes import write_private
+from logctl.local.probe import answers
 from logctl.security.exposure import protocols_of
 
 BOTH: Final = ("broker", "controller")

@@ -16,6 +16,7 @@ from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.config.config_providers import is_provider, resolved
 from logctl.engine.listeners.prefixes import LISTENER_PREFIX
 from logctl.local.jvm.tier_plugin import fetch_plugin, has_plugin
+from logctl.local.reporter import Reporter
 from logctl.security.exposure import protocols_of
 from logctl.tier.engines import (
     PLUGIN_CLASS,
@@ -170,6 +171,14 @@ def tier_choice(
     if URL_SETTING in given:
         raise UsageError(f"Apache Kafka cannot use the configured remote storage: {obstacle.reason}", obstacle.remedy)
     return TierChoice(obstacle=obstacle)
+
+
+def reported_choice(settings: Mapping[str, str], version: str, log_dir: Path, reporter: Reporter) -> TierChoice:
+    """Return the choice for a start, and warn if tiered storage is off. Raises LogctlError."""
+    choice = tier_choice(settings, version, log_dir, reporter.note)
+    if choice.obstacle is not None:
+        reporter.warn(f"Apache Kafka runs without tiered storage: {choice.obstacle.reason}; {choice.obstacle.remedy}")
+    return choice
 
 
 def _plugin_settings(texts: Mapping[str, str], report: Callable[[str], None], makes_folder: bool) -> dict[str, str]:

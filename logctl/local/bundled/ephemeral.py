@@ -19,6 +19,7 @@ import os
 import shutil
 import stat
 import tempfile
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
 
@@ -27,6 +28,8 @@ from logctl.common.process_lock import lock_holder
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.local.bundled.process import local_entries
 from logctl.local.local_nodes import log_dir_of
+from logctl.local.reporter import Reporter
+from logctl.local.start_plan import NodeStart
 
 PREFIX: Final = "logctl-ephemeral-"
 MARK: Final = ".logctl-ephemeral"
@@ -41,10 +44,16 @@ SETTINGS: Final = {
 """Settings that differ from the defaults, unless given otherwise."""
 
 
-def entries(scratch: Scratch, port: int, place: str) -> list[ConfigFileEntry]:
-    """The settings of a node in that folder, on loopback; errors refer to `place`."""
-    own = [ConfigFileEntry(name, value, place) for name, value in SETTINGS.items()]
-    return local_entries(scratch.log_dir, port, NODE_ID) + own
+def temporary_node(
+    port: int, given: Sequence[ConfigFileEntry], place: str, reporter: Reporter
+) -> tuple[NodeStart, Scratch]:
+    """Make a folder for a node on loopback, after a `sweep`. Errors in the defaults refer to `place`."""
+    for path in sweep():
+        reporter.note(f"removed {path}, left behind by an ephemeral node that was killed")
+    scratch = Scratch.make()
+    defaults = [ConfigFileEntry(name, value, place) for name, value in SETTINGS.items()]
+    entries = [*local_entries(scratch.log_dir, port, NODE_ID), *defaults, *given]
+    return NodeStart(NODE_ID, entries, scratch.log_dir, scratch=scratch), scratch
 
 
 class Scratch:

@@ -10,23 +10,21 @@ command, and any later `logctl up`, goes on wherever it was cut short:
     nodes.json   names all nodes, and that votes are still to be given (`growing`). From here on node 1 has a listener
                  for the others, and leads the quorum alone: controller.quorum.voters names it
     start        node 1 first, which serves again at once; then the others, which follow without a vote
-    vote         the metadata log names the voters (kraft.version 1), then each node gets its vote (`GrowQuorum`)
+    vote         the metadata log names the voters (kraft.version 1), then each node gets its vote (`give_votes`)
     nodes.json   no node has fixed voters any more: one that loses its directory finds the quorum by asking
 """
 
 from __future__ import annotations
 
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from logctl.common.errors import Declined, OperationFailed, UsageError
+from logctl.common.node_description import LocalNode
 from logctl.local import local_nodes
+from logctl.local.local_cluster import ClusterLayout, identity_of
 from logctl.local.start_flags import DEFAULT_PORT, StartChoice, StartFlags, refuse_other_port
 from logctl.local.start_options import StartOptions, load, save
-
-if TYPE_CHECKING:
-    from logctl.common.node_description import LocalNode
-    from logctl.local.local_cluster import ClusterLayout
 
 _OF_ONE_NODE: Final = ("log.dirs", "log.dir", "metadata.log.dir", "advertised.listeners", "broker.rack")
 """Settings that stay with the first node: two nodes cannot share them."""
@@ -39,7 +37,7 @@ def single_node(folder: Path) -> LocalNode | None:
     return found[0] if alone else None
 
 
-def options_of_first(folder: Path, node: LocalNode, asked: StartFlags, chosen: StartChoice) -> tuple[int, StartChoice]:
+def options_of_first(folder: Path, node: LocalNode, flags: StartFlags, chosen: StartChoice) -> tuple[int, StartChoice]:
     """The port of the node that was alone, 0 for any, and the options of all nodes. Raises UsageError and Declined."""
     if "listeners" in chosen.options.settings:
         raise UsageError(
@@ -55,9 +53,9 @@ def options_of_first(folder: Path, node: LocalNode, asked: StartFlags, chosen: S
                 "stop the foreground node with Ctrl-C in its terminal, then repeat this command",
             )
         port = int(node.addresses[0].rpartition(":")[2])
-        refuse_other_port(folder, asked.port, port)
-    elif asked.port is not None:
-        port = asked.port
+        refuse_other_port(folder, flags.port, port)
+    elif flags.port is not None:
+        port = flags.port
     return port, chosen._replace(options=_options_of_several(chosen.options))
 
 
@@ -75,8 +73,6 @@ def _options_of_several(options: StartOptions) -> StartOptions:
 
 def refuse_lost_quorum(folder: Path, layout: ClusterLayout) -> None:
     """Raises OperationFailed when the directory of the only voter is gone: a new one would begin another cluster."""
-    from logctl.local.local_cluster import identity_of
-
     fixed = [member.node_id for member in layout.members if not member.joined]
     if layout.growing and len(fixed) == 1 and identity_of(local_nodes.log_dir_of(folder, fixed[0])) is None:
         raise OperationFailed(
@@ -84,34 +80,3 @@ def refuse_lost_quorum(folder: Path, layout: ClusterLayout) -> None:
             "cluster's metadata, is missing",
             "restore the log directory from a backup, or start a new cluster in another --data folder",
         )
-
-
-def give_votes(folder: Path, wait_s: float) -> None:
-    """Finish what was begun, while all nodes of the folder run: let three of them vote. Raises LogctlError."""
-    from logctl.admin.access.secured_folder import admin_properties, is_secured
-    from logctl.admin.contexts.session import ClusterTarget, open_session
-    from logctl.admin.nodes.join import wait_until_in
-    from logctl.admin.nodes.quorum_growth import Candidate, GrowQuorum
-    from logctl.cli.shell.change import change
-    from logctl.cli.shell.change_flags import ChangeFlags
-    from logctl.client.deadline import Deadline
-    from logctl.local.local_cluster import load_layout, save_layout
-
-    layout = load_layout(folder)
-    if layout is None or not layout.growing:
-        return
-    candidates = []
-    for member in layout.members:
-        identity = local_nodes.read_properties(local_nodes.log_dir_of(folder, member.node_id) / "meta.properties")
-        if member.votes:
-            heard = (f"CONTROLLER://127.0.0.1:{member.inner_port}",)
-            candidates.append(Candidate(member.node_id, identity["directory.id"], heard))
-    target = ClusterTarget(",".join(f"127.0.0.1:{member.port}" for member in layout.members))
-    if is_secured(folder):
-        target = target._replace(command_config=str(admin_properties(folder)))
-    with open_session(target, wait_s) as session:
-        deadline = Deadline(wait_s)
-        for member in layout.members:
-            wait_until_in(session.cluster, member.node_id, deadline)
-        change(session.renewed(), GrowQuorum(candidates), ChangeFlags(yes=True, command="logctl up"))
-    save_layout(folder, layout.with_voters_in_log())

@@ -2,22 +2,18 @@
 
 A node in the background is `python -m logctl.engine` in a session of its own, with its log in a file.
 `common/detached.py` follows its start.
-
-`local` stops nodes.
 """
 
 from __future__ import annotations
 
 import json
 import os
-import socket
-import struct
 import subprocess
 import sys
 from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from logctl.common.detached import Detached
 from logctl.common.errors import OperationFailed
@@ -26,8 +22,6 @@ from logctl.local.local_nodes import data_flag
 
 if TYPE_CHECKING:
     from logctl.local.bundled.ephemeral import Scratch
-
-_ANSWER_BYTES_MAX: Final = 65536
 
 
 def local_entries(log_dir: Path, port: int, node_id: int = 1) -> list[ConfigFileEntry]:
@@ -82,42 +76,3 @@ def start_detached(
     down = f"logctl down{data_flag(log_file.parent)}"
     late_hint = f"the node is still starting; see its log {log_file}, or stop it with `{down}`"
     return Detached(process, reading, "the node", late_hint, f"see the node's log: {log_file}")
-
-
-def answers(address: str, timeout_s: float, *, has_tls: bool = False) -> bool:
-    """Does a broker at `address` (host:port) answer ApiVersions, or with `has_tls` the first message of a handshake?"""
-    host, _, port = address.rpartition(":")
-    request = struct.pack(">hhih", 18, 0, 1, -1)
-    try:
-        with socket.create_connection((host.strip("[]"), int(port)), timeout_s) as sock:
-            if has_tls:
-                sock.sendall(_client_hello())
-                return bool(sock.recv(1))
-            sock.sendall(struct.pack(">i", len(request)) + request)
-            size = struct.unpack(">i", _exactly(sock, 4))[0]
-            if not 6 <= size <= _ANSWER_BYTES_MAX:
-                return False
-            correlation_id, error_code = struct.unpack(">ih", _exactly(sock, size)[:6])
-    except (OSError, EOFError):
-        return False
-    return (correlation_id, error_code) == (1, 0)
-
-
-def _client_hello() -> bytes:
-    import ssl
-
-    outgoing = ssl.MemoryBIO()
-    client = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).wrap_bio(ssl.MemoryBIO(), outgoing, server_hostname="localhost")
-    with suppress(ssl.SSLWantReadError):
-        client.do_handshake()
-    return outgoing.read()
-
-
-def _exactly(sock: socket.socket, size: int) -> bytes:
-    found = b""
-    while len(found) < size:
-        chunk = sock.recv(size - len(found))
-        if not chunk:
-            raise EOFError
-        found += chunk
-    return found

@@ -9,7 +9,7 @@ from typing import Final
 
 from logctl.common.errors import UsageError
 from logctl.common.ports import distinct_ports, free_port, refuse_taken
-from logctl.engine.config.config_file import ConfigFileEntry
+from logctl.engine.config.config_file import ConfigFileEntry, read_config
 from logctl.engine.config.settings import Settings
 from logctl.local import local_nodes, node_identity
 from logctl.local.local_cluster import ClusterLayout, LayoutMember
@@ -34,14 +34,14 @@ def check_count(count: int) -> None:
         )
 
 
-def new_layout(folder: Path, count: int, port: int, cluster_id: str) -> ClusterLayout:
-    """The layout of a new folder. Raises UsageError when the folder is used otherwise."""
+def new_layout(folder: Path, count: int, port: int, cluster_id: str | None = None) -> ClusterLayout:
+    """The layout of a new folder, by default with a new cluster id. Raises UsageError for a folder with nodes."""
     if local_nodes.nodes_in(folder):
         raise UsageError(
             f"{folder} already holds node data, but lacks nodes.json, the file that describes a multi-node cluster",
             "restore nodes.json from a backup, or start the new cluster in another --data folder",
         )
-    from logctl.engine.node import new_uuid
+    from logctl.engine.node import new_cluster_id, new_uuid
     from logctl.engine.storage.meta_properties import fresh_id
     from logctl.wire.primitives import uuid_text
 
@@ -51,7 +51,7 @@ def new_layout(folder: Path, count: int, port: int, cluster_id: str) -> ClusterL
         directory_id = uuid_text(fresh_id(new_uuid))
         inner = _inner_port(outer, choose) if port else choose(0)
         members.append(LayoutMember(node_id, outer, inner, joined=True, directory_id=directory_id))
-    return ClusterLayout(cluster_id, tuple(members))
+    return ClusterLayout(cluster_id or new_cluster_id(), tuple(members))
 
 
 def single_node_layout(cluster_id: str, port: int) -> ClusterLayout:
@@ -201,3 +201,23 @@ def check_log_dirs(settings: Settings, log_dir: Path) -> None:
             f"-c log.dirs={log_dir},OTHER_DIR; in a multi-node cluster, or for another metadata directory, use "
             "`logctl node start --config FILE`",
         )
+
+
+def read_settings(config: Path) -> dict[str, str]:
+    """Return the settings of a config file by name. Raises UsageError."""
+    return {entry.name: entry.text for entry in read_config(str(config))}
+
+
+def checked_entries(settings: Mapping[str, str], place: str) -> list[ConfigFileEntry]:
+    """Return all settings of a node as entries. Raises UsageError, which names `place`."""
+    wanted = [ConfigFileEntry(name, text, place) for name, text in settings.items()]
+    Settings.of(wanted)
+    return wanted
+
+
+def supported_features() -> dict[str, tuple[int, int]]:
+    """Return the lowest and the highest level of each feature that a node supports."""
+    from logctl.engine.broker.metadata.voter_records import KRAFT_VERSION, NEWEST_KRAFT_VERSION
+    from logctl.engine.controller.versions import SUPPORTED_FEATURES
+
+    return {**SUPPORTED_FEATURES, KRAFT_VERSION: (0, NEWEST_KRAFT_VERSION)}

@@ -1,6 +1,6 @@
 """The cluster of `logctl dash --demo`, seen from the dashboard: a process that runs it, in a temporary folder.
 
-That process (`demo_cluster`) stops when the pipe to it is closed, which the kernel does however the dashboard ends, and
+That process (`process.py`) stops when the pipe to it is closed, which the kernel does however the dashboard ends, and
 removes the folder. The user's contexts, journal and data are in that folder too while the demo runs.
 """
 
@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import os
 import shutil
-import signal
 import subprocess
 import sys
 import tempfile
@@ -19,6 +18,8 @@ from pathlib import Path
 from typing import Final
 
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
+from logctl.common.folders import user_folders
+from logctl.common.ports import distinct_ports
 from logctl.local import known_folders, local_nodes
 
 NODES: Final = 3
@@ -36,7 +37,6 @@ _NEEDS_JVM: Final = {
 }
 _KEPT_VARIABLES: Final = ("LOGCTL_THEME",)
 _END_TIMEOUT_S: Final = 30.0
-_FOLDERS: Final = ("CONFIG", "STATE", "DATA", "CACHE")
 
 
 class DemoCluster:
@@ -46,8 +46,6 @@ class DemoCluster:
     incidents: Mapping[str, str] = INCIDENTS
 
     def __init__(self) -> None:
-        from logctl.common.ports import distinct_ports
-
         self.folder = Path(tempfile.mkdtemp(prefix="logctl-demo-"))
         self.on_progress: Callable[[str], object] = lambda sentence: None
         self.sentence = f"starting {NODES} nodes in {self.folder}"
@@ -88,7 +86,7 @@ class DemoCluster:
         self._request(name)
 
     def add_features(self) -> None:
-        """Add the services and the other parts of `demo_features`; returns at once."""
+        """Add the services and the other parts of `features.py`; returns at once."""
         self._request(FEATURES)
 
     def _request(self, name: str) -> None:
@@ -146,9 +144,8 @@ def check_incident(name: str) -> None:
 def stop_nodes(folder: Path) -> None:
     """Kill the demo's nodes, whichever process started them: their data is about to be removed."""
     for node in (*known_folders.nodes_of(folder / "nodes"), *known_folders.nodes_of(folder / WAREHOUSE)):
-        if node.pid is not None and node.pid > 0:
-            with suppress(ProcessLookupError, LogctlError):
-                os.kill(node.pid, signal.SIGKILL)
+        if local_nodes.kill(node):
+            with suppress(LogctlError):
                 local_nodes.wait_for_end(node, _END_TIMEOUT_S)
 
 
@@ -176,8 +173,3 @@ def _environment(folder: Path) -> dict[str, str]:
     names = (name for name in os.environ if not name.startswith("LOGCTL_") or name in _KEPT_VARIABLES)
     kept = {name: os.environ[name] for name in names}
     return {**kept, **user_folders(folder)}
-
-
-def user_folders(folder: Path) -> Mapping[str, str]:
-    """The environment variables for the folders of contexts, journal, data and cache."""
-    return {f"XDG_{name}_HOME": str(folder / "user" / name.lower()) for name in _FOLDERS}

@@ -6,11 +6,9 @@ DESCRIPTOR is the reading end of a pipe from the demo's process. The command end
 from __future__ import annotations
 
 import os
+import runpy
 import sys
 import threading
-
-from logctl.cli.main import main
-from logctl.cli.shell import streams
 
 
 def _exit_at_end_of(descriptor: int) -> None:
@@ -20,5 +18,4 @@ def _exit_at_end_of(descriptor: int) -> None:
 
 if __name__ == "__main__":
     threading.Thread(target=_exit_at_end_of, args=(int(sys.argv.pop(1)),), daemon=True).start()
-    streams.prepare()
-    sys.exit(main())
+    runpy.run_module("logctl", run_name="__main__")

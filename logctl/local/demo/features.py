@@ -26,6 +26,8 @@ from logctl.common.errors import Cancelled, LogctlError, OperationFailed
 from logctl.local import services
 from logctl.local.demo import records as demo_records
 from logctl.local.demo.consumer import DemoGroup
+from logctl.services.registry.model.packages import require_registry_packages
+from logctl.services.sql.model.packages import require_sql_packages
 
 if TYPE_CHECKING:
     from logctl.local.demo.workload import DemoWorkload
@@ -100,8 +102,8 @@ class DemoCommands:
 
 
 def _failure(command: str, output: str) -> OperationFailed:
-    errors = [line.removeprefix("error: ") for line in output.splitlines() if line.startswith("error: ")]
-    cause = (errors or output.splitlines() or ["the process ended without a message"])[-1]
+    """Return the error of a command, with the end of its output."""
+    cause = "; ".join(output.splitlines()[-2:]) or "the process ended without a message"
     return OperationFailed(f"`logctl {' '.join(command.split()[:2])}` failed: {cause}")
 
 
@@ -163,10 +165,7 @@ class DemoFeatures:
             self._commands.run(command)
 
     def _registry(self) -> None:
-        from logctl.cli.registry import PACKAGES
-        from logctl.common.extras import require_packages
-
-        require_packages("the schema registry", PACKAGES)
+        require_registry_packages()
         self._commands.serve("registry run --port 0")
         for topic, file_name, versions in demo_records.SCHEMAS:
             self._workload.create([topic._replace(history=0)])
@@ -178,8 +177,6 @@ class DemoFeatures:
             self._commands.run(f"record produce {topic.name} --encode --key-separator |", lines)
 
     def _sql(self) -> None:
-        from logctl.services.sql.model.packages import require_sql_packages
-
         require_sql_packages()
         self._commands.serve("sql run")
         self._commands.run("sql", _STATEMENTS)

@@ -1,7 +1,7 @@
 """Runs the cluster of `logctl dash --demo`: `python -m logctl.local.demo.process FOLDER PORT...`.
 
 What is being done is written to stdout, a sentence a line, then 'ready'. Each line of stdin names an incident to
-stage, or is 'features', which adds the parts of `demo_features`. These write 'view NAME REASON' for views that are
+stage, or is 'features', which adds the parts of `features.py`. These write 'view NAME REASON' for views that are
 empty, and then 'complete'. When stdin ends, the services and nodes are stopped, also nodes that the user has started
 again, and the folder is removed.
 """
@@ -21,12 +21,16 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.common.errors import LogctlError
 from logctl.common.node_description import LocalNode
-from logctl.local import known_folders, start_options
+from logctl.common.ports import free_port
+from logctl.local import known_folders, local_nodes, start_options
 from logctl.local.demo.cluster import COMPLETE, FEATURES, READY, VIEW, WAREHOUSE, stop_nodes
+from logctl.local.lifecycle import bring_up, parent_pipe
+from logctl.local.reporter import Reporter
+from logctl.local.start_flags import StartChoice
+from logctl.local.start_plan import NodeStart
 from logctl.tier.names import URL_SETTING
 
 if TYPE_CHECKING:
-    from logctl.local.bundled.engine import NodeStart
     from logctl.local.demo.workload import DemoWorkload
 
 _START_TIMEOUT_S: Final = 120.0
@@ -54,8 +58,6 @@ def main(folder: Path, ports: Sequence[int]) -> None:
     stopped, incidents = threading.Event(), SimpleQueue[str | None]()
     signal.signal(signal.SIGTERM, lambda number, frame: incidents.put(None))
     threading.Thread(target=_read_incidents, args=(incidents, stopped), daemon=True).start()
-    from logctl.local.bundled.engine import parent_pipe
-
     try:
         with parent_pipe(detach=False) as reading:
             assert reading is not None
@@ -86,14 +88,11 @@ def _read_incidents(incidents: SimpleQueue[str | None], stopped: threading.Event
 
 def start_nodes(folder: Path, ports: Sequence[int], reading: int, more: Mapping[str, str]) -> list[NodeStart]:
     """Start a node at each port, and wait until all answer. `reading`: of a parent pipe. `more`: settings."""
-    from logctl.engine.node import new_cluster_id
-    from logctl.local.bundled.engine import bring_up, prepare, start_of
     from logctl.local.bundled.ephemeral import SETTINGS
     from logctl.local.bundled.settings import new_layout
-    from logctl.local.local_cluster import save_layout
-    from logctl.local.start_flags import StartChoice
+    from logctl.local.bundled.several_nodes import format_new_cluster
 
-    layout = new_layout(folder, len(ports), 0, new_cluster_id())
+    layout = new_layout(folder, len(ports), 0)
     layout = layout._replace(
         members=tuple(member._replace(port=port) for member, port in zip(layout.members, ports, strict=True))
     )
@@ -101,10 +100,8 @@ def start_nodes(folder: Path, ports: Sequence[int], reading: int, more: Mapping[
     options = start_options.StartOptions(settings={**SETTINGS, **_SETTINGS, **more}, of_nodes=racks)
     start_options.save(folder, options)  # for `node start`
     known_folders.remember(folder)
-    starts = [start_of(folder, layout, node, StartChoice(options).entries(node.node_id)) for node in layout.members]
-    prepare(starts, layout.cluster_id)
-    save_layout(folder, layout.formatted())
-    bring_up(starts, "text", _START_TIMEOUT_S, reading)
+    starts = format_new_cluster(folder, layout, StartChoice(options))
+    bring_up(starts, "text", _START_TIMEOUT_S, reading, Reporter())
     return starts
 
 
@@ -117,7 +114,6 @@ def _workload_of(starts: Sequence[NodeStart], stopped: threading.Event) -> DemoW
 def _work(
     folder: Path, starts: Sequence[NodeStart], reading: int, requests: SimpleQueue[str | None], stopped: threading.Event
 ) -> None:
-    from logctl.common.ports import free_port
     from logctl.local.demo.features import DemoCommands, DemoFeatures
 
     starting = threading.Lock()
@@ -155,9 +151,8 @@ def _explain_view(view: str, reason: str) -> None:
 def _kill_a_node(nodes: Sequence[LocalNode]) -> None:
     """Not while a node is down: the cluster would lose its majority."""
     victim = next(node for node in nodes if node.node_id == _VICTIM)
-    if victim.pid is not None and victim.pid > 0 and all(node.is_running for node in nodes):
-        with suppress(ProcessLookupError):
-            os.kill(victim.pid, signal.SIGKILL)
+    if all(node.is_running for node in nodes):
+        local_nodes.kill(victim)
 
 
 def report(sentence: str) -> None:

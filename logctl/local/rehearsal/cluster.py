@@ -3,13 +3,12 @@
 Topics have their partitions, replicas and settings, and no records; users have other passwords. A broker that is down
 gets a node too, which is stopped once the topics exist. The nodes run in a temporary folder, which has the journal of
 the rehearsal too. When this process ends, however that is, another one kills them and removes the folder
-(`rehearsal_keeper`).
+(`keeper.py`).
 """
 
 from __future__ import annotations
 
 import os
-import signal
 import subprocess
 import sys
 import tempfile
@@ -25,6 +24,8 @@ from logctl.admin.changes.operation import Operation
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic, observe
 from logctl.admin.contexts.session import ClusterTarget, Session, open_session
 from logctl.admin.nodes.nodes import list_nodes
+from logctl.admin.nodes.shared_settings import read_shared_settings
+from logctl.admin.nodes.start import start_node
 from logctl.admin.playbooks.model import ChangeStep, LoopStep, Playbook, PlaybookStep
 from logctl.admin.playbooks.planning import PlaybookPlanner
 from logctl.admin.playbooks.remote_access import machines
@@ -33,14 +34,21 @@ from logctl.admin.playbooks.runs import BEGUN
 from logctl.admin.runner import Answer, plan_change
 from logctl.admin.topics.changes import CombinedOperation, CreateTopic
 from logctl.admin.wording import counted
-from logctl.cli.shell.output import Format, note
-from logctl.cli.shell.playbook_run import PlaybookAccount
 from logctl.client.deadline import Backoff, Deadline
 from logctl.common.errors import DeadlineExceeded, Declined, LogctlError, Unreachable, UsageError
+from logctl.common.folders import user_folders
+from logctl.common.ports import free_port
 from logctl.local import local_nodes
-from logctl.local.demo.cluster import user_folders
+from logctl.local.bundled.ephemeral import SETTINGS
+from logctl.local.bundled.settings import new_layout
+from logctl.local.bundled.several_nodes import format_new_cluster
+from logctl.local.lifecycle import bring_up, parent_pipe
 from logctl.local.rehearsal.keeper import NODES
 from logctl.local.rehearsal.machines import RehearsedMachines, known_hosts_of
+from logctl.local.reporter import Reporter
+from logctl.local.start_flags import StartChoice
+from logctl.local.start_options import StartOptions
+from logctl.tier.names import SWITCH_SETTING, URL_SETTING
 
 LARGEST: Final = 9
 _START_TIMEOUT_S: Final = 120.0
@@ -72,17 +80,15 @@ class RehearsedCluster(NamedTuple):
     session: Session
     folder: Path
     machines: RehearsedMachines
+    reporter: Reporter
 
     def suffer(self, fault: RehearsedFault) -> str:
         """Apply the fault; returns what was done."""
         node = local_nodes.describe(local_nodes.log_dir_of(self.folder, fault.node_id))
         if fault.action == "start":
-            from logctl.admin.nodes.start import start_node
-
             start_node(self.folder, fault.node_id, _START_TIMEOUT_S)
             return f"started node {fault.node_id}"
-        if node.pid is not None and node.pid > 0:
-            os.kill(node.pid, signal.SIGKILL)
+        if local_nodes.kill(node):
             self._wait_until_missed(fault.node_id)
         return f"killed node {fault.node_id}"
 
@@ -121,7 +127,7 @@ def _brokers_of(session: Session, seen: Snapshot) -> dict[int, _CopiedBroker]:
 
 
 @contextmanager
-def rehearsed(session: Session) -> Iterator[RehearsedCluster]:
+def rehearsed(session: Session, reporter: Reporter) -> Iterator[RehearsedCluster]:
     """A cluster like that of the session. While it is there, the folders of the user are its own."""
     seen = observe(session.cluster, SnapshotRequest(None, configs=True), session.deadline)
     brokers = _brokers_of(session, seen)
@@ -136,18 +142,18 @@ def rehearsed(session: Session) -> Iterator[RehearsedCluster]:
     with _passing_folder() as folder:
         data = folder / NODES
         os.environ.update({**user_folders(folder), "LOGCTL_DATA": str(data)})
-        from logctl.local.bundled.engine import parent_pipe
-
         try:
             with parent_pipe(detach=False) as reading:
-                addresses = _start(data, brokers, reading, _own_store(session, seen, folder))
+                addresses = _start(data, brokers, reading, _own_store(session, seen, folder), reporter)
                 with open_session(ClusterTarget(addresses, is_temporary=True), session.timeout_s) as inner:
-                    _create_topics(inner, seen)
-                    _create_users(inner, session)
-                    cluster = RehearsedCluster(inner, data, RehearsedMachines(hosts, data))
+                    _create_topics(inner, seen, reporter)
+                    _create_users(inner, session, reporter)
+                    cluster = RehearsedCluster(inner, data, RehearsedMachines(hosts, data, reporter), reporter)
                     for node_id in sorted(brokers.keys() - seen.brokers.keys()):
                         cluster.stop(node_id)
-                        note(f"stopped node {node_id} of the rehearsal's test cluster: it is down in the real cluster")
+                        reporter.note(
+                            f"stopped node {node_id} of the rehearsal's test cluster: it is down in the real cluster"
+                        )
                     yield cluster
         finally:
             os.environ.clear()
@@ -168,9 +174,6 @@ def _passing_folder() -> Iterator[Path]:
 
 def _own_store(session: Session, seen: Snapshot, folder: Path) -> dict[str, str]:
     """The setting for tiered storage in the temporary folder, if the real cluster has tiered storage."""
-    from logctl.admin.nodes.shared_settings import read_shared_settings
-    from logctl.tier.names import SWITCH_SETTING, URL_SETTING
-
     switches = [(topic.configs or {}).get("remote.storage.enable") for topic in seen.topics.values()]
     with suppress(LogctlError):
         brokers = read_shared_settings(session.cluster, session.deadline.at_most(session.timeout_s / 3))
@@ -181,64 +184,55 @@ def _own_store(session: Session, seen: Snapshot, folder: Path) -> dict[str, str]
     return {URL_SETTING: (folder / "tier").as_uri()}
 
 
-def _start(folder: Path, brokers: Mapping[int, _CopiedBroker], reading: int | None, store: Mapping[str, str]) -> str:
+def _start(
+    folder: Path,
+    brokers: Mapping[int, _CopiedBroker],
+    reading: int | None,
+    store: Mapping[str, str],
+    reporter: Reporter,
+) -> str:
     """Start a node for each broker; answers their addresses."""
-    from logctl.engine.config.config_file import ConfigFileEntry
-    from logctl.engine.node import new_cluster_id
-    from logctl.local.bundled.engine import bring_up, prepare, start_of
-    from logctl.local.bundled.ephemeral import SETTINGS
-    from logctl.local.bundled.settings import new_layout
-    from logctl.local.local_cluster import save_layout
-
     ids = sorted(brokers)
-    note(f"rehearsing the playbook on a temporary test cluster of {counted(len(ids), 'node')} in {folder.parent}")
-    layout = new_layout(folder, len(ids), _first_port(len(ids)), new_cluster_id())
+    reporter.note(
+        f"rehearsing the playbook on a temporary test cluster of {counted(len(ids), 'node')} in {folder.parent}"
+    )
+    layout = new_layout(folder, len(ids), _first_port(len(ids)))
     members = [member._replace(node_id=node_id) for member, node_id in zip(layout.members, ids, strict=True)]
     members = [one if brokers[one.node_id].votes else one._replace(votes=False, directory_id="") for one in members]
     layout = layout._replace(members=tuple(members))
-
-    def settings(node_id: int) -> list[ConfigFileEntry]:
-        rack = brokers[node_id].rack
-        given: Mapping[str, Any] = {**SETTINGS, **store, **({"broker.rack": rack} if rack else {})}
-        return [ConfigFileEntry(name, text, "logctl playbook rehearse") for name, text in given.items()]
-
-    starts = [start_of(folder, layout, member, settings(member.node_id)) for member in layout.members]
-    folder.mkdir()
-    prepare(starts, layout.cluster_id)
-    save_layout(folder, layout.formatted())
-    bring_up(starts, "text", _START_TIMEOUT_S, reading)
+    racks = {node_id: {"broker.rack": broker.rack} for node_id, broker in brokers.items() if broker.rack}
+    chosen = StartChoice(StartOptions(settings={**SETTINGS, **store}, of_nodes=racks))
+    bring_up(format_new_cluster(folder, layout, chosen), "text", _START_TIMEOUT_S, reading, reporter)
     return ",".join(f"127.0.0.1:{member.port}" for member in layout.members)
 
 
 def _first_port(count: int) -> int:
     """So many ports from this one on are free. They, and those of the quorum above them, are below the range that the
     kernel gives to connections, which would take one before its node has started."""
-    from logctl.common.ports import free_port
-
     while True:
         first = randrange(*_PORTS)
         if all(free_port(port) == port for port in range(first, first + count)):
             return first
 
 
-def _create_topics(session: Session, seen: Snapshot) -> None:
+def _create_topics(session: Session, seen: Snapshot, reporter: Reporter) -> None:
     """The topics of the real cluster, each replica on the same broker."""
     wanted = [
-        CreateTopic(name, configs=topic.configs or {}, assignment=_assignment(topic))
+        CreateTopic(name, configs=topic.configs or {}, assignment=_assignment(topic, reporter))
         for name, topic in sorted(seen.topics.items())
         if not topic.internal
     ]
     if wanted:
         _carry_out(session, CombinedOperation(f"create {len(wanted)} topics", tuple(wanted)))
-    note(f"copied {counted(len(wanted), 'topic')} from the real cluster to the test cluster, without records")
+    reporter.note(f"copied {counted(len(wanted), 'topic')} from the real cluster to the test cluster, without records")
 
 
-def _create_users(session: Session, real: Session) -> None:
+def _create_users(session: Session, real: Session, reporter: Reporter) -> None:
     """The users of the real cluster with the mechanisms that they have there, and with random passwords."""
     try:
         users = list_users(real.cluster, real.deadline).users
     except LogctlError as error:
-        note(f"the real cluster's SCRAM users were not copied to the temporary test cluster: {error.message}")
+        reporter.note(f"the real cluster's SCRAM users were not copied to the temporary test cluster: {error.message}")
         return
     for user in users:
         operation: type[CreateUser | AlterUser] = CreateUser
@@ -254,11 +248,11 @@ def _carry_out(session: Session, operation: Operation) -> None:
     session.deadline.renew()
 
 
-def _assignment(topic: Topic) -> tuple[tuple[int, ...], ...]:
+def _assignment(topic: Topic, reporter: Reporter) -> tuple[tuple[int, ...], ...]:
     """All partitions of a new topic must have the same number of replicas, which those in a reassignment have not."""
     counts = {len(one.replicas) for one in topic.partitions}
     if len(counts) > 1:
-        note(
+        reporter.note(
             f"the partitions of topic {topic.name} have different numbers of replicas; "
             f"on the rehearsal's test cluster, each partition is created with {counted(min(counts), 'replica')}"
         )
@@ -289,19 +283,14 @@ def check_rehearsal(
 
 def rehearse_steps(
     cluster: RehearsedCluster, playbook: Playbook, values: dict[str, Any], faults: Sequence[RehearsedFault]
-) -> None:
-    """Run the playbook on the rehearsed cluster, with the faults. Raises what ended it."""
+) -> Events:
+    """Return the events of the playbook's run on the rehearsed cluster, with the faults. Iterating runs the steps."""
     playbook = playbook._replace(steps=_without_folders(playbook.steps))
     planned = PlaybookPlanner(cluster.session, nodes=cluster.machines).whole(playbook, dict(values))
     cluster.session.deadline.renew()
     front = PlaybookFront(lambda question: True, "rehearsal", cluster.machines)
     going = PlaybookRun(cluster.session, playbook, values, front)
-    account = PlaybookAccount(Format.TABLE, is_rehearsal=True)
-    account.follow(_with_faults(going.events(planned.whole()), cluster, list(faults)))
-    note(
-        f"the rehearsal of playbook {playbook.name} completed on a temporary test cluster; "
-        "the real cluster is unchanged"
-    )
+    return _with_faults(going.events(planned.whole()), cluster, list(faults))
 
 
 def _without_folders(steps: Sequence[PlaybookStep]) -> tuple[PlaybookStep, ...]:
@@ -332,4 +321,4 @@ def _with_faults(events: Events, cluster: RehearsedCluster, faults: list[Rehears
             if isinstance(event, PlaybookStepChanged) and event.record.state == BEGUN:
                 for fault in [one for one in faults if one.step == event.record.key]:
                     faults.remove(fault)
-                    note(f"{fault.step}  fault: {cluster.suffer(fault)}")
+                    cluster.reporter.note(f"{fault.step}  fault: {cluster.suffer(fault)}")

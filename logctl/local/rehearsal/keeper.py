@@ -6,12 +6,9 @@ removes the folder.
 
 from __future__ import annotations
 
-import os
 import shutil
-import signal
 import sys
 import time
-from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
@@ -39,9 +36,7 @@ def main(folder: Path) -> None:
 
 def _remove(folder: Path) -> None:
     for node in local_nodes.nodes_in(folder / NODES):
-        if node.pid is not None and node.pid > 0:
-            with suppress(ProcessLookupError):
-                os.kill(node.pid, signal.SIGKILL)
+        local_nodes.kill(node)
     shutil.rmtree(folder, ignore_errors=True)
 
 

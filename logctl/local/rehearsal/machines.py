@@ -11,9 +11,9 @@ from logctl.admin.contexts.inventory import RemoteHost, inventory, select
 from logctl.admin.nodes.start import start_node
 from logctl.admin.playbooks.remote_nodes import HostAnswer, RemoteWork
 from logctl.admin.playbooks.this_machine import THIS_MACHINE
-from logctl.cli.shell.output import note
 from logctl.common.errors import UsageError
 from logctl.local import local_nodes
+from logctl.local.reporter import Reporter
 
 _START_TIMEOUT_S: Final = 120.0
 
@@ -21,9 +21,10 @@ _START_TIMEOUT_S: Final = 120.0
 class RehearsedMachines:
     """`hosts`: the inventory of the real cluster. `folder`: the data folder of the nodes that play it."""
 
-    def __init__(self, hosts: Mapping[str, RemoteHost], folder: Path) -> None:
+    def __init__(self, hosts: Mapping[str, RemoteHost], folder: Path, reporter: Reporter) -> None:
         self._hosts = hosts
         self._folder = folder
+        self._reporter = reporter
 
     def machines(self) -> Mapping[str, RemoteHost]:
         """Raises UsageError where there is no inventory."""
@@ -46,7 +47,7 @@ class RehearsedMachines:
             if work.verb == "service":
                 self._service(name, work.arguments["action"])
             else:
-                note(
+                self._reporter.note(
                     f"{name}: skipped the step `{work.verb} {work.description}` "
                     "(`logctl playbook rehearse` changes only its temporary test cluster)"
                 )

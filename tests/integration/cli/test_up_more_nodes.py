@@ -36,9 +36,9 @@ main()
 STEPS = (
     ("logctl.local.bundled.growth", "keep_settings_of_first", 0),
     ("logctl.local.local_cluster", "save_layout", 0),
-    ("logctl.local.bundled.engine", "prepare", 0),
-    ("logctl.local.bundled.engine", "prepare", 1),
-    ("logctl.local.bundled.growth", "give_votes", 0),
+    ("logctl.local.bundled.several_nodes", "prepare", 0),
+    ("logctl.local.bundled.several_nodes", "prepare", 1),
+    ("logctl.admin.nodes.local_start", "give_votes", 0),
     ("logctl.admin.nodes.voters", "need", 0),
     ("logctl.admin.nodes.voters", "need", 1),
     ("logctl.local.local_cluster", "save_layout", 0),

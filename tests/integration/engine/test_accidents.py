@@ -13,7 +13,7 @@ from confluent_kafka import Producer
 from support.clusters.node import free_port, running_node
 from support.waiting import wait_until
 
-from logctl.local.bundled.process import answers
+from logctl.local.probe import answers
 
 API_VERSIONS = bytes.fromhex("0000000a00120000000000010000")
 

@@ -18,6 +18,7 @@ from logctl.admin.nodes.nodes import list_nodes
 from logctl.admin.nodes.shared_settings import inherited_settings, read_shared_settings
 from logctl.local import local_nodes, start_options
 from logctl.local.rehearsal.cluster import rehearsed
+from logctl.local.reporter import Reporter
 from logctl.tier import names
 
 __all__ = ["up"]
@@ -60,5 +61,5 @@ def test_a_joining_node_gets_the_store_and_a_rehearsal_gets_its_own(tmp_path: Pa
         create_tiered(node.address, "orders")
         with open_session(ClusterTarget(node.address), 60) as real:
             assert store_at(real) == (tmp_path / "cold").as_uri()
-            with rehearsed(real) as rehearsal:
+            with rehearsed(real, Reporter()) as rehearsal:
                 assert "/logctl-rehearsal-" in store_at(rehearsal.session)

@@ -20,8 +20,9 @@ from support.ports import free_port
 
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.local import local_nodes
-from logctl.local.bundled.process import Detached, answers, local_entries, start_detached
+from logctl.local.bundled.process import Detached, local_entries, start_detached
 from logctl.local.local_nodes import stop
+from logctl.local.probe import answers
 
 START_TIMEOUT_S = 30.0
 STOP_TIMEOUT_S = 30.0

@@ -9,7 +9,6 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-from logctl.admin.access.secured_folder import admin_properties, is_secured
 from logctl.admin.contexts import contexts
 from logctl.client.connections import parse_addresses
 from logctl.common import metrics_listener
@@ -17,6 +16,7 @@ from logctl.common.errors import UsageError
 from logctl.common.node_description import LocalNode
 from logctl.local import known_folders, local_nodes, start_options
 from logctl.local.local_cluster import load_layout
+from logctl.local.secured_folder import admin_properties, is_secured
 from logctl.local.services import LocalService, all_services
 from logctl.services.exporter.admin.prometheus import MonitoredCluster, ScrapeTarget, TargetRole
 

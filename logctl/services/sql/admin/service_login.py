@@ -9,13 +9,14 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from logctl.admin.access.access_settings import ALLOW_WITHOUT_ACL, AuthorizerSettings
 from logctl.admin.access.acl_rules import Filter
 from logctl.admin.access.acls import list_rules
-from logctl.admin.access.secured_folder import login_properties, new_password, write_login
+from logctl.admin.access.secured_folder import new_password, write_login
 from logctl.admin.access.users import AlterUser, CreateUser, Credential, list_users
 from logctl.admin.changes.snapshot import observe
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.client.deadline import Backoff, Deadline
 from logctl.common.errors import AccessDenied
 from logctl.local import start_options
+from logctl.local.secured_folder import login_properties
 from logctl.security.first_users import from_properties
 from logctl.security.secrets import Secret
 from logctl.services.sql.admin.definition_plans import PlannedStatement, sequence_of

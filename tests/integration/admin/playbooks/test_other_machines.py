@@ -28,6 +28,7 @@ from logctl.admin.remote.events import RemoteOutput
 from logctl.common.node_description import LocalNode
 from logctl.local import local_nodes
 from logctl.local.rehearsal.cluster import RehearsedCluster, rehearse_steps, rehearsed
+from logctl.local.reporter import Reporter
 
 
 @pytest.fixture(scope="module")
@@ -356,7 +357,7 @@ def test_a_node_is_not_restarted_after_its_install_command_failed(reaching: Play
 def test_playbooks_for_other_machines_are_rehearsed(reaching: PlaybookShell, monkeypatch: pytest.MonkeyPatch) -> None:
     for name, value in reaching.env.items():
         monkeypatch.setenv(name, value)
-    with open_session(ClusterTarget(context="here"), 60) as session, rehearsed(session) as cluster:
+    with open_session(ClusterTarget(context="here"), 60) as session, rehearsed(session, Reporter()) as cluster:
         for name, given in (
             ("rolling-restart-ssh", {"blocking": "true"}),
             ("rolling-upgrade", {"install": "install-it", "blocking": "true"}),
@@ -365,7 +366,7 @@ def test_playbooks_for_other_machines_are_rehearsed(reaching: PlaybookShell, mon
         ):
             before = node_of(cluster).pid
             playbook = open_playbook(name)
-            rehearse_steps(cluster, playbook, values_of(playbook, given), [])
+            list(rehearse_steps(cluster, playbook, values_of(playbook, given), []))
             assert node_of(cluster).pid not in (before, None)
 
 

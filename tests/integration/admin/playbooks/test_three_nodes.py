@@ -27,6 +27,7 @@ from logctl.admin.playbooks.parameters import values_of
 from logctl.common.node_description import DESCRIPTION
 from logctl.local import local_nodes
 from logctl.local.rehearsal.cluster import RehearsedCluster, RehearsedFault, rehearse_steps, rehearsed
+from logctl.local.reporter import Reporter
 
 pytestmark = [pytest.mark.timeout(300), pytest.mark.xdist_group("playbooks on three nodes")]
 
@@ -298,7 +299,7 @@ add-broker-and-rebalance on."""
 def test_playbooks_are_rehearsed(three: ThreeNodes) -> None:
     three("topic", "create", "prices", "--config", "cleanup.policy=compact")
     before = pids(three.data)
-    with open_session(ClusterTarget(three.address), 60) as session, rehearsed(session) as cluster:
+    with open_session(ClusterTarget(three.address), 60) as session, rehearsed(session, Reporter()) as cluster:
         for name, given in REHEARSED.items():
             if name == "add-broker-and-rebalance":
                 three("up", "--nodes", "5", "--data", str(cluster.folder), "--detach")
@@ -311,7 +312,7 @@ def _rehearse(cluster: RehearsedCluster, name: str, given: dict[str, str]) -> No
     playbook = open_playbook(name)
     faults = [RehearsedFault("1", "kill", 3)] if name == "replace-dead-broker" else []
     cluster.session.deadline.renew()
-    rehearse_steps(cluster, playbook, values_of(playbook, given), faults)
+    list(rehearse_steps(cluster, playbook, values_of(playbook, given), faults))
 
 
 def test_a_broker_on_another_machine_is_filled_and_drained_before_its_stop_is_asked_for(three: ThreeNodes) -> None:

@@ -13,6 +13,7 @@ from support.command_runner import run_command
 
 from logctl.admin.access import secured_folder
 from logctl.local import start_options
+from logctl.local.secured_folder import secured_settings
 from logctl.local.start_options import StartOptions
 
 PROD = ("--cluster", "prod", "--node", "kafka1:9404,http://[::1]:9404/metrics", "--exporter", "tools:9308")
@@ -126,7 +127,7 @@ def test_a_stopped_node_with_port_0_needs_its_last_port(tmp_path):
 def test_the_commands_of_a_secured_folder_use_its_context(tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path / "config"))
     data = tmp_path / "sec"
-    flags = stopped_nodes(data, {"metrics.listener": "127.0.0.1:9404"} | secured_folder.secured_settings(data, "A"))
+    flags = stopped_nodes(data, {"metrics.listener": "127.0.0.1:9404"} | secured_settings(data, "A"))
     (data / "tls").mkdir()
     secured_folder.make_admin(data)
     refused = setup(tmp_path, *flags)

@@ -10,6 +10,7 @@ from logctl.engine.config.settings import Settings
 from logctl.local import start_options
 from logctl.local.apache.translation import for_apache
 from logctl.local.metrics_ports import with_metrics, without_kept_metrics
+from logctl.local.reporter import Reporter
 from logctl.local.start_flags import StartChoice, StartFlags
 from logctl.local.start_options import StartOptions
 
@@ -38,7 +39,7 @@ def test_each_node_has_the_next_port_unless_it_has_its_own_setting():
 
 def test_another_port_keeps_the_stored_host(tmp_path):
     start_options.save(tmp_path, StartOptions(settings={SETTING: "[::1]:9404"}))
-    assert with_metrics(tmp_path, StartFlags(), 9500, None).settings == (f"{SETTING}=[::1]:9500",)
+    assert with_metrics(tmp_path, StartFlags(), 9500, Reporter()).settings == (f"{SETTING}=[::1]:9500",)
 
 
 @pytest.mark.parametrize("words", [("--metrics-port", "9404"), ("-c", f"{SETTING}=127.0.0.1:9404")])
