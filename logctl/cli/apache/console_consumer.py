@@ -161,9 +161,10 @@ def _consume(session: Session, given: GivenOptions, writer: Writer, counted: lis
             if not isinstance(event, Delivered):
                 print(event.sentence, file=sys.stderr)
                 continue
-            sys.stdout.buffer.write(b"".join(writer(event.topic, event.partition, one) for one in event.records))
+            lines = b"".join(writer(event.topic, event.partition, record) for record in event.records)
+            counted[0] += len(event.records)  # first, because a reader of the lines may answer with a signal at once
+            sys.stdout.buffer.write(lines)
             sys.stdout.flush()
-            counted[0] += len(event.records)
         most = _limit(given, "max-messages")
         if "timeout-ms" in given and (most is None or counted[0] < most):
             _print_timeout()
