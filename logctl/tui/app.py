@@ -23,6 +23,7 @@ from logctl.common.errors import LogctlError, UsageError
 from logctl.tui.control.actions import NOTHING, Action
 from logctl.tui.control.commands import NameCompletion, completions, parsed
 from logctl.tui.control.global_actions import ACTIONS
+from logctl.tui.control.job_list import JobChanged, JobList
 from logctl.tui.control.key_hints import hint_targets
 from logctl.tui.control.navigation import Navigation, VisitedView
 from logctl.tui.data.collect import Collector, Item, PolledSource, Reading
@@ -32,10 +33,10 @@ from logctl.tui.terminal.typed_keys import KeyFollowed, TypedEvent, TypedKeys
 from logctl.tui.themes import chosen_theme
 from logctl.tui.view import Page, ResourceView, view_class
 from logctl.tui.views import tab_number
-from logctl.tui.widgets.columns import ALERT, STRONG
 from logctl.tui.widgets.header import ClusterLabel, cluster_label, header_line
 from logctl.tui.widgets.lines_view import ClickableLine, ClickTarget, LinesView
 from logctl.tui.widgets.prompt import COMMAND, FILTER, Match, Prompt
+from logctl.tui.widgets.status_line import StatusLine, StatusNotice
 from logctl.tui.widgets.tab_line import numbered_tabs
 from logctl.tui.widgets.table import ItemTable
 from logctl.tui.widgets.view_frame import ViewFrame, page_number
@@ -44,10 +45,8 @@ if TYPE_CHECKING:
     from textual.driver import Driver
 
     from logctl.admin.changes.registry import RegisteredChange
-    from logctl.tui.control.jobs import Job, MakeRun
     from logctl.tui.data.cluster import ShownCluster
 
-_SAID_S: Final = 6.0
 _STYLE_SHEETS: Final = ("theme.tcss", "dialogs/dialogs.tcss", "records/records.tcss")
 _RESTING_S: Final = 0.15
 """The sources of the detail pane are read once the cursor has rested for this long."""
@@ -60,14 +59,6 @@ class ReadingDelivered(Message):
 
     def __init__(self, reading: Reading) -> None:
         self.reading = reading
-        super().__init__()
-
-
-class JobChanged(Message):
-    """A job has another state, or got further."""
-
-    def __init__(self, job: Job) -> None:
-        self.job = job
         super().__init__()
 
 
@@ -101,7 +92,7 @@ class DashboardApp(App[None], inherit_bindings=False):
         self.cluster = cluster
         self.store = store or ReadingStore()
         self.collector: Collector = collector_of(self.take)
-        self.jobs: list[Job] = []
+        self.jobs = JobList(self)
         self.wanted_context = ""
         """The context whose cluster is to be shown as soon as it answers (`switching`)."""
         self.view: ResourceView = view_class(first[0])(self.store, first[1])
@@ -119,10 +110,9 @@ class DashboardApp(App[None], inherit_bindings=False):
         """The first has the view's rows."""
         self._entered: ResourceView | None = None
         self._top, self._tabs = LinesView(id="top"), ClickableLine(id="tabs")
-        self._hints = ClickableLine(id="hints", classes="bar")
+        self._status = StatusLine(self.refresh_frame)
         self._prompt = Prompt(self._completions)
         self._more_sources: Sequence[PolledSource] = ()
-        self._said = ""
         self._refresh_wanted = False
         self._mounted = False
         self._typed = TypedKeys(self, self._handle_typed)
@@ -130,7 +120,7 @@ class DashboardApp(App[None], inherit_bindings=False):
     # -- layout --------------------------------------------------------------------------------------------------------
 
     def compose(self) -> ComposeResult:
-        yield from (self._top, self._tabs, self.frame, self._prompt, self._hints)
+        yield from (self._top, self._tabs, self.frame, self._prompt, self._status)
 
     async def on_mount(self) -> None:
         self._mounted = True
@@ -153,7 +143,7 @@ class DashboardApp(App[None], inherit_bindings=False):
     # -- views ---------------------------------------------------------------------------------------------------------
 
     def open(self, view: str, argument: str = "", row: str | None = None) -> None:
-        """Show another view, with the cursor on the item named `row`; the way back leads here."""
+        """Show another view, with the cursor on the item named `row`; `back` returns here."""
         self.navigation.open(VisitedView(view, argument, row=row))
 
     def _open_page(self, page: Page) -> None:
@@ -317,8 +307,8 @@ class DashboardApp(App[None], inherit_bindings=False):
         modes = [*([f"/{self.filter_text}"] if self.filter_text else ()), *(name for name, on in switches if on)]
         self.frame.show(self.view, self.table, modes)
         self.collector.visible = [item["name"] for table in self._tables for item in table.window]
-        if not self._said:
-            self._hints.show_targets(hint_targets(self, self.size.width - 2))
+        if self._status.notice is None:
+            self._status.show_targets(hint_targets(self, self.size.width - 2))
 
     def _refresh_header(self) -> None:
         label = cluster_label(self.cluster) if self.cluster is not None else ClusterLabel(self.title)
@@ -424,7 +414,7 @@ class DashboardApp(App[None], inherit_bindings=False):
         except UsageError as error:
             self.say(error.message, error=True)
             return
-        self._quiet()
+        self._status.clear_notice()
         self.filter_text = text
         self.refresh_frame()
 
@@ -464,9 +454,7 @@ class DashboardApp(App[None], inherit_bindings=False):
 
     def say(self, sentence: str, *, error: bool = False) -> None:
         """Show a sentence in place of the key hints for some seconds."""
-        self._said = sentence
-        self._hints.show_targets([ClickTarget([(sentence, ALERT if error else STRONG)])])
-        self.set_timer(_SAID_S, lambda: self._quiet(sentence))
+        self._status.show_notice(StatusNotice(sentence, error))
 
     def say_error(self, error: LogctlError) -> None:
         self.say(f"{error.message}; {error.hint}" if error.hint else error.message, error=True)
@@ -475,11 +463,6 @@ class DashboardApp(App[None], inherit_bindings=False):
         """Nothing more can be recorded."""
         self.sub_title = ""
         self.say(sentence, error=True)
-
-    def _quiet(self, sentence: str | None = None) -> None:
-        if self._said and sentence in (None, self._said):
-            self._said = ""
-            self.refresh_frame()
 
     def copy(self, text: str) -> None:
         """Put the text on the clipboard of the operator's terminal (OSC 52), also over SSH."""
@@ -504,49 +487,8 @@ class DashboardApp(App[None], inherit_bindings=False):
 
         review(self, change, arguments)
 
-    def start_job(
-        self,
-        title: str,
-        command: str,
-        make: MakeRun,
-        edit: Callable[[], None] | None = None,
-    ) -> Job:
-        """Plan a change beside the screen, and show its progress. `edit`: opens its form again."""
-        from logctl.tui.control.jobs import Job
-
-        assert self.cluster is not None, "a replay makes no changes"
-        job = Job(title, command, self.cluster, make, self._job_changed)
-        job.edit = edit
-        self.jobs.append(job)
-        job.start()
-        self._list_jobs()
-        self.show_job(job)
-        return job
-
-    def _list_jobs(self) -> None:
-        """Put the jobs where views find them."""
-        from logctl.tui.control.jobs import jobs_reading
-
-        self.store.put(jobs_reading(self.jobs))
-
-    def show_job(self, job: Job) -> None:
-        """Show the preview or the progress of a change."""
-        from logctl.tui.dialogs.job_screen import JobScreen
-
-        self.push_screen(JobScreen(job))
-
-    def _job_changed(self, job: Job) -> None:
-        """Called by the thread of the job."""
-        self.post_message(JobChanged(job))
-
     def on_job_changed(self, message: JobChanged) -> None:
-        for screen in self.screen_stack[1:]:
-            if getattr(screen, "job", None) is message.job:
-                screen.refresh_job()  # type: ignore[attr-defined]
-        self._list_jobs()
-        if message.job.state.over:
-            self.collector.read_now()
-        self.refresh_soon()
+        self.jobs.refresh(message.job)
 
     def show_cluster(self, cluster: ShownCluster) -> None:
         """Show another cluster from now on, in the last view that fits any cluster."""
@@ -561,7 +503,7 @@ class DashboardApp(App[None], inherit_bindings=False):
         self.store.clear()
         self.store.pace, self.store.is_paused = self.collector.pace, False
         self.store.is_read_only = bool(self.refusal_of_changes)
-        self._list_jobs()
+        self.jobs.publish()
         self.navigation.start_again()
 
     def shell_command(self, *commands: str) -> str:
@@ -579,9 +521,10 @@ class DashboardApp(App[None], inherit_bindings=False):
             raise self._exception
 
     async def action_quit(self) -> None:
-        running = [job for job in self.jobs if not job.state.over]
-        if running and not self._said.startswith("quit again"):
-            self.say(f"quit again to exit and interrupt {counted(len(running), 'running job')}", error=True)
+        running = [job for job in self.jobs.started if not job.state.over]
+        if running and not (self._status.notice and self._status.notice.confirms_quit):
+            text = f"quit again to exit and interrupt {counted(len(running), 'running job')}"
+            self._status.show_notice(StatusNotice(text, is_error=True, confirms_quit=True))
             return
         for job in running:
             job.cancel()

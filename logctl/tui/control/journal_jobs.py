@@ -23,7 +23,7 @@ def undo(dashboard: DashboardApp, plan_id: str) -> None:
     if not has_way_back(record.plan()):
         raise Declined(f"plan {plan_id} cannot be undone: none of its steps is reversible")
     command = dashboard.shell_command(f"logctl audit undo {plan_id}")
-    dashboard.start_job(
+    dashboard.jobs.start(
         f"undo {plan_id}",
         command,
         lambda session: plan_change(session, TakeBack(record), Origin(command, undoes=plan_id)),
@@ -44,4 +44,4 @@ def resume(dashboard: DashboardApp, plan_id: str) -> None:
             run.plan = run.plan._replace(notes=(f"every step of plan {plan_id} is done already",))
         return run
 
-    dashboard.start_job(f"resume {plan_id}", command, make)
+    dashboard.jobs.start(f"resume {plan_id}", command, make)

@@ -128,7 +128,7 @@ class FormRequest(NamedTuple):
         """What starts the job. Raises LogctlError for wrong arguments."""
         command = self.command(app)
         make = self.task.maker(self.arguments, command)
-        return lambda: app.start_job(self.task.name, command, make, edit)
+        return lambda: app.jobs.start(self.task.name, command, make, edit)
 
 
 def change_request(name: str, **arguments: Any) -> FormRequest:

@@ -70,7 +70,7 @@ def _edit(app: DashboardApp, browsing: TopicBrowsing, subject: str, source: Draf
             app.call_later(_edit, app, browsing, subject, source, edited)
 
         command = "" if source.to_encode(edited) else command_of(source.edited(edited))
-        job = app.start_job("write a record", command, make, edit_again)
+        job = app.jobs.start("write a record", command, make, edit_again)
 
     app.push_screen(EditorScreen(f"Write {subject}", source, draft), review)
 
@@ -106,7 +106,7 @@ def write_copy(app: DashboardApp, browsing: TopicBrowsing, source: BrowsedRecord
 
         # With masks, the pipeline could write *** as data.
         command = "" if browsing.masks else app.shell_command(*copy_commands(browsing, source, target))
-        job = app.start_job("copy a record", command, make)
+        job = app.jobs.start("copy a record", command, make)
 
     def take(text: str, is_confirmed: bool) -> str:
         app.call_later(start, _copy_target(text))  # once this dialog is closed
