@@ -3,10 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Final
-
-NEEDS_RIGHT: Final = "the health check needs "
-"""Begins the hint of a finding about a check that is not permitted."""
 
 
 def counted(number: int, noun: str) -> str:
