@@ -217,7 +217,7 @@ def rollback(call: CommonOptions, run_id: RunId = None, secrets: Secrets = None,
       logctl playbook rollback last
     """
     from logctl.admin.playbooks.reader import read_playbook
-    from logctl.admin.playbooks.rollback import plan_way_back
+    from logctl.admin.playbooks.rollback import plan_rollback
     from logctl.admin.playbooks.run import PlaybookRun
     from logctl.cli.shell.confirm import confirm_plan
     from logctl.cli.shell.playbook_run import PlaybookAccount, show_plan
@@ -227,7 +227,7 @@ def rollback(call: CommonOptions, run_id: RunId = None, secrets: Secrets = None,
     playbook = read_playbook(record.text, record.source)
     values = _recorded_values(playbook, record, secrets)
     with connected(_target(call.target, record), call.timeout) as session:
-        back = plan_way_back(session, playbook, record)
+        back = plan_rollback(session, playbook, record)
         show_plan(back)
         if call.flags.dry_run:
             return _dry(back, call)

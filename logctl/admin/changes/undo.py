@@ -35,7 +35,7 @@ class TakeBack(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         """Raises StalePlan when something is neither as it was nor as the plan left it, and OperationFailed when
-        there is no way back for anything that was done, UsageError on another cluster."""
+        nothing that was done can be undone, UsageError on another cluster."""
         plan = self.record.plan()
         refuse_other_cluster(plan.cluster_id, snapshot.cluster_id, f"plan {self.record.plan_id}")
         refuse_other_services(plan, snapshot, f"plan {self.record.plan_id}")
@@ -43,7 +43,7 @@ class TakeBack(NamedTuple):
         there = self._to_take_back(plan, sent, snapshot)
         steps = [plan.steps[number] for number in reversed(sent) if there.intersection(about(plan, plan.steps[number]))]
         gone = _nodes_gone(steps)
-        hopeless = [(step, reason) for step in steps if (reason := _no_way_back(step, gone))]
+        hopeless = [(step, reason) for step in steps if (reason := _undo_obstacle(step, gone))]
         lost = {resource for step, _ in hopeless for resource in about(plan, step)}
         kept = [step for step in steps if not lost.intersection(about(plan, step))]
         reasons = tuple(dict.fromkeys(f"{step.sentence}: {reason}" for step, reason in hopeless))
@@ -53,7 +53,7 @@ class TakeBack(NamedTuple):
         undo = Plan(
             f"undo {self.record.plan_id}: {plan.title}",
             tuple(_turned_round(one, state_of(snapshot, one.resource), self.record) for one in changes),
-            tuple(_way_back(plan, step) for step in kept),
+            tuple(_undo_step(plan, step) for step in kept),
             () if steps else (f"plan {self.record.plan_id} has nothing to undo",),
             tuple(dict.fromkeys(f'cannot undo "{step.sentence}": {reason}' for step, reason in hopeless)),
             plan.cluster_id if plan.wants.needs_no_broker else snapshot.cluster_id,
@@ -88,10 +88,10 @@ def _may_have_effect(step: Step, record: StepRecord) -> bool:
     return record.state != "not begun"
 
 
-def has_way_back(plan: Plan) -> bool:
+def has_undo(plan: Plan) -> bool:
     """Whether anything that the plan does can be taken back, as far as the plan itself shows."""
     gone = _nodes_gone(plan.steps)
-    return any(not _no_way_back(step, gone) for step in plan.steps)
+    return any(not _undo_obstacle(step, gone) for step in plan.steps)
 
 
 _LEAVING: Final = ("node.stop", "broker.forget", "node.set-aside")
@@ -106,13 +106,13 @@ def _nodes_gone(steps: Iterable[Step]) -> set[int]:
 
 
 def _nodes_needed(undo: Undo) -> set[int]:
-    """The nodes that have to be there for the way back: to get a vote, or replicas."""
+    """The nodes that have to be there for the undo: to get a vote, or replicas."""
     if undo.action == "replicas.move":
         return {broker for _, _, brokers in undo.arguments["partitions"] for broker in brokers}
     return {int(undo.arguments["node_id"])} if undo.action == "voter.add" else set()
 
 
-def _no_way_back(step: Step, gone: set[int]) -> str:
+def _undo_obstacle(step: Step, gone: set[int]) -> str:
     """Why the step cannot be taken back, when the nodes `gone` have left the cluster; empty when it can."""
     if step.undo is None:
         return "this step of the plan is irreversible"
@@ -127,7 +127,7 @@ def _no_way_back(step: Step, gone: set[int]) -> str:
     return "the value to restore is a secret, which is not kept in the audit journal" if is_lost else ""
 
 
-def _way_back(plan: Plan, step: Step) -> Step:
+def _undo_step(plan: Plan, step: Step) -> Step:
     assert step.undo is not None
     back = step.undo
     again = back.risk is not Risk.DESTRUCTIVE or back.action in _RESTORABLE

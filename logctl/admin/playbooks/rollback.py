@@ -17,7 +17,7 @@ from logctl.admin.playbooks.runs import BEGUN, FAILED, STAYS, PlaybookRecord, Pl
 from logctl.admin.playbooks.variables import PlaybookVariables, item_name
 from logctl.common.errors import OperationFailed
 
-NO_WAY_BACK: Final = "the playbook defines no undo for this step"
+NO_UNDO: Final = "the playbook defines no undo for this step"
 
 
 class StepToTakeBack(NamedTuple):
@@ -78,7 +78,7 @@ class PlansToTakeBack:
                 yield self._as_left(plan)
 
     def leave(self, plan: JournalledPlan) -> None:
-        """There is no way back for this one."""
+        """The step has no undo."""
         self._left.append(plan)
 
     def _goes_with_earlier(self, plan: JournalledPlan) -> bool:
@@ -103,7 +103,7 @@ class PlansToTakeBack:
         return found
 
 
-def plan_way_back(session: Session, playbook: Playbook, record: PlaybookRecord) -> PlaybookPlan:
+def plan_rollback(session: Session, playbook: Playbook, record: PlaybookRecord) -> PlaybookPlan:
     """What `playbook rollback` would do. Raises StalePlan when something was changed by others meanwhile."""
     planner, plans = PlaybookPlanner(session), PlansToTakeBack(read_history(Journal()), record.run_id)
     variables = PlaybookVariables(record.parameters)
@@ -121,12 +121,12 @@ def _planned(one: StepToTakeBack, planner: PlaybookPlanner, plans: PlansToTakeBa
         sentence = f"the rollback will run the `undo` steps of playbook step {key}"
         yield PlannedStep(key, title, LATER, (sentence,), risk=worst(one.step.undo))
     elif isinstance(one.step.kind, RemoteStep):
-        yield PlannedStep(key, title, STAYS, (NO_WAY_BACK,))
+        yield PlannedStep(key, title, STAYS, (NO_UNDO,))
     else:
         for plan in plans.of(key):
             try:
                 if one.has_no_undo:
-                    raise OperationFailed(NO_WAY_BACK)
+                    raise OperationFailed(NO_UNDO)
                 back = planner.plan(TakeBack(plan))
             except OperationFailed as error:
                 plans.leave(plan)

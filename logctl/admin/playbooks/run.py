@@ -52,7 +52,7 @@ from logctl.admin.playbooks.model import (
 from logctl.admin.playbooks.remote_nodes import NodeAccess, work_of
 from logctl.admin.playbooks.remote_step import HostsFailed, RemoteStepRun
 from logctl.admin.playbooks.retries import can_retry
-from logctl.admin.playbooks.rollback import NO_WAY_BACK, PlansToTakeBack, StepToTakeBack, steps_to_take_back
+from logctl.admin.playbooks.rollback import NO_UNDO, PlansToTakeBack, StepToTakeBack, steps_to_take_back
 from logctl.admin.playbooks.runs import (
     BEGUN,
     FAILED,
@@ -477,7 +477,7 @@ class PlaybookRun:
             raise
         return remote.succeeded
 
-    # -- the way back --------------------------------------------------------------------------------------------------
+    # -- rollback ------------------------------------------------------------------------------------------------------
 
     def _take_all_back(self) -> Events:
         self._risk = max(Risk)
@@ -488,7 +488,7 @@ class PlaybookRun:
             if one.step.undo:
                 yield from self._steps(one.step.undo, f"{one.done.key}.undo.", one.variables)
             elif isinstance(one.step.kind, RemoteStep):
-                stays = NO_WAY_BACK
+                stays = NO_UNDO
             else:
                 stays = yield from self._change_back(one, plans)
             state = STAYS if stays else TAKEN_BACK
@@ -501,7 +501,7 @@ class PlaybookRun:
             origin = Origin(self._front.command, undoes=plan.plan_id, part_of=f"{self._writes.run_id}:{one.done.key}")
             try:
                 if one.has_no_undo:
-                    raise OperationFailed(NO_WAY_BACK)
+                    raise OperationFailed(NO_UNDO)
                 run = plan_change(self._now(), TakeBack(plan), origin)
             except OperationFailed as error:
                 plans.leave(plan)

@@ -4,7 +4,7 @@ Theory of operation
 -------------------
 A node's program is the digest of its executable and the engine flags of its unit's ExecStart; the settings file stays.
 A step writes these after the cluster was checked, restarts the service, and verifies that the new process has the
-flags and the executable. Replaced executables stay on the machine, so the way back is the same step with the previous
+flags and the executable. Replaced executables stay on the machine, so a rollback is the same step with the previous
 program. It is taken at once for a node whose new process fails.
 """
 

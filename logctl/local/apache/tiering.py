@@ -80,7 +80,7 @@ def _resolved(settings: Mapping[str, str], prefixes: tuple[str, ...]) -> dict[st
 
 
 def is_own_tier_setting(name: str) -> bool:
-    """Whether only logctl has this setting of tiered storage. A folder keeps it for the way back."""
+    """Whether only logctl has this setting of tiered storage. A folder keeps it for a switch back."""
     setting = catalogue.broker_settings().get(name)
     return name.startswith("remote.log.") and setting is not None and "o" in setting.marks
 

@@ -31,7 +31,7 @@ from logctl.admin.changes.guard import GuardVerdict, Ruling
 from logctl.admin.changes.outcomes import outcome
 from logctl.admin.changes.preview import Preview, preview
 from logctl.admin.changes.state_check import ended_sentence
-from logctl.admin.changes.undo import has_way_back
+from logctl.admin.changes.undo import has_undo
 from logctl.admin.contexts.session import FrontEnd, Session
 from logctl.admin.runner import Answer, ChangeRun
 from logctl.common.errors import Cancelled, DeadlineExceeded, LogctlError, OperationFailed, PartialFailure, Unreachable
@@ -121,7 +121,7 @@ class Job:
         self.error: LogctlError | None = None
         self.plan_id: str | None = None
         self.can_be_undone = False
-        """Whether its plan has a way back. A playbook's run is taken back in the shell, as a whole."""
+        """Whether its plan can be undone. A playbook's run is taken back in the shell, as a whole."""
         self.cluster = cluster
         self._make = make
         self._changed = changed
@@ -245,7 +245,7 @@ class Job:
         run = self._make(session)
         run.rehearse()
         self.plan, self.preview = run.plan, preview(run.plan)
-        self.can_be_undone = isinstance(run, ChangeRun) and has_way_back(run.plan)
+        self.can_be_undone = isinstance(run, ChangeRun) and has_undo(run.plan)
         if isinstance(run, ChecklistRun):
             self.checklist, run.approve = run.checklist, self._approve
         elif not run.plan.steps:

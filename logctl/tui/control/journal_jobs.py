@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from logctl.admin.changes.history import read_history
 from logctl.admin.changes.journal import Journal
-from logctl.admin.changes.undo import TakeBack, has_way_back
+from logctl.admin.changes.undo import TakeBack, has_undo
 from logctl.admin.runner import ChangeRun, Origin, plan_change, resumed_run
 from logctl.common.errors import Declined
 
@@ -20,7 +20,7 @@ def undo(dashboard: DashboardApp, plan_id: str) -> None:
 
     record = read_history(Journal()).find(plan_id)
     record.refuse_unsettled("undone")
-    if not has_way_back(record.plan()):
+    if not has_undo(record.plan()):
         raise Declined(f"plan {plan_id} cannot be undone: none of its steps is reversible")
     command = dashboard.shell_command(f"logctl audit undo {plan_id}")
     dashboard.jobs.start(
