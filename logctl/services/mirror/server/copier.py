@@ -27,6 +27,7 @@ from contextlib import contextmanager, suppress
 from functools import partial
 from typing import Final
 
+from logctl.client.batch_sender import BatchAppended
 from logctl.client.connections import await_response
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.partition_offsets import edges
@@ -45,13 +46,7 @@ from logctl.services.mirror.server.source_reader import SourceBatches, SourceRea
 from logctl.services.mirror.server.target_check import check_targets, known_offsets, with_foreign_gaps
 from logctl.services.mirror.server.target_state import StateWriter
 from logctl.services.mirror.server.target_transaction import TargetTransaction, lost_when_away
-from logctl.services.mirror.server.target_writer import (
-    RECORD_REFUSALS,
-    REFUSALS,
-    BatchAppended,
-    BatchRefused,
-    TargetWriter,
-)
+from logctl.services.mirror.server.target_writer import RECORD_REFUSALS, REFUSALS, TargetRefusal, TargetWriter
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 
@@ -254,9 +249,9 @@ class Copier:
     def _take_batches(self, part: CopiedPartition, event: SourceBatches) -> None:
         part.clear_stop(StopOrigin.READ)
         part.note_read(event, now_ms())
-        if event.batches:
-            self._writer.add(part, event.batches)
-        elif not part.queue and (event.next_offset > part.position.source_offset or not part.is_stored):
+        for batch in event.batches:
+            self._writer.enqueue(part, batch)
+        if not part.queue and (event.next_offset > part.position.source_offset or not part.is_stored):
             self._change(part)
 
     def _stop_if_drained(self, part: CopiedPartition) -> None:
@@ -270,7 +265,7 @@ class Copier:
 
     def _send(self) -> None:
         if self._commit_wait_s() > 0:
-            self._writer.send()
+            self._writer.dispatch()
             if self._began_s is None and self._transaction.is_open:
                 self._began_s = time.monotonic()
 
@@ -299,7 +294,7 @@ class Copier:
         if self._writer.failing:
             self._watch_failing()
 
-    def _appended(self, part: CopiedPartition, appended: BatchAppended) -> None:
+    def _appended(self, part: CopiedPartition, appended: BatchAppended[OutgoingBatch]) -> None:
         batch, result = appended.batch, appended.result
         self._change(part)
         if result.log_append_time_ms != -1 and result.log_append_time_ms != batch.max_timestamp_ms:
@@ -315,11 +310,11 @@ class Copier:
             self._open_bytes += len(batch.data)
             self._open_runs += len(batch.source_runs)
 
-    def _refused(self, part: CopiedPartition, refused: BatchRefused) -> None:
+    def _refused(self, part: CopiedPartition, refused: TargetRefusal) -> None:
         """A batch is halved until the refused record is found. An unexpected error stops the partition only when it
         recurs."""
         self._write_problems.pop(part, None)
-        if not refused.is_clean:
+        if part.in_doubt or refused.code not in REFUSALS:
             if refused.code in REFUSALS or (part.aborts and refused.code != errors.UNKNOWN_TOPIC_ID):
                 part.set_stop(target_stops.refused_batch(part, refused), StopOrigin.WRITE)
             self._abort_for(part)
@@ -368,7 +363,7 @@ class Copier:
     def _end_transaction(self) -> bool:
         """False while responses are awaited."""
         in_doubt = [] if self._must_abort else self._writer.lanes_in_doubt
-        self._writer.send(only=in_doubt)
+        self._writer.dispatch(only=in_doubt)
         if in_doubt or self._writer.is_sending or self._writer.has_results:
             return False
         if not self._must_abort:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
+from logctl.client.batch_sender import BatchRefused
 from logctl.client.connections import await_response
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
@@ -15,7 +16,7 @@ from logctl.services.mirror.model.positions import PositionLog
 from logctl.services.mirror.model.progress import CopyPosition, OffsetRun
 from logctl.services.mirror.server.batches import OutgoingBatch
 from logctl.services.mirror.server.copier_types import CopierLost
-from logctl.services.mirror.server.target_writer import REFUSALS, BatchRefused, TargetLane, TargetWriter
+from logctl.services.mirror.server.target_writer import REFUSALS, TargetLane, TargetWriter
 from logctl.wire.primitives import ZERO_UUID
 from logctl.wire.records import NewRecord, build_batch
 
@@ -51,9 +52,10 @@ class StateWriter:
         """The offsets of the records."""
         offsets: list[int] = []
         deadline = Deadline(self._timeout_s)
-        self._writer.add(lane, _batches(records))
+        for batch in _batches(records):
+            self._writer.enqueue(lane, batch)
         while lane.queue:
-            self._writer.send(only=[lane])
+            self._writer.dispatch(only=[lane])
             if not self._writer.has_results:
                 await_response([self._cluster.client], min(_LOOK_AGAIN_S, self._writer.wait_s))
             for result in self._writer.collect():

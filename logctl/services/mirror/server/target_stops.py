@@ -8,7 +8,7 @@ from logctl.services.mirror.model import topic_stops
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause
 from logctl.services.mirror.server.batches import OutgoingBatch
 from logctl.services.mirror.server.copier_partition import CopiedPartition
-from logctl.services.mirror.server.target_writer import RECORD_REFUSALS, BatchRefused
+from logctl.services.mirror.server.target_writer import RECORD_REFUSALS, TargetRefusal
 from logctl.wire import errors
 
 _GOES_ON: Final = "copying then continues"
@@ -103,7 +103,7 @@ def not_authorized(part: CopiedPartition, operation: str) -> PartitionStop:
     )
 
 
-def refused_batch(part: CopiedPartition, refused: BatchRefused) -> PartitionStop:
+def refused_batch(part: CopiedPartition, refused: TargetRefusal) -> PartitionStop:
     if refused.code == errors.TOPIC_AUTHORIZATION_FAILED:
         return not_authorized(part, "WRITE")
     return PartitionStop(
@@ -115,7 +115,7 @@ def refused_batch(part: CopiedPartition, refused: BatchRefused) -> PartitionStop
 
 
 def refused_record(
-    part: CopiedPartition, refused: BatchRefused, batch: OutgoingBatch, position: CopyPosition
+    part: CopiedPartition, refused: TargetRefusal, batch: OutgoingBatch, position: CopyPosition
 ) -> PartitionStop:
     """`batch` is the first behind `position`. It has several records only if they cannot be decoded."""
     if refused.code not in RECORD_REFUSALS:
@@ -131,6 +131,6 @@ def refused_record(
     )
 
 
-def _reason(refused: BatchRefused) -> str:
+def _reason(refused: TargetRefusal) -> str:
     info = errors.describe(refused.code)
     return f"{info.name}: {refused.message or info.meaning}"
