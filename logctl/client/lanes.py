@@ -1,56 +1,64 @@
-"""The producer's queues: the batches of each partition, and the requests that carry them."""
+"""The producer's queues: the open batch of each partition, and the sealed batches."""
 
 from __future__ import annotations
 
-from collections import deque
 from collections.abc import Callable, Iterator, Sequence
-from typing import Final, NamedTuple
+from typing import Final
 
+from logctl.client.batch_sender import Lane
 from logctl.client.deadline import Deadline
-from logctl.client.link import Call
-from logctl.wire.records import Headers, RecordFields
+from logctl.client.positions import TopicPartition
+from logctl.wire.primitives import ZERO_UUID
+from logctl.wire.records import Headers, RecordFields, build_batch
 
 _RECORD_OVERHEAD_BYTES: Final = 24
 
 
 class Batch:
-    __slots__ = ("deadline", "doubtful", "lines", "records", "size_bytes")
+    """Records that are encoded when they are sent. `size_bytes` is an estimate."""
 
-    def __init__(self, records: list[RecordFields], lines: list[int], size_bytes: int, deadline: Deadline) -> None:
+    __slots__ = ("_compression", "_is_transactional", "count", "deadline", "lines", "records", "size_bytes")
+
+    def __init__(
+        self,
+        records: list[RecordFields],
+        lines: list[int],
+        size_bytes: int,
+        deadline: Deadline,
+        encoding: tuple[str, bool],
+    ) -> None:
         self.records = records
         self.lines = lines
+        self.count = len(records)
         self.size_bytes = size_bytes
         self.deadline = deadline
-        self.doubtful = False
+        self._compression, self._is_transactional = encoding
+
+    def stamp(self, producer_id: int, epoch: int, sequence: int) -> bytearray:
+        return build_batch(
+            self.records,
+            compression=self._compression,
+            producer_id=producer_id,
+            producer_epoch=epoch,
+            base_sequence=sequence if producer_id >= 0 else -1,
+            transactional=self._is_transactional,
+        )
+
+    def part(self, indexes: Sequence[int]) -> Batch:
+        """Returns a batch of some of the records, with the same deadline."""
+        records, lines = [self.records[index] for index in indexes], [self.lines[index] for index in indexes]
+        encoding = self._compression, self._is_transactional
+        return Batch(records, lines, sum(map(record_bytes, records)), self.deadline, encoding)
 
 
-class Lane:
-    """One partition's queue. `identity` is the (producer id, epoch) its sequence counts for."""
+class OpenLane(Lane[Batch]):
+    """A lane with the records, and their line numbers, that are not sealed yet."""
 
-    __slots__ = ("flying", "identity", "lines", "number", "open_bytes", "records", "sealed", "sequence")
-
-    def __init__(self, number: int, identity: tuple[int, int]) -> None:
-        self.number = number
-        self.identity = identity
-        self.sequence = 0
+    def __init__(self, partition: TopicPartition, identity: tuple[int, int]) -> None:
+        super().__init__(partition, ZERO_UUID, identity)
         self.records: list[RecordFields] = []
         self.lines: list[int] = []
         self.open_bytes = 0
-        self.sealed: deque[Batch] = deque()
-        self.flying = False
-
-    def restart(self, identity: tuple[int, int]) -> None:
-        """Drop the queued records. The sequence starts again with another producer id or epoch."""
-        if identity != self.identity:
-            self.identity, self.sequence = identity, 0
-        self.records, self.lines, self.open_bytes = [], [], 0
-        self.sealed.clear()
-        self.flying = False
-
-
-class Flight(NamedTuple):
-    call: Call
-    loads: list[tuple[Lane, Batch]]
 
 
 def record_bytes(record: RecordFields) -> int:
@@ -66,7 +74,11 @@ RunRow = tuple[int, bytes | None, bytes | None, int | None]
 
 
 def fill_open_batches(
-    lanes: list[Lane], rows: Iterator[RunRow], shared: tuple[Headers, int], batch_bytes: int, place: Callable[[], int]
+    lanes: list[OpenLane],
+    rows: Iterator[RunRow],
+    shared: tuple[Headers, int],
+    batch_bytes: int,
+    place: Callable[[], int],
 ) -> RunRow | None:
     """Add rows until one would make its batch full, and return that row. `shared`: the headers and the timestamp of all
     records. `place` gives the partition of a row without a hash."""

@@ -2,9 +2,9 @@
 
 Theory of operation
 -------------------
-`add` puts a record into the open batch of its partition's lane; a full batch is sealed. Each lane has at most one batch
-on its way, so the order of a partition cannot change when a batch is repeated. All sealed batches for
-one leader share one request. While answers are awaited the caller goes on adding; when a lane has two sealed
+`add` puts a record into the open batch of its partition's lane; a full batch is sealed, and sent as `batch_sender.py`
+describes. Each lane has at most one batch on its way, so the order of a partition cannot change when a batch is
+repeated, also without a producer id. While answers are awaited the caller goes on adding; when a lane has two sealed
 batches waiting, `add` waits with it.
 
 With acks=all and a cluster that hands out producer ids, batches carry (producer id, epoch, sequence): the broker drops
@@ -39,47 +39,49 @@ from functools import partial
 from typing import Any, Final, NamedTuple, Protocol
 
 from logctl.client.auto_created import request_creation
-from logctl.client.connections import Lost
-from logctl.client.deadline import Backoff, Deadline, request_timeout_ms
-from logctl.client.lanes import Batch, Flight, Lane, fill_open_batches, position_text, record_bytes
+from logctl.client.batch_sender import (
+    NOT_YET,
+    TOO_LARGE,
+    BatchAppended,
+    BatchRefused,
+    BatchSender,
+    Lane,
+    ProduceFlight,
+    SendFailure,
+    SendingTransaction,
+)
+from logctl.client.deadline import Deadline
+from logctl.client.lanes import Batch, OpenLane, fill_open_batches, position_text, record_bytes
 from logctl.client.names import check_name, near_names, unknown_topics
 from logctl.client.partitioner import Sticky, key_hashes, partition_for
+from logctl.client.read_errors import partition_text
 from logctl.client.routing import METADATA_MAX_AGE_S, Cluster, refusal
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.wire import errors
-from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
-from logctl.wire.records import NewRecord, RecordRun, build_batch
+from logctl.wire.primitives import ZERO_UUID
+from logctl.wire.records import NewRecord, RecordRun
 
 BATCH_BYTES: Final = 768 << 10
-_REQUEST_BYTES: Final = 16 << 20
 _SEALED_MAX: Final = 2
 _IDLE_S: Final = 1.0
 _SENTENCES_MAX: Final = 20
 
-_NOT_APPENDED: Final = frozenset(
-    (
-        errors.NOT_LEADER_OR_FOLLOWER,
-        errors.LEADER_NOT_AVAILABLE,
-        errors.FENCED_LEADER_EPOCH,
-        errors.UNKNOWN_TOPIC_OR_PARTITION,
-        errors.UNKNOWN_TOPIC_ID,
-        errors.NOT_ENOUGH_REPLICAS,
-        errors.KAFKA_STORAGE_ERROR,
-        errors.THROTTLING_QUOTA_EXCEEDED,
-        errors.BROKER_NOT_AVAILABLE,
-        errors.CORRUPT_MESSAGE,
-        errors.CONCURRENT_TRANSACTIONS,
-        errors.COORDINATOR_LOAD_IN_PROGRESS,
-        errors.COORDINATOR_NOT_AVAILABLE,
-        errors.NOT_COORDINATOR,
-    )
-)
+_NOT_APPENDED: Final = NOT_YET | {
+    errors.NOT_LEADER_OR_FOLLOWER,
+    errors.LEADER_NOT_AVAILABLE,
+    errors.FENCED_LEADER_EPOCH,
+    errors.UNKNOWN_TOPIC_OR_PARTITION,
+    errors.UNKNOWN_TOPIC_ID,
+    errors.KAFKA_STORAGE_ERROR,
+    errors.THROTTLING_QUOTA_EXCEEDED,
+    errors.BROKER_NOT_AVAILABLE,
+    errors.CORRUPT_MESSAGE,
+}
 """The broker did not take the batch, and may do so later or elsewhere: repeated whatever the guarantees."""
 
 _PERHAPS_APPENDED: Final = frozenset(
     (errors.REQUEST_TIMED_OUT, errors.NOT_ENOUGH_REPLICAS_AFTER_APPEND, errors.NETWORK_EXCEPTION)
 )
-_TOO_LARGE: Final = frozenset((errors.MESSAGE_TOO_LARGE, errors.RECORD_LIST_TOO_LARGE))
 _SEQUENCE_LOST: Final = frozenset((errors.OUT_OF_ORDER_SEQUENCE_NUMBER, errors.UNKNOWN_PRODUCER_ID))
 
 
@@ -112,14 +114,10 @@ class Tally:
         return self.taken - self.acknowledged - self.failed - self.unknown
 
 
-class ProducerTransaction(Protocol):
+class ProducerTransaction(SendingTransaction, Protocol):
     """The transaction that a producer writes in. `identity`: producer id and epoch."""
 
-    transactional_id: str
     identity: tuple[int, int]
-
-    @property
-    def max_produce_version(self) -> int | None: ...
 
     def add_partitions(self, topic: str, numbers: Iterable[int]) -> None:
         """Called before records are sent to these partitions."""
@@ -128,9 +126,20 @@ class ProducerTransaction(Protocol):
         """Mark the transaction as failed, and return the error to raise."""
 
 
-class Producer:
+def new_producer_id(cluster: Cluster, deadline: Deadline) -> tuple[int, tuple[int, int]]:
+    """Ask for the id and epoch of an idempotent producer; returns the error code and both."""
+    from logctl.wire.messages.init_producer_id import InitProducerIdRequest
+
+    response = cluster.ask(InitProducerIdRequest(transactional_id=None, transaction_timeout_ms=0x7FFFFFFF), deadline)
+    return response.error_code, (response.producer_id, response.producer_epoch)
+
+
+class Producer(BatchSender[Batch]):
     """Sends to one topic; see the module's theory of operation. `now_ms` gives timestamps and chance; `on_done` is
     called with the lines of each acknowledged batch."""
+
+    _BATCHES_IN_FLIGHT = 1
+    _REQUEST_BYTES = 16 << 20
 
     def __init__(
         self,
@@ -142,26 +151,21 @@ class Producer:
         transaction: ProducerTransaction | None = None,
     ) -> None:
         check_name(topic)
+        super().__init__(cluster, options.timeout_s, options.acks, transaction)
         self._transaction = transaction
         self._turned_s = time.monotonic()
         self._on_done = on_done
         self.topic = topic
         self.tally = Tally()
         self.created: list[str] | None = None
-        self._cluster = cluster
         self._options = options
-        self.acks = options.acks
         self._now_ms = now_ms
         self._sticky = Sticky(now_ms())
         self._sticky_place = -1
-        self._lanes: list[Lane] = []
-        self._flights: list[Flight] = []
-        self._leaders_stale = False
+        self._lanes: list[OpenLane] = []
         self._metadata_age = Deadline(METADATA_MAX_AGE_S)
         self._between_batches = True
-        self._backoff = Backoff()
         self._halted: LogctlError | None = None
-        self._trouble: LogctlError | None = None
 
     @property
     def idempotent(self) -> bool:
@@ -183,7 +187,7 @@ class Producer:
         if found.error_code not in (errors.NONE, errors.LEADER_NOT_AVAILABLE):
             raise refusal(f"topic {self.topic}", found.error_code)
         identity = self._new_identity(deadline)
-        self._lanes = [Lane(number, identity) for number in range(len(found.partitions))]
+        self._lanes = [OpenLane((self.topic, number), identity) for number in range(len(found.partitions))]
         self._place(None, partition)
 
     def _new_identity(self, deadline: Deadline) -> tuple[int, int]:
@@ -192,15 +196,10 @@ class Producer:
         wanted = self._options.idempotent and self._options.acks == -1
         if not wanted or not self._cluster.offers("InitProducerId"):
             return -1, -1
-        from logctl.wire.messages.init_producer_id import InitProducerIdRequest
-
-        request = InitProducerIdRequest(transactional_id=None, transaction_timeout_ms=0x7FFFFFFF)
-        response = self._cluster.ask(request, deadline)
-        if response.error_code == errors.CLUSTER_AUTHORIZATION_FAILED:
-            return -1, -1
-        if response.error_code:
-            raise refusal("cannot get a producer id", response.error_code)
-        return response.producer_id, response.producer_epoch
+        code, identity = new_producer_id(self._cluster, deadline)
+        if code not in (errors.NONE, errors.CLUSTER_AUTHORIZATION_FAILED):
+            raise refusal("cannot get a producer id", code)
+        return (-1, -1) if code else identity
 
     # -- taking records ----------------------------------------------------------------------------------------------
 
@@ -222,7 +221,7 @@ class Producer:
         if lane.open_bytes >= self._options.batch_bytes:
             self._seal(lane)
             self._turn(0.0)
-            while len(lane.sealed) >= _SEALED_MAX:
+            while len(lane.queue) - lane.sent >= _SEALED_MAX:
                 self._turn(1.0)
 
     def add_run(self, run: RecordRun, first_line: int, partition: int | None = None) -> None:
@@ -251,8 +250,8 @@ class Producer:
             return  # sending reports a cluster that stays away
         finally:
             self._metadata_age.renew()
-        identity = self._lanes[0].identity
-        self._lanes += [Lane(number, identity) for number in range(len(self._lanes), len(found.partitions))]
+        identity, added = self._lanes[0].identity, range(len(self._lanes), len(found.partitions))
+        self._lanes += [OpenLane((self.topic, number), identity) for number in added]
 
     def _place(self, key: bytes | None, partition: int | None, line: int | None = None) -> int:
         count = len(self._lanes)
@@ -270,14 +269,14 @@ class Producer:
 
     def _available(self) -> list[int]:
         leaders = self._cluster.leaders
-        led = [lane.number for lane in self._lanes if leaders[self.topic, lane.number].node_id >= 0]
-        return led or [lane.number for lane in self._lanes]
+        numbers = range(len(self._lanes))
+        return [number for number in numbers if leaders[self.topic, number].node_id >= 0] or list(numbers)
 
-    def _seal(self, lane: Lane) -> None:
+    def _seal(self, lane: OpenLane) -> None:
         if not lane.records:
             return
-        deadline = Deadline(self._options.timeout_s)
-        lane.sealed.append(Batch(lane.records, lane.lines, lane.open_bytes, deadline))
+        deadline, encoding = Deadline(self._options.timeout_s), (self._options.compression, bool(self._transaction))
+        self.enqueue(lane, Batch(lane.records, lane.lines, lane.open_bytes, deadline, encoding))
         lane.records, lane.lines, lane.open_bytes = [], [], 0
         self._between_batches = True
         self._sticky.move_on()
@@ -293,7 +292,7 @@ class Producer:
         """Send everything taken so far and wait for what becomes of it. Raises what halted production."""
         for lane in self._lanes:
             self._seal(lane)
-        while self._flights or any(lane.sealed for lane in self._lanes):
+        while self._flights or self._waiting:
             self._turn(1.0)
         if self._halted is not None:
             raise self._halted
@@ -302,18 +301,16 @@ class Producer:
         """Send what was taken so far, but for what lies behind a batch on its way, and let at most `wait_s` pass while
         answers come in."""
         for lane in self._lanes:
-            if not lane.sealed and not lane.flying:
+            if not lane.queue:
                 self._seal(lane)
-        if self._flights or any(lane.sealed for lane in self._lanes):
+        if self._flights or self._waiting:
             self._turn(wait_s)
         else:
             Deadline(wait_s).pause(wait_s)
 
     def abandon(self) -> None:
         """Stop here: what is on its way counts as unknown."""
-        for flight in self._flights:
-            for _, batch in flight.loads:
-                self.tally.unknown += len(batch.records)
+        self.tally.unknown += sum(lane.queue[0].count for flight in self._flights for lane in flight.lanes)
         self._flights.clear()
 
     def await_responses(self, deadline: Deadline) -> None:
@@ -322,10 +319,11 @@ class Producer:
 
     def restart(self, identity: tuple[int, int]) -> None:
         """Begin the next transaction: without queued records, with a new tally, and no longer halted."""
-        for lane in self._lanes:
-            lane.restart(identity)
-        self._flights.clear()
-        self._halted = self._trouble = None
+        for number, old in enumerate(self._lanes):
+            self._lanes[number] = lane = OpenLane(old.partition, identity)
+            lane.sequence = old.sequence if identity == old.identity else 0
+        self.reset()
+        self._halted = None
         self.tally = Tally()
 
     # -- sending -----------------------------------------------------------------------------------------------------
@@ -335,221 +333,121 @@ class Producer:
         if self._halted is not None:
             raise self._halted
         self._discount_idle_time()
-        if self._leaders_stale:
-            self._relearn()
-        throttled_s = self._dispatch()
-        if self._flights:
-            self._cluster.client.turn([flight.call for flight in self._flights], wait_s)
-            self._collect()
-        elif throttled_s:
-            Deadline(wait_s).pause(min(throttled_s.values()))
-        self._discount_throttle(throttled_s)
+        self.dispatch()
+        throttled = self._throttled_lanes()
+        self.await_results(wait_s)
+        self._settle()
+        for lane in throttled + self._throttled_lanes():
+            for batch in lane.queue:
+                batch.deadline.renew()
         self._expire()
         self._turned_s = time.monotonic()
 
-    def _discount_throttle(self, waiting: Iterable[int]) -> None:
-        """A throttling broker also leaves the requests unread that were sent before the throttle time was known."""
-        unread = [load for one in self._flights if one.call.link and one.call.link.throttled_s for load in one.loads]
-        lanes = [*(self._lanes[number] for number in waiting), *(lane for lane, _ in unread)]
-        for batch in [*(batch for _, batch in unread), *(batch for lane in lanes for batch in lane.sealed)]:
-            batch.deadline.renew()
+    def _throttled_lanes(self) -> list[OpenLane]:
+        """Returns the lanes whose leader's quota asks for a pause, and reports the pause where it keeps a batch back.
+        A throttling broker also leaves the requests unread that were sent before the throttle time was known."""
+        cluster, throttled = self._cluster, []
+        for node, broker in cluster.brokers.items():
+            if wait_s := cluster.client.throttled_s(broker.address):
+                led = [lane for lane in self._lanes if lane.queue and cluster.leaders[lane.partition].node_id == node]
+                if not all(lane.sent for lane in led):
+                    cluster.client.on_throttle(broker.address, wait_s)
+                throttled += led
+        return throttled
 
     def _discount_idle_time(self) -> None:
         """Nothing is sent while the caller does other work, so that time does not count against the batches."""
         idle_s = time.monotonic() - self._turned_s
         if idle_s >= _IDLE_S:
-            flying = [batch for flight in self._flights for _, batch in flight.loads]
-            batches = [*flying, *(batch for lane in self._lanes for batch in lane.sealed)]
-            for deadline in {batch.deadline for batch in batches}:
+            for deadline in {batch.deadline for lane in self._lanes for batch in lane.queue}:
                 deadline.extend(min(idle_s, deadline.elapsed_s))
 
-    def _relearn(self) -> None:
-        waiting = [lane.sealed[0].deadline for lane in self._lanes if lane.sealed]
-        deadline = min(waiting, key=lambda one: one.left_s, default=Deadline(self._options.timeout_s))
-        self._backoff.pause(deadline)
-        try:
-            self._cluster.refresh(deadline.at_most(5.0), (self.topic,))
-        except (Unreachable, DeadlineExceeded) as failure:
-            self._trouble = self._trouble or failure
-            return
-        self._leaders_stale = False
+    def _lookup_deadline(self) -> Deadline:
+        deadlines = [lane.queue[0].deadline for lane in self._waiting]
+        earliest = min(deadlines, key=lambda deadline: deadline.left_s, default=Deadline(self._options.timeout_s))
+        return earliest.at_most(5.0)
 
-    def _dispatch(self) -> dict[int, float]:
-        """Send what each leader may get; answers the partitions that a quota has wait, and for how long."""
-        ready = {lane.number: lane for lane in self._lanes if lane.sealed and not lane.flying}
-        if ready and self._transaction is not None:
-            self._transaction.add_partitions(self.topic, ready)
-        grouped = self._cluster.by_leader((self.topic, number) for number in ready)
-        if grouped.pop(-1, None):
-            self._leaders_stale = True
-        throttled_s: dict[int, float] = {}
-        for node, places in grouped.items():
-            if wait_s := self._throttled_s(node):
-                throttled_s.update({number: wait_s for _, number in places})
-                continue
-            loads: list[tuple[Lane, Batch]] = []
-            size_bytes = 0
-            for _, number in places:
-                batch = ready[number].sealed[0]
-                if loads and size_bytes + batch.size_bytes > _REQUEST_BYTES:
-                    break
-                loads.append((ready[number], ready[number].sealed.popleft()))
-                size_bytes += batch.size_bytes
-            self._send(node, loads)
-        return throttled_s
-
-    def _throttled_s(self, node: int) -> float:
-        """How long the quota of a broker still has its partitions wait; reported to the client's observer."""
-        client, address = self._cluster.client, self._cluster.address(node)
-        wait_s = client.throttled_s(address)
-        if wait_s:
-            client.on_throttle(address, wait_s)
-        return wait_s
-
-    def _send(self, node: int, loads: list[tuple[Lane, Batch]]) -> None:
-        data, transaction = [], self._transaction
-        for lane, batch in loads:
-            lane.flying = True
-            producer_id, epoch = lane.identity
-            records = build_batch(
-                batch.records,
-                compression=self._options.compression,
-                producer_id=producer_id,
-                producer_epoch=epoch,
-                base_sequence=lane.sequence if producer_id >= 0 else -1,
-                transactional=transaction is not None,
-            )
-            data.append(PartitionProduceData(index=lane.number, records=records))
-        topic_id = self._cluster.topic_ids.get(self.topic, bytes(16))
-        request = ProduceRequest(
-            transactional_id=None if transaction is None else transaction.transactional_id,
-            acks=self._options.acks,
-            timeout_ms=request_timeout_ms(self._options.timeout_s),
-            topic_data=[TopicProduceData(name=self.topic, topic_id=topic_id, partition_data=data)],
-        )
-        max_version = None if transaction is None else transaction.max_produce_version
-        call = self._cluster.client.submit(self._cluster.address(node), request, max_version)
-        self._flights.append(Flight(call, loads))
+    def _prepare(self, lanes: list[Lane[Batch]]) -> list[Lane[Batch]]:
+        if self._transaction is not None:
+            self._transaction.add_partitions(self.topic, [lane.partition[1] for lane in lanes])
+        for lane in lanes:
+            lane.topic_id = self._cluster.topic_ids.get(self.topic, ZERO_UUID)
+        return lanes
 
     # -- settling ----------------------------------------------------------------------------------------------------
 
-    def _collect(self) -> None:
-        landed = [flight for flight in self._flights if flight.call.done]
-        self._flights = [flight for flight in self._flights if not flight.call.done]
-        for flight in landed:
-            for lane, _ in flight.loads:
-                lane.flying = False
-            if flight.call.error is not None:
-                self._lost(flight)
-            elif self._options.acks == 0:
-                for _, batch in flight.loads:
-                    self.tally.acknowledged += len(batch.records)
-                    self._tell_done(batch)
-            else:
-                self._settle(flight)
-
-    def _look_again(self, trouble: LogctlError) -> None:
-        self._leaders_stale = True
-        self._trouble = trouble
-
-    def _lost(self, flight: Flight) -> None:
-        error = flight.call.error
-        assert error is not None
-        if not isinstance(error, Unreachable):
-            self._halt(error)
-            for lane, batch in flight.loads:
-                lane.sealed.appendleft(batch)
+    def _lost(self, flight: ProduceFlight[Batch], error: LogctlError) -> None:
+        if isinstance(error, Unreachable):
+            super()._lost(flight, error)
             return
-        self._look_again(error)
-        for lane, batch in flight.loads:
-            self._doubt_or_repeat(lane, batch, flight.call.sent, Lost(str(error)))
+        self._halt(error)
+        for lane in flight.lanes:
+            lane.sent = lane.pending = 0
 
-    def _doubt_or_repeat(self, lane: Lane, batch: Batch, perhaps_appended: bool, error: LogctlError) -> None:
-        batch.doubtful = batch.doubtful or perhaps_appended
-        if not perhaps_appended or lane.identity[0] >= 0:
-            lane.sealed.appendleft(batch)
-        else:
-            self.tally.unknown += len(batch.records)
-            hint = "use --acks all, without --no-idempotent: an idempotent producer can retry safely"
-            self._halt(DeadlineExceeded(f"{error.message}; not retried: a retry could duplicate records", hint))
+    def _judge(self, lane: Lane[Batch], code: int, result: Any) -> SendFailure:
+        may_be_appended = result is not None and code in _PERHAPS_APPENDED
+        is_final = not (may_be_appended or code in _NOT_APPENDED)
+        return SendFailure(refusal(partition_text(lane.partition), code), may_be_appended, is_final)
 
-    def _settle(self, flight: Flight) -> None:
-        answers = {
-            entry.index: entry for topic in flight.call.response.responses for entry in topic.partition_responses
-        }
-        for lane, batch in flight.loads:
-            answer = answers.get(lane.number)
-            if answer is None:
-                where = f"partition {lane.number} of {self.topic}"
-                self._refused(lane, batch, f"write unconfirmed: the produce response omits {where}")
+    def _settle(self) -> None:
+        for outcome in self.collect():
+            if isinstance(outcome, BatchAppended):
+                self._count_acknowledged(*outcome)
             else:
-                self._settle_one(lane, batch, answer)
+                self.replace_first(outcome.lane, self._remainder(outcome))
+        for lane in self.lanes_in_doubt:
+            if lane.identity[0] < 0:
+                self._count_unknown(lane)
+                hint = "use --acks all, without --no-idempotent: an idempotent producer can retry safely"
+                self._halt(DeadlineExceeded(f"{lane.problem}; not retried: a retry could duplicate records", hint))
 
-    def _settle_one(self, lane: Lane, batch: Batch, answer: Any) -> None:
-        code = answer.error_code
-        if code in (errors.NONE, errors.DUPLICATE_SEQUENCE_NUMBER):
-            self._acknowledged(lane, batch, answer.base_offset)
-        elif code in _NOT_APPENDED:
-            self._look_again(refusal(self._where(lane), code))
-            lane.sealed.appendleft(batch)
-        elif code in _PERHAPS_APPENDED:
-            self._look_again(refusal(self._where(lane), code))
-            self._doubt_or_repeat(lane, batch, True, refusal(self._where(lane), code))
-        elif code in _TOO_LARGE and len(batch.records) > 1:
-            self._split(lane, batch)
-        elif code == errors.INVALID_RECORD and answer.record_errors:
-            self._drop_refused(lane, batch, answer.record_errors)
-        elif code in _SEQUENCE_LOST and not batch.doubtful and self._transaction is None:
-            lane.identity, lane.sequence = self._new_identity(batch.deadline), 0
-            lane.sealed.appendleft(batch)
-        else:
-            self._refused_by_code(lane, batch, code, answer.error_message)
-
-    def _acknowledged(self, lane: Lane, batch: Batch, base_offset: int) -> None:
-        count = len(batch.records)
-        self._backoff = Backoff()
-        self.tally.acknowledged += count
-        self._tell_done(batch)
-        lane.sequence = (lane.sequence + count) & 0x7FFFFFFF
-        if base_offset >= 0:
-            first, _ = self.tally.offsets.get(lane.number, (base_offset, 0))
-            self.tally.offsets[lane.number] = first, base_offset + count - 1
-
-    def _tell_done(self, batch: Batch) -> None:
+    def _count_acknowledged(self, lane: Lane[Batch], batch: Batch, result: Any) -> None:
+        self.tally.acknowledged += batch.count
         if self._on_done is not None:
             self._on_done(batch.lines)
+        if result is not None and result.base_offset >= 0:
+            first, _ = self.tally.offsets.get(lane.partition[1], (result.base_offset, 0))
+            self.tally.offsets[lane.partition[1]] = first, result.base_offset + batch.count - 1
 
-    def _split(self, lane: Lane, batch: Batch) -> None:
-        half = len(batch.records) // 2
-        parts = (batch.records[:half], batch.lines[:half]), (batch.records[half:], batch.lines[half:])
-        for records, lines in reversed(parts):
-            lane.sealed.appendleft(Batch(records, lines, sum(map(record_bytes, records)), batch.deadline))
+    def _count_unknown(self, lane: Lane[Batch]) -> None:
+        self.tally.unknown += lane.queue[0].count
+        self.replace_first(lane, [])
 
-    def _drop_refused(self, lane: Lane, batch: Batch, record_errors: Iterable[Any]) -> None:
-        refused = {entry.batch_index: entry.batch_index_error_message for entry in record_errors}
-        for index, message in refused.items():
-            if 0 <= index < len(batch.records):
-                reason = message or "the broker refused the record"
-                self._fail(1, position_text(self._options.input_unit, [batch.lines[index]]) + reason, "INVALID_RECORD")
-        kept = [index for index in range(len(batch.records)) if index not in refused]
-        if kept and len(kept) < len(batch.records):
-            records = [batch.records[index] for index in kept]
-            lines = [batch.lines[index] for index in kept]
-            lane.sealed.appendleft(Batch(records, lines, sum(map(record_bytes, records)), batch.deadline))
-
-    def _refused_by_code(self, lane: Lane, batch: Batch, code: int, said: str | None) -> None:
-        error = refusal(self._where(lane), code, said)
-        if isinstance(error, AccessDenied) or batch.doubtful:
-            self.tally.unknown += len(batch.records) if batch.doubtful else 0
+    def _remainder(self, refused: BatchRefused[Batch]) -> list[Batch]:
+        """Returns what is sent in place of a refused batch, and counts the other records."""
+        lane, code, result = refused
+        batch, where = lane.queue[0], partition_text(lane.partition)
+        error = refusal(where, code, refused.message)
+        if result is None:
+            self._fail_batch(batch, f"write unconfirmed: the produce response omits {where}")
+        elif code in TOO_LARGE and batch.count > 1:
+            return [batch.part(range(batch.count // 2)), batch.part(range(batch.count // 2, batch.count))]
+        elif code == errors.INVALID_RECORD and result.record_errors:
+            return self._without_refused(batch, result.record_errors)
+        elif code in _SEQUENCE_LOST and not lane.in_doubt and self._transaction is None:
+            lane.identity, lane.sequence = self._new_identity(batch.deadline), 0
+            return [batch]
+        elif isinstance(error, AccessDenied) or lane.in_doubt:
+            self.tally.unknown += batch.count if lane.in_doubt else 0
             self._halt(error)
         elif code == errors.UNSUPPORTED_FOR_MESSAGE_FORMAT and self.idempotent and self._transaction is None:
             hint = "the topic's message.format.version is older than 0.11: add --no-idempotent"
-            self._refused(lane, batch, f"{error} ({hint})")
+            self._fail_batch(batch, f"{error} ({hint})")
         else:
-            self._refused(lane, batch, str(error), error.kafka_name)
+            self._fail_batch(batch, str(error), error.kafka_name)
+        return []
 
-    def _refused(self, lane: Lane, batch: Batch, sentence: str, kafka_name: str = "") -> None:
-        self._fail(len(batch.records), position_text(self._options.input_unit, batch.lines) + sentence, kafka_name)
+    def _without_refused(self, batch: Batch, record_errors: Iterable[Any]) -> list[Batch]:
+        refused = {entry.batch_index: entry.batch_index_error_message for entry in record_errors}
+        for index, message in refused.items():
+            if 0 <= index < batch.count:
+                reason = message or "the broker refused the record"
+                self._fail(1, position_text(self._options.input_unit, [batch.lines[index]]) + reason, "INVALID_RECORD")
+        kept = [index for index in range(batch.count) if index not in refused]
+        return [batch.part(kept)] if 0 < len(kept) < batch.count else []
+
+    def _fail_batch(self, batch: Batch, sentence: str, kafka_name: str = "") -> None:
+        self._fail(batch.count, position_text(self._options.input_unit, batch.lines) + sentence, kafka_name)
 
     def _fail(self, count: int, sentence: str, kafka_name: str = "") -> None:
         self.tally.failed += count
@@ -563,21 +461,19 @@ class Producer:
     def _expire(self) -> None:
         """End the batches that have passed their deadline: those on their way are unknown, the others were not sent."""
         for flight in self._flights:
-            if flight.loads[0][1].deadline.expired:
+            if flight.lanes[0].queue[0].deadline.expired:
                 link = flight.call.link
                 self._halt(DeadlineExceeded(link.explain_silence() if link else "the broker did not answer in time"))
                 return
-        for lane in self._lanes:
-            if lane.sealed and not lane.flying and lane.sealed[0].deadline.expired:
-                batch = lane.sealed[0]
-                if batch.doubtful:
-                    lane.sealed.popleft()
-                    self.tally.unknown += len(batch.records)
+        for lane in self._waiting:
+            if not lane.sent and lane.queue[0].deadline.expired:
                 self._halt(self._too_late(lane))
+                if lane.in_doubt:
+                    self._count_unknown(lane)
                 return
 
-    def _too_late(self, lane: Lane) -> LogctlError:
-        leader = self._cluster.leaders[self.topic, lane.number].node_id
+    def _too_late(self, lane: Lane[Batch]) -> LogctlError:
+        leader, where = self._cluster.leaders[lane.partition].node_id, partition_text(lane.partition)
         why = (
             "the partition has no leader"
             if leader < 0
@@ -585,13 +481,10 @@ class Producer:
         )
         kind = Unreachable if isinstance(self._trouble, Unreachable) else OperationFailed
         return kind(
-            f"{self._where(lane)}: records could not be written within {self._options.timeout_s:g} s; {why}",
+            f"{where}: records could not be written within {self._options.timeout_s:g} s; {why}",
             "check the partition's leader and replicas with `logctl topic describe`",
         )
 
     def _halt(self, error: LogctlError) -> None:
         if self._halted is None:
             self._halted = error if self._transaction is None else self._transaction.fail(error)
-
-    def _where(self, lane: Lane) -> str:
-        return f"partition {lane.number} of {self.topic}"
