@@ -13,8 +13,8 @@ from typing import Any, NamedTuple
 
 from logctl.admin.tier.restore_batches import PlainBatch
 from logctl.admin.tier.restore_selection import PartitionSelection
-from logctl.admin.tier.restore_writer import SEQUENCE_MASK
 from logctl.client.batch_reader import Batches, BatchReader
+from logctl.client.batch_sender import SEQUENCE_MASK
 from logctl.client.consumer import ConsumeOptions
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
