@@ -41,8 +41,10 @@ class ServiceKind(NamedTuple):
     """The path whose document has the id of the service's Kafka cluster, then the keys that lead to the id."""
     is_shared: bool = False
     """The service may serve several clusters, and need not report an id."""
-    local_identity: str = ""
-    """What distinguishes two local services of this kind: the name of the field in a plan."""
+    identity_name: str = "service"
+    """What distinguishes two local services of this kind, such as their topic."""
+    identity_option: tuple[str, ...] = ()
+    """The words of `logctl NAME run` that set the identity `{}`."""
 
     @property
     def variable(self) -> str:
@@ -88,6 +90,8 @@ class ServiceCheck(NamedTuple):
     """(cluster, view, deadline, *, is_named) -> findings, or None if the cluster has no such service."""
     causes: str = ""
     """(unexplained findings) -> causes. The findings that are left get a general cause."""
+    cause_kinds: tuple[str, ...] = ()
+    """The kinds of these causes, besides the general kinds, in the order of listing."""
 
 
 class ServiceCommand(NamedTuple):
@@ -104,6 +108,8 @@ class ServiceCommand(NamedTuple):
     secret_verbs: tuple[str, ...] = ()
     """The verbs whose arguments may hold a secret, and are left out of the journal."""
     needs_broker: bool = True
+    runs_between_clusters: bool = False
+    """`logctl WORD run` names its clusters with options of its own."""
     to_names: str = ""
     """If the reads and changes take --to in place of -b or -C: what to call that cluster."""
 
@@ -134,6 +140,30 @@ class StateSection(NamedTuple):
     """An export of everything leaves the section out if this service's address is not known."""
 
 
+class StateTopic(NamedTuple):
+    """A topic that holds the state of a service, though brokers do not mark it as internal."""
+
+    role: str
+    """What the description of a local service calls the topic."""
+    pattern: str
+    """The topic's customary names, as a regular expression."""
+    text: str
+    """What the topic holds."""
+    loss: str
+    """The effect of losing records."""
+    growth: str
+    """The effect of more partitions."""
+
+
+class QueryField(NamedTuple):
+    """A field of a playbook's check whose result the condition reads as `rows`."""
+
+    name: str
+    description: str
+    read: str
+    """(the field's text or template) -> a `playbooks.model.RowsQuery`."""
+
+
 class Plugin(NamedTuple):
     """What one service adds to the suite."""
 
@@ -142,11 +172,17 @@ class Plugin(NamedTuple):
     address: ServiceKind | None = None
     resources: tuple[ResourceKind, ...] = ()
     state_sections: tuple[StateSection, ...] = ()
+    topics: tuple[StateTopic, ...] = ()
+    query_fields: tuple[QueryField, ...] = ()
     check: ServiceCheck | None = None
     filter_backlogs: str = ""
     """(cluster, topics, backlogs, deadline) -> the backlogs of groups that are a fault."""
     amend_group_cause: str = ""
     """(cause, group): replaces the cause's hint and remedies if the group belongs to the service."""
+    grant_warnings: str = ""
+    """(the ACLs to add, the present ACLs) -> warnings about what the new ACLs open through the service."""
+    metrics: str = ""
+    """The module with the service's ALERTS and PANELS for `logctl metrics setup`."""
 
 
 @cache

@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-from typing import get_args
-
 from logctl.admin.causes import findings
 from logctl.admin.causes.balance import balance_causes
 from logctl.admin.causes.brokers import broker_causes, down_brokers, quorum_causes
 from logctl.admin.causes.disks import disk_causes
 from logctl.admin.causes.evidence import Evidence, Unexplained, finding_text, severity_of
 from logctl.admin.causes.groups import group_causes
-from logctl.admin.causes.model import LEVELS, Cause, Kind
+from logctl.admin.causes.model import KINDS, LEVELS, Cause
 from logctl.admin.causes.producer_quota import quota_causes
 from logctl.admin.causes.services import service_causes
 from logctl.admin.causes.transactions import transaction_causes
@@ -44,4 +42,4 @@ def _rank(evidence: Evidence, cause: Cause) -> tuple[int, int, int]:
     if cause["kind"] == "disk-filling":
         level = severity_of(finding for finding in evidence.findings if finding_text(finding) in cause["effects"])
     severity = cause["severity"] if level == "info" else level
-    return LEVELS.index(level), LEVELS.index(severity), get_args(Kind).index(cause["kind"])
+    return LEVELS.index(level), LEVELS.index(severity), KINDS.index(cause["kind"])

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from typing import Annotated, Any, Final, Literal, TypedDict
+from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, TypedDict
 
+from logctl.admin.plugins import plugins
 from logctl.admin.wording import listed
 
-Kind = Literal[
+_DECLARED: Final = [kind for plugin in plugins() if plugin.check for kind in plugin.check.cause_kinds]
+SERVICE_KINDS: Final = ("service-down", "service-problem", *_DECLARED, "service-unchecked")
+KINDS: Final = (
     "broker-down",
     "quorum-at-risk",
     "disk-filling",
@@ -23,26 +26,15 @@ Kind = Literal[
     "certificate-expiring",
     "throttle-left",
     "other",
-    "service-down",
-    "service-problem",
-    "connector-failed",
-    "query-stopped",
-    "mirror-stopped",
-    "mirror-behind",
-    "service-unchecked",
+    *SERVICE_KINDS,
     "uneven-brokers",
     "not-permitted",
-]
-"""In the order in which causes of equal severity are listed."""
-SERVICE_KINDS: Final = (
-    "service-down",
-    "service-problem",
-    "connector-failed",
-    "query-stopped",
-    "mirror-stopped",
-    "mirror-behind",
-    "service-unchecked",
 )
+"""In the order in which causes of equal severity are listed."""
+if TYPE_CHECKING:
+    Kind = str
+else:
+    Kind = Literal[KINDS]  # for the JSON schema
 Level = Literal["critical", "warning", "info"]
 LEVELS: Final[tuple[Level, ...]] = ("critical", "warning", "info")
 

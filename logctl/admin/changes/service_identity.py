@@ -1,7 +1,7 @@
 """What distinguishes an HTTP service from another that later answers at the same URL.
 
 An identity has the fields that can be known: `cluster`, the id of the Kafka cluster that the service reports, and for a
-service of this machine its `local_identity`, such as the group of Connect workers, which no REST API reports.
+service of this machine its identity, such as the group of Connect workers, which no REST API reports.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ def service_identity(cluster: Cluster, kind: ServiceKind, deadline: Deadline) ->
             identity["cluster"] = cluster_id
     for local in all_services():
         if local.is_running and local.kind == kind.name and local.identity and _is_same_url(local.url, service.url):
-            identity[kind.local_identity] = local.identity
+            identity[kind.identity_name] = local.identity
     return identity
 
 

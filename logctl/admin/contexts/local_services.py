@@ -9,17 +9,14 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Sequence
-from typing import Final
 from urllib.parse import urlsplit
 
-from logctl.admin.contexts.service_kinds import AmbiguousService, LocalServiceDown
+from logctl.admin.contexts.service_kinds import KINDS, AmbiguousService, LocalServiceDown
 from logctl.admin.contexts.target import ConnectionSettings
-from logctl.admin.plugins import ServiceKind
+from logctl.admin.plugins import ServiceKind, service_commands
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.local.services import DEFAULT_IDENTITIES, LocalService, all_services, remembered_services
-
-_IDENTITY_NAMES: Final = {"registry": "topic", "connect": "group", "flink": "service"}
 
 
 def local_urls(
@@ -84,7 +81,7 @@ def _chosen(kind: ServiceKind, present: list[LocalService], remembered: list[Loc
         instances.setdefault(service.identity or default, []).append(service)
     if chosen := instances.get(next(iter(instances)) if len(instances) == 1 else default):
         return chosen
-    choices = (f"{_IDENTITY_NAMES[kind.name]} {name} ({_state(instances[name])})" for name in sorted(instances))
+    choices = (f"{kind.identity_name} {name} ({_state(instances[name])})" for name in sorted(instances))
     start = f", or start the default service with `logctl {kind.name} run`" if default in instances else ""
     raise AmbiguousService(
         f"this machine has more than one {kind.title} for the Kafka cluster, and none was chosen: {', '.join(choices)}",
@@ -103,13 +100,13 @@ def restart_hint(service: LocalService) -> str:
     forget = f"or remove it from `logctl service list` with `logctl service stop {service.name}`"
     if service.data is not None:
         return f"start the service with `logctl up --data {shlex.quote(service.data)} --detach`, {forget}"
-    if service.kind == "mirror":
-        command = f"logctl mirror run --name {service.name} --detach"
-        return f"start the service with `{command}` and its previous options, {forget}"
+    if (command := service_commands().get(service.kind)) and command.runs_between_clusters:
+        line = f"logctl {service.kind} run --name {service.name} --detach"
+        return f"start the service with `{line}` and its previous options, {forget}"
     cluster = ("-C", service.context) if service.context else ("-b", service.bootstrap)
     words = ["logctl", service.kind, "run", *cluster, "--name", service.name]
     if port := urlsplit(service.url).port:
         words += ["--port", str(port)]
-    if service.kind in ("registry", "connect") and service.identity not in ("", DEFAULT_IDENTITIES[service.kind]):
-        words += ["--topic", service.identity] if service.kind == "registry" else ["-c", f"group.id={service.identity}"]
+    if service.kind in KINDS and service.identity not in ("", DEFAULT_IDENTITIES[service.kind]):
+        words += [word.format(service.identity) for word in KINDS[service.kind].identity_option]
     return f"start the service with `{shlex.join(words)} --detach` and its other previous options, {forget}"

@@ -2,17 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Any, Final, NamedTuple
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
-from logctl.admin.playbooks.expressions import Expression
+from logctl.admin.playbooks.expressions import Expression, Template
+from logctl.admin.plugins import plugins
 from logctl.admin.wording import first_paragraph
-from logctl.services.sql.admin.playbook_check import CheckQuery
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
 
 STOP: Final = "stop"
 ROLLBACK: Final = "rollback"
 CONTINUE: Final = "continue"
 _RESTARTING: Final = ("restart", "upgrade", "switch-engine", "secure")
+QUERY_FIELDS: Final = {field.name: field for plugin in plugins() for field in plugin.query_fields}
+ROWS: Final = "rows"
 MACHINE: Final = "machine"
 RETRY_DELAY_S: Final = 5.0
 SECRET: Final = "secret"
@@ -40,6 +45,16 @@ class ChangeStep(NamedTuple):
     arguments: Mapping[str, Any]
 
 
+class RowsQuery(Protocol):
+    """What a service makes of its `QueryField`."""
+
+    @property
+    def values(self) -> tuple[Template, ...]: ...
+
+    def rows(self, session: Session, values: Sequence[Any]) -> list[dict[str, Any]]:
+        """Run the query with the evaluated `values`."""
+
+
 class CheckStep(NamedTuple):
     """A condition that must hold: at once, or within `deadline_s`. `otherwise`: what to say when it does not.
     `query`: both can read its result as `rows`."""
@@ -47,7 +62,7 @@ class CheckStep(NamedTuple):
     condition: Expression
     deadline_s: float = 0.0
     otherwise: Any = None
-    query: CheckQuery | None = None
+    query: RowsQuery | None = None
 
 
 class RemoteStep(NamedTuple):

@@ -31,7 +31,9 @@ from logctl.admin.playbooks.facts import FACTS, ORDERS, UNRESERVED, fields_of
 from logctl.admin.playbooks.fields import FaultList, PlaybookField, root
 from logctl.admin.playbooks.model import (
     CONTINUE,
+    QUERY_FIELDS,
     ROLLBACK,
+    ROWS,
     SECRET,
     STOP,
     ApprovalStep,
@@ -42,13 +44,14 @@ from logctl.admin.playbooks.model import (
     PlaybookParameter,
     PlaybookStep,
     RemoteStep,
+    RowsQuery,
     StepKind,
     TellStep,
 )
 from logctl.admin.playbooks.parameters import TYPES, converted
 from logctl.admin.playbooks.retries import read_retries
+from logctl.admin.plugins import load
 from logctl.common.errors import UsageError
-from logctl.services.sql.admin.playbook_check import ROWS, CheckQuery, read_query
 
 _NAME: Final = re.compile(r"[a-z][a-z0-9-]*")
 _VARIABLE: Final = re.compile(r"[a-z][a-z0-9_]*")
@@ -217,7 +220,7 @@ class _Reader:
         return ChangeStep(noun, change.verb, arguments)
 
     def check(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> StepKind:
-        query = _query(fields["sql"], scope) if "sql" in fields else None
+        query = next((_query(name, fields[name], scope) for name in QUERY_FIELDS if name in fields), None)
         scope = scope if query is None else scope.plus(ROWS)
         otherwise = _text(fields["otherwise"], scope) if "otherwise" in fields else None
         deadline_s = fields["deadline"].duration_s() if "deadline" in fields else 0.0
@@ -281,8 +284,8 @@ class StepSyntax(NamedTuple):
 
 STEP_KINDS: Final[Mapping[str, StepSyntax]] = {
     "change": StepSyntax(_Reader.change, ("with",)),
-    "check": StepSyntax(_Reader.check, ("sql", "otherwise")),
-    "until": StepSyntax(_Reader.check, ("deadline", "sql", "otherwise"), ("deadline",)),
+    "check": StepSyntax(_Reader.check, (*QUERY_FIELDS, "otherwise")),
+    "until": StepSyntax(_Reader.check, ("deadline", *QUERY_FIELDS, "otherwise"), ("deadline",)),
     "approve": StepSyntax(_Reader.approval),
     "tell": StepSyntax(_Reader.tell),
     "for_each": StepSyntax(_Reader.loop, ("as", "order", "where", "steps"), ("steps",)),
@@ -383,15 +386,16 @@ def _text(field: PlaybookField, scope: _Scope) -> Template | str:
     return found
 
 
-def _query(field: PlaybookField, scope: _Scope) -> CheckQuery:
+def _query(name: str, field: PlaybookField, scope: _Scope) -> RowsQuery:
     if ROWS in scope.names:
-        hint = f"rename the variable: the name `{ROWS}` is reserved for the result of the step's `sql` query"
+        hint = f"rename the variable: the name `{ROWS}` is reserved for the result of the step's `{name}` query"
         field.refuse(f"the playbook variable `{ROWS}` is already defined", hint)
     text = _text(field, scope)
     try:
-        return read_query(text)
+        query: RowsQuery = load(QUERY_FIELDS[name].read)(text)
     except UsageError as error:
         field.refuse(error.message, error.hint)
+    return query
 
 
 def _condition(field: PlaybookField, scope: _Scope) -> Expression:

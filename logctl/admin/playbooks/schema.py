@@ -8,7 +8,7 @@ from logctl.admin.changes.arguments import ChangeArgument
 from logctl.admin.changes.registry import RegisteredChange, changes
 from logctl.admin.nodes.checks import CHECKS
 from logctl.admin.playbooks.facts import ORDERS
-from logctl.admin.playbooks.model import CONTINUE, ROLLBACK, STOP
+from logctl.admin.playbooks.model import CONTINUE, QUERY_FIELDS, ROLLBACK, STOP
 from logctl.admin.playbooks.parameters import TYPES
 from logctl.admin.playbooks.reader import COMMON_FIELDS, STEP_KINDS, arguments_by_name
 from logctl.admin.playbooks.retries import MOST_RETRIES
@@ -94,7 +94,7 @@ _OF_KINDS: Final[dict[str, Any]] = {
     "check": {**_EXPRESSION, "description": "CEL condition that must be true, or the playbook step fails."},
     "until": {**_EXPRESSION, "description": "CEL condition that the playbook step waits for, up to its deadline."},
     "deadline": {"type": ["string", "integer"], "description": "Time limit of the step, such as 90s, 10m or 2h."},
-    "sql": {**_TEXT, "description": "A SQL SELECT over topics. The step's condition reads the result as `rows`."},
+    **{name: {**_TEXT, "description": field.description} for name, field in QUERY_FIELDS.items()},
     "otherwise": {**_TEXT, "description": "Error message to show if a playbook step's condition is false."},
     "approve": {**_TEXT, "description": "Question that the operator must confirm before the playbook continues."},
     "tell": {**_TEXT, "description": "Message that the playbook step shows to the operator."},

@@ -11,13 +11,12 @@ from logctl.admin.changes.plan_files import secrets_missing
 from logctl.admin.contexts.session import Session
 from logctl.admin.playbooks.expressions import Expression, filled, names_in, shown
 from logctl.admin.playbooks.facts import FACTS, ORDERS, machines_of, observed
-from logctl.admin.playbooks.model import MACHINE, CheckStep, LoopStep, RemoteStep
+from logctl.admin.playbooks.model import MACHINE, ROWS, CheckStep, LoopStep, RemoteStep
 from logctl.admin.playbooks.projection import Projection
 from logctl.admin.playbooks.remote_nodes import NodeAccess
 from logctl.admin.playbooks.secret_values import evaluate, secrets_in
 from logctl.common.errors import OperationFailed
 from logctl.security.secrets import HIDDEN
-from logctl.services.sql.admin.playbook_check import ROWS, query_rows
 
 
 class PlaybookVariables:
@@ -70,8 +69,7 @@ class PlaybookVariables:
         """The variables of a check, with the present result of its query if it has one."""
         if kind.query is None:
             return self
-        text = kind.query.text(self.filled(kind.query.values, session))
-        rows = query_rows(session, text)
+        rows = kind.query.rows(session, self.filled(kind.query.values, session))
         session.deadline.renew()  # the time limit applies to each request of a query, not to the whole query
         return self.inside(ROWS, rows)
 

@@ -7,6 +7,7 @@ from logctl.admin.plugins import (
     ServiceCommand,
     ServiceKind,
     StateSection,
+    StateTopic,
     ViewEntry,
 )
 
@@ -20,8 +21,10 @@ CONNECT = ServiceKind(
     flag_of=("connector", "audit", "playbook", "state", "cluster health"),
     in_remedies_of=("connector",),
     cluster_id_at=("/", "kafka_cluster_id"),
-    local_identity="group",
+    identity_name="group",
+    identity_option=("-c", "group.id={}"),
 )
+_TOPIC = r"(?:.*[-_.])?connect(?:[-_.].*)?[-_.]{}(?:s|es)?"
 _STATE = "logctl.services.connect.admin.state_files"
 
 PLUGIN = Plugin(
@@ -80,5 +83,29 @@ PLUGIN = Plugin(
         "Connect cluster",
         "logctl.services.connect.admin.health:connector_findings",
         "logctl.services.connect.admin.health:connector_causes",
+        cause_kinds=("connector-failed",),
+    ),
+    topics=(
+        StateTopic(
+            role="config",
+            pattern=_TOPIC.format("config"),
+            text="the connectors of a Connect cluster",
+            loss="connectors and their settings are lost",
+            growth="Connect workers need this topic to have exactly one partition, and will fail to start",
+        ),
+        StateTopic(
+            role="offset",
+            pattern=_TOPIC.format("offset"),
+            text="the source offsets of a Connect cluster",
+            loss="source connectors lose their source offsets, and repeat or skip data",
+            growth="keys move to other partitions, so source connectors may resume from outdated source offsets",
+        ),
+        StateTopic(
+            role="status",
+            pattern=_TOPIC.format("status"),
+            text="the connector states of a Connect cluster",
+            loss="the states and active topics of connectors are lost until the workers report them again",
+            growth="record keys move to other partitions, so Connect workers may report outdated connector states",
+        ),
     ),
 )

@@ -1,6 +1,6 @@
 """What the mirror adds to the suite."""
 
-from logctl.admin.plugins import Plugin, ResourceKind, ServiceCheck, ServiceCommand, ViewEntry
+from logctl.admin.plugins import Plugin, ResourceKind, ServiceCheck, ServiceCommand, StateTopic, ViewEntry
 
 PLUGIN = Plugin(
     commands=(
@@ -9,6 +9,7 @@ PLUGIN = Plugin(
             "Run services",
             catalogue="logctl.services.mirror.admin.catalogue",
             shell="logctl.cli.mirror.mirror",
+            runs_between_clusters=True,
             to_names="the mirror's target cluster",
         ),
     ),
@@ -59,6 +60,18 @@ PLUGIN = Plugin(
         "mirror service",
         "logctl.services.mirror.admin.health:mirror_findings",
         "logctl.services.mirror.admin.health:mirror_causes",
+        cause_kinds=("mirror-stopped", "mirror-behind"),
     ),
     filter_backlogs="logctl.services.mirror.admin.health:without_mirrored_groups",
+    topics=(
+        StateTopic(
+            role="mirror",
+            pattern=r"__mirror\.[a-zA-Z0-9][a-zA-Z0-9._-]{0,99}\.(control|positions|offsets)",
+            text="the state of a mirror",
+            loss="the mirror can neither resume copying nor translate offsets; to remove the mirror, run "
+            "`logctl mirror delete`",
+            growth="the mirror needs this topic to have exactly one partition, and will fail to start",
+        ),
+    ),
+    metrics="logctl.services.mirror.admin.metrics",
 )

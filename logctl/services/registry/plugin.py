@@ -7,6 +7,7 @@ from logctl.admin.plugins import (
     ServiceCommand,
     ServiceKind,
     StateSection,
+    StateTopic,
     ViewEntry,
 )
 
@@ -21,7 +22,8 @@ REGISTRY = ServiceKind(
     in_remedies_of=("schema", "record"),
     cluster_id_at=("/v1/metadata/id", "scope", "clusters", "kafka-cluster"),
     is_shared=True,
-    local_identity="topic",
+    identity_name="topic",
+    identity_option=("--topic", "{}"),
 )
 _STATE = "logctl.services.registry.admin.state_files"
 
@@ -81,4 +83,14 @@ PLUGIN = Plugin(
         ),
     ),
     check=ServiceCheck("registry", "schema registry", "logctl.services.registry.admin.health:registry_findings"),
+    topics=(
+        StateTopic(
+            role="schemas",
+            pattern="_schemas",
+            text="the schemas of a schema registry",
+            loss="schemas are lost, records written with them become unreadable, and their ids may be given "
+            "to other schemas",
+            growth="the schema registry needs this topic to have exactly one partition, and will fail to start",
+        ),
+    ),
 )

@@ -1,6 +1,15 @@
 """What SQL adds to the suite."""
 
-from logctl.admin.plugins import Plugin, ResourceKind, ServiceCheck, ServiceCommand, ServiceKind, ViewEntry
+from logctl.admin.plugins import (
+    Plugin,
+    QueryField,
+    ResourceKind,
+    ServiceCheck,
+    ServiceCommand,
+    ServiceKind,
+    StateTopic,
+    ViewEntry,
+)
 
 FLINK = ServiceKind(
     name="flink",
@@ -55,6 +64,33 @@ PLUGIN = Plugin(
         "SQL service",
         "logctl.services.sql.admin.health:query_findings",
         "logctl.services.sql.admin.health:query_causes",
+        cause_kinds=("query-stopped",),
     ),
     amend_group_cause="logctl.services.sql.admin.health:amend_group_cause",
+    topics=(
+        StateTopic(
+            role="sql definitions",
+            pattern="_logctl_sql_definitions",
+            text="the streams, tables and continuous queries defined in logctl SQL",
+            loss="the stream, table and query definitions are lost, and the SQL service terminates the "
+            "continuous queries",
+            growth="logctl SQL needs this topic to have exactly one partition, and will no longer read the topic",
+        ),
+        StateTopic(
+            role="sql status",
+            pattern="_logctl_sql_status",
+            text="the states of continuous SQL queries",
+            loss="the states and counters of the queries are lost until the SQL service reports them again",
+            growth="the SQL service needs this topic to have exactly one partition, and will fail to start",
+        ),
+    ),
+    query_fields=(
+        QueryField(
+            "sql",
+            "A SQL SELECT over topics. The step's condition reads the result as `rows`.",
+            "logctl.services.sql.admin.playbook_check:read_query",
+        ),
+    ),
+    grant_warnings="logctl.services.sql.admin.service_rights:grant_warnings",
+    metrics="logctl.services.sql.admin.metrics",
 )

@@ -11,12 +11,12 @@ import re
 from typing import Final, Literal, NamedTuple
 
 from logctl.services.exporter.admin import cluster_counts
-from logctl.services.exporter.admin.prometheus import with_selection, yaml_text
+from logctl.services.exporter.admin.prometheus import service_metrics, with_selection, yaml_text
 
 # Times, in scrape intervals; at 15 s they are 30 s, 1 min, 5 min and 2 min.
-_SHORT: Final = 2
-_MEDIUM: Final = 4
-_LONG: Final = 20
+SHORT: Final = 2
+MEDIUM: Final = 4
+LONG: Final = 20
 _WINDOW: Final = 8
 
 
@@ -58,7 +58,7 @@ def _failing(api: str) -> AlertRule:
         return f"sum by (@cluster, topic) (rate({counter}[@window]))"
 
     return AlertRule(
-        f"{api}RequestsFailing", "warning", _LONG, f"{rate('failed')} / {rate('total')}", "> 0.05",
+        f"{api}RequestsFailing", "warning", LONG, f"{rate('failed')} / {rate('total')}", "> 0.05",
         "{{ $value | humanizePercentage }} of the " + api + " requests for topic {{ $labels.topic }} fail",
         "logctl topic describe CLUSTER -- <topic>",
     )  # fmt: skip
@@ -66,50 +66,50 @@ def _failing(api: str) -> AlertRule:
 
 _USED: Final = _of_volumes("1 - FREE / SIZE")
 
-ALERTS: Final = (
-    AlertRule("NodeDown", "critical", _SHORT, "up{@node}", "== 0", f"Node {_NODE} does not answer scrapes"),
-    AlertRule("NodeNotReady", "warning", _MEDIUM, "logctl_node_ready{@node}", "== 0", f"Node {_NODE} is not ready"),
+_ALERTS: Final = (
+    AlertRule("NodeDown", "critical", SHORT, "up{@node}", "== 0", f"Node {_NODE} does not answer scrapes"),
+    AlertRule("NodeNotReady", "warning", MEDIUM, "logctl_node_ready{@node}", "== 0", f"Node {_NODE} is not ready"),
     AlertRule(
-        "BrokerDown", "warning", _MEDIUM, f"max by (@cluster) ({_MISSING_BROKERS})", f"> 0 {_UNLESS_NODE_DOWN}",
+        "BrokerDown", "warning", MEDIUM, f"max by (@cluster) ({_MISSING_BROKERS})", f"> 0 {_UNLESS_NODE_DOWN}",
         "Number of brokers that are offline, or do not answer the metrics exporter: {{ $value }}",
     ),
     AlertRule(
-        "NoController", "critical", _MEDIUM, cluster_counts.CONTROLLERS, "== 0",
+        "NoController", "critical", MEDIUM, cluster_counts.CONTROLLERS, "== 0",
         "There is no active controller", "logctl cluster quorum CLUSTER",
     ),
     AlertRule(
-        "SeveralControllers", "critical", _MEDIUM, cluster_counts.SCRAPED_CONTROLLERS, "> 1",
+        "SeveralControllers", "critical", MEDIUM, cluster_counts.SCRAPED_CONTROLLERS, "> 1",
         "{{ $value }} nodes act as the active controller", "logctl cluster quorum CLUSTER",
     ),
     AlertRule(
-        "OfflinePartitions", "critical", _SHORT, cluster_counts.OFFLINE, "> 0",
+        "OfflinePartitions", "critical", SHORT, cluster_counts.OFFLINE, "> 0",
         "Number of partitions without a leader: {{ $value }}", "logctl partition list --offline CLUSTER",
     ),
     AlertRule(
-        "UnderMinIsrPartitions", "critical", _MEDIUM, cluster_counts.UNDER_MIN_ISR, "> 0",
+        "UnderMinIsrPartitions", "critical", MEDIUM, cluster_counts.UNDER_MIN_ISR, "> 0",
         "Number of partitions below min.insync.replicas: {{ $value }}",
         "logctl partition list --under-min-isr CLUSTER",
     ),
     AlertRule(
-        "UnderReplicatedPartitions", "warning", _LONG, cluster_counts.UNDER_REPLICATED, "> 0",
+        "UnderReplicatedPartitions", "warning", LONG, cluster_counts.UNDER_REPLICATED, "> 0",
         "Number of partitions with a replica out of sync: {{ $value }}",
         "logctl partition list --under-replicated CLUSTER",
     ),
     AlertRule(
-        "DiskFilling", "warning", _LONG, _USED, "> 0.85",
+        "DiskFilling", "warning", LONG, _USED, "> 0.85",
         _VOLUME + " is {{ $value | humanizePercentage }} full", "logctl topic size --sort -size CLUSTER",
     ),
     AlertRule(
-        "DiskFullSoon", "critical", _LONG,
+        "DiskFullSoon", "critical", LONG,
         _of_volumes("1 - predict_linear(FREE[1h], 4 * 3600) / SIZE"), f"> 1 and {_USED} > 0.6",
         _VOLUME + " will be full within 4 hours at the rate of the last hour", "logctl topic size --sort -size CLUSTER",
     ),
     AlertRule(
-        "OfflineLogDirectory", "critical", _SHORT, "kafka_log_logmanager_offlinelogdirectorycount{@node}", "> 0",
+        "OfflineLogDirectory", "critical", SHORT, "kafka_log_logmanager_offlinelogdirectorycount{@node}", "> 0",
         f"A log directory of node {_NODE} has failed", "logctl logdir list CLUSTER",
     ),
     AlertRule(
-        "SlowFlushes", "warning", _LONG,
+        "SlowFlushes", "warning", LONG,
         "rate(logctl_flush_duration_seconds_sum{@node}[@window]) / "
         "rate(logctl_flush_duration_seconds_count{@node}[@window])", "> 0.5",
         "Disk flushes on node " + _NODE + " take {{ $value | humanizeDuration }} on average",
@@ -118,14 +118,14 @@ ALERTS: Final = (
     _failing("Produce"),
     _failing("Fetch"),
     AlertRule(
-        "TierUploadStalled", "warning", _LONG, "logctl_tier_backlog_bytes{@node}",
+        "TierUploadStalled", "warning", LONG, "logctl_tier_backlog_bytes{@node}",
         "> 0 unless increase(logctl_tier_uploaded_segments_total{@node}[@window]) > 0",
         "Node " + _NODE + " has {{ $value | humanize1024 }}B of segments to upload to tiered storage, but uploads none",
         "logctl tier status CLUSTER",
     ),
     # The unread records of an abandoned group age for ever, so a group without members counts only while its lag grows.
     AlertRule(
-        "ConsumerLag", "warning", _LONG,
+        "ConsumerLag", "warning", LONG,
         "max by (@cluster, consumergroup) (logctl_consumergroup_lag_seconds{@exporter})",
         "> 300 and on (cluster, consumergroup) "
         "(kafka_consumergroup_members{@exporter} > 0 or delta(kafka_consumergroup_lag_sum{@exporter}[1h]) > 0)",
@@ -133,51 +133,40 @@ ALERTS: Final = (
         "logctl group lag CLUSTER -- <consumergroup>",
     ),
     AlertRule(
-        "CriticalHealthFinding", "critical", _MEDIUM,
+        "CriticalHealthFinding", "critical", MEDIUM,
         'max by (@cluster, check) (logctl_health_findings{@exporter, severity="critical"})', "> 0",
         "Number of critical findings of the health check {{ $labels.check }}: {{ $value }}",
     ),
     AlertRule(
-        "ClusterUnreachable", "critical", _MEDIUM, "max by (@cluster) (logctl_exporter_up{@exporter})", "== 0",
+        "ClusterUnreachable", "critical", MEDIUM, "max by (@cluster) (logctl_exporter_up{@exporter})", "== 0",
         "No broker answers the metrics exporter",
     ),
     AlertRule(
-        "ExporterDown", "warning", _MEDIUM, "up{@exporter}", "== 0",
+        "ExporterDown", "warning", MEDIUM, "up{@exporter}", "== 0",
         "The metrics exporter at {{ $labels.instance }} does not answer scrapes", "logctl service list",
     ),
     # The values of a broker that is down cannot be read; that broker has its own alert.
     AlertRule(
-        "ExporterErrors", "warning", _LONG, "increase(logctl_exporter_errors_total{@exporter}[@window])",
+        "ExporterErrors", "warning", LONG, "increase(logctl_exporter_errors_total{@exporter}[@window])",
         "> 0 unless on (cluster, instance) logctl_exporter_up{@exporter} == 0 "
         f"{_UNLESS_NODE_DOWN} unless on (cluster) {_MISSING_BROKERS} > 0",
         "The exporter at {{ $labels.instance }} cannot read all data for its {{ $labels.part }} metrics",
         "logctl metrics show CLUSTER > /dev/null",
     ),
     AlertRule(
-        "ServiceDown", "critical", _MEDIUM, "up{@service}", "== 0",
+        "ServiceDown", "critical", MEDIUM, "up{@service}", "== 0",
         f"Service '{_SERVICE}' does not answer scrapes", "logctl service list",
     ),
     AlertRule(
-        "ServiceNotReady", "warning", _LONG, "logctl_service_ready{@service}", "== 0",
+        "ServiceNotReady", "warning", LONG, "logctl_service_ready{@service}", "== 0",
         f"Service '{_SERVICE}' is not ready", "logctl service list",
     ),
-    AlertRule(
-        "MirrorBehind", "warning", _LONG, "max by (@cluster, mirror) (logctl_mirror_lag_seconds{@service})", "> 300",
-        "Mirror {{ $labels.mirror }} is {{ $value | humanizeDuration }} behind its source cluster",
-        "logctl mirror status CLUSTER -- <mirror>",
-    ),
-    AlertRule(
-        "MirrorStopped", "critical", _MEDIUM,
-        "sum by (@cluster, mirror) (logctl_mirror_stopped_partitions{@service})", "> 0",
-        "Number of partitions that mirror {{ $labels.mirror }} has stopped copying: {{ $value }}",
-        "logctl mirror status CLUSTER -- <mirror>",
-    ),
-    AlertRule(
-        "QueryFailed", "critical", _MEDIUM,
-        'max by (@cluster, query) (logctl_sql_query_state{@service, state="failed"})', "> 0",
-        "Continuous query {{ $labels.query }} has failed", "logctl query describe CLUSTER -- <query>",
-    ),
 )  # fmt: skip
+
+
+def alert_rules() -> list[AlertRule]:
+    """Return the rules of nodes and of the exporter, then those that services declare."""
+    return [*_ALERTS, *(rule for module in service_metrics() for rule in module.ALERTS)]
 
 
 def expanded(query: str, interval_s: int) -> str:
@@ -198,7 +187,7 @@ def rules_text(interval_s: int) -> str:
                 "command": _command_template(alert.command),
             },
         }
-        for alert in ALERTS
+        for alert in alert_rules()
     ]
     return yaml_text({"groups": [{"name": "logctl", "rules": rules}]})
 

@@ -6,7 +6,7 @@ import json
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
-from logctl.services.exporter.admin.panels import ROWS, GrafanaPanel
+from logctl.services.exporter.admin.panels import GrafanaPanel, panel_rows
 from logctl.services.exporter.admin.prometheus import with_selection
 
 _SOURCE: Final = {"type": "prometheus", "uid": "${datasource}"}
@@ -40,7 +40,7 @@ def _cluster_variable() -> dict[str, Any]:
 
 def _laid_out() -> Iterator[dict[str, Any]]:
     top = 0
-    for title, panels in ROWS.items():
+    for title, panels in panel_rows().items():
         position = {"x": 0, "y": top, "w": _GRID_WIDTH, "h": 1}
         yield {"type": "row", "title": title, "collapsed": False, "panels": [], "gridPos": position}
         top += 1

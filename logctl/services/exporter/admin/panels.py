@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final, Literal, NamedTuple
 
 from logctl.services.exporter.admin import cluster_counts
+from logctl.services.exporter.admin.prometheus import service_metrics
 
 Colours = Sequence[tuple[float | None, str]]
 """The colour from each value upwards; the first has no value."""
@@ -57,7 +58,7 @@ _REQUEST_TIME: Final = "logctl_request_duration_seconds"
 _FIRING: Final = 'ALERTS{cluster="$cluster", alertname=~"Logctl.+", alertstate="firing"}'
 _FINDINGS: Final = "max by (severity, check, subject) (logctl_health_finding{@exporter})"
 
-ROWS: Final[Mapping[str, Sequence[GrafanaPanel]]] = {
+_ROWS: Final[Mapping[str, Sequence[GrafanaPanel]]] = {
     "Overview": (
         _stat("Nodes ready", "sum(logctl_node_ready{@node})"),
         _stat("Nodes down", "sum(1 - up{@node})", _ZERO_OR_RED),
@@ -158,9 +159,11 @@ ROWS: Final[Mapping[str, Sequence[GrafanaPanel]]] = {
             {"{{local_service}} {{instance}}": "logctl_service_ready{@service} or up{@service}"},
             "1 while the logctl service (such as a schema registry) is ready, else 0.",
         ),
-        _graph("Mirror lag", "s", {"{{mirror}}": "max by (mirror) (logctl_mirror_lag_seconds{@service})"}),
-        _graph("Lag of continuous SQL queries, in offsets", "short", {
-            "{{query}}": "max by (query) (logctl_sql_query_lag_offsets{@service})",
-        }),
     ),
 }  # fmt: skip
+
+
+def panel_rows() -> dict[str, Sequence[GrafanaPanel]]:
+    """Return the panels by the title of their row, with those that services declare."""
+    declared = [panel for module in service_metrics() for panel in module.PANELS]
+    return {**_ROWS, "Services": (*_ROWS["Services"], *declared)}

@@ -8,9 +8,11 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
-from typing import Final, Literal, NamedTuple
+from typing import Any, Final, Literal, NamedTuple
 
 import yaml
+
+from logctl.admin.plugins import load, plugins
 
 RULES_FILE: Final = "alerts.yml"
 TARGETS_FOLDER: Final = "targets"
@@ -88,3 +90,8 @@ def _strimzi_labels(cluster: str, target: ScrapeTarget) -> Mapping[str, str]:
 def yaml_text(document: object) -> str:
     header = "# Written by `logctl metrics setup`, which replaces an edited file only with --overwrite.\n"
     return header + yaml.safe_dump(document, sort_keys=False, width=1000)
+
+
+def service_metrics() -> list[Any]:
+    """Return the modules with the alert rules and panels of services, in alphabetical order."""
+    return [load(name) for name in sorted(plugin.metrics for plugin in plugins()) if name]

@@ -17,7 +17,6 @@ from logctl.services.sql.model.ksql.script import is_adhoc, lexemes, split_state
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
 
-ROWS: Final = "rows"
 ROWS_MAX: Final = 1000
 _STAND_IN: Final = " 0 "
 """Takes the place of an expression while the text around it is examined."""
@@ -38,6 +37,9 @@ class CheckQuery(NamedTuple):
             for value, quote in zip(values, self.quotes, strict=True)
         ]
         return "".join(text + value for text, value in zip(self.texts, [*written, ""], strict=True))
+
+    def rows(self, session: Session, values: Sequence[Any]) -> list[dict[str, Any]]:
+        return query_rows(session, self.text(values))
 
 
 def read_query(template: Template | str) -> CheckQuery:

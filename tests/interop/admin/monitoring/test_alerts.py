@@ -9,7 +9,7 @@ import yaml
 from support.clusters.prometheus import needs_prometheus, promtool
 from support.command_runner import run_command
 
-from logctl.services.exporter.admin.alerts import ALERTS
+from logctl.services.exporter.admin.alerts import alert_rules
 
 pytestmark = needs_prometheus
 
@@ -189,7 +189,7 @@ def check(tmp_path_factory):
 
 
 def test_each_fault_fires_its_alerts_in_its_own_cluster(check):
-    assert {name for names, _ in FAULTS for name in names.split()} == {alert.name for alert in ALERTS}
+    assert {name for names, _ in FAULTS for name in names.split()} == {alert.name for alert in alert_rules()}
     cases = [changes for _, changes in FAULTS] + HARMLESS
     series = [one for number, changes in enumerate(cases) for one in input_series(f'cluster="{number}"', changes)]
     all_faults = {key: values for _, changes in FAULTS for key, values in changes.items() if values}

@@ -17,7 +17,7 @@ from support.eventually import settles
 from support.ports import free_port, free_ports_in_a_row
 from support.waiting import wait_until
 
-from logctl.services.exporter.admin.alerts import ALERTS, expanded
+from logctl.services.exporter.admin.alerts import alert_rules, expanded
 
 PAGE = (Path(__file__).parents[4] / "docs" / "monitoring.md").read_text(encoding="utf-8")
 INTERVAL_S = 2
@@ -64,7 +64,7 @@ def panels_without_data(prometheus):
 
 
 def alerts_without_data(prometheus):
-    return [alert.name for alert in ALERTS if not prometheus.query(expanded(alert.measure, INTERVAL_S))]
+    return [alert.name for alert in alert_rules() if not prometheus.query(expanded(alert.measure, INTERVAL_S))]
 
 
 def active_alerts(prometheus):
@@ -102,7 +102,7 @@ def check_commands(prometheus):
     names = {"topic": "orders", "consumergroup": "billing"}
     for label, metric in (("mirror", "logctl_mirror_leader"), ("query", "logctl_sql_query_state")):
         ((names[label],),) = prometheus.query(metric, label)
-    for command in {alert.command.removeprefix("logctl ").removesuffix(" > /dev/null") for alert in ALERTS}:
+    for command in {alert.command.removeprefix("logctl ").removesuffix(" > /dev/null") for alert in alert_rules()}:
         line = re.sub(r"<(\w+)>", lambda label: shlex.quote(names[label[1]]), command.replace("CLUSTER", "-C three"))
         done = run_command(*shlex.split(line))
         assert done.code in ((0, 1) if command.startswith("cluster health") else (0,)), (line, done.err)

@@ -1,0 +1,23 @@
+"""The alert rules and Grafana panels of mirrors."""
+
+from logctl.services.exporter.admin.alerts import LONG, MEDIUM, AlertRule
+from logctl.services.exporter.admin.panels import GrafanaPanel
+
+ALERTS = (
+    AlertRule(
+        "MirrorBehind", "warning", LONG, "max by (@cluster, mirror) (logctl_mirror_lag_seconds{@service})", "> 300",
+        "Mirror {{ $labels.mirror }} is {{ $value | humanizeDuration }} behind its source cluster",
+        "logctl mirror status CLUSTER -- <mirror>",
+    ),
+    AlertRule(
+        "MirrorStopped", "critical", MEDIUM,
+        "sum by (@cluster, mirror) (logctl_mirror_stopped_partitions{@service})", "> 0",
+        "Number of partitions that mirror {{ $labels.mirror }} has stopped copying: {{ $value }}",
+        "logctl mirror status CLUSTER -- <mirror>",
+    ),
+)  # fmt: skip
+PANELS = (
+    GrafanaPanel(
+        "timeseries", "Mirror lag", "s", {"{{mirror}}": "max by (mirror) (logctl_mirror_lag_seconds{@service})"}
+    ),
+)

@@ -1,0 +1,22 @@
+"""The alert rules and Grafana panels of continuous queries."""
+
+from logctl.services.exporter.admin.alerts import MEDIUM, AlertRule
+from logctl.services.exporter.admin.panels import GrafanaPanel
+
+ALERTS = (
+    AlertRule(
+        "QueryFailed", "critical", MEDIUM,
+        'max by (@cluster, query) (logctl_sql_query_state{@service, state="failed"})', "> 0",
+        "Continuous query {{ $labels.query }} has failed", "logctl query describe CLUSTER -- <query>",
+    ),
+)  # fmt: skip
+PANELS = (
+    GrafanaPanel(
+        "timeseries",
+        "Lag of continuous SQL queries, in offsets",
+        "short",
+        {
+            "{{query}}": "max by (query) (logctl_sql_query_lag_offsets{@service})",
+        },
+    ),
+)
