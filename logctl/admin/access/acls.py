@@ -13,6 +13,7 @@ from logctl.admin.access.acl_rules import Filter, Rule, entry_of, ineffective, r
 from logctl.admin.changes.acl_ranges import RANGES, unmatched_ranges
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
+from logctl.admin.plugins import hooks
 from logctl.admin.wording import counted
 from logctl.client.admin.acls import RANGES_SINCE, create_acls, delete_acls, describe_acls, is_range, range_support
 from logctl.client.capabilities import need
@@ -20,7 +21,6 @@ from logctl.client.deadline import Deadline
 from logctl.client.names import or_near
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
-from logctl.services.sql.admin.service_rights import SERVICE_PRINCIPAL, open_definitions_warnings, reach_warnings
 
 EVERY: Final = Resource("acl", "*")
 """Looking at it shows every rule: {'rules': [{'principal': ..., ...}]}."""
@@ -92,9 +92,8 @@ class Grant(NamedTuple):
         changes = tuple(Change(_resource(rule), None, _state(rule)) for rule in missing)
         doubts = (f"the ACL '{rule}' may have no effect: {reason}" for rule in missing if (reason := ineffective(rule)))
         warnings = (*doubts, *unmatched_ranges((rule.host for rule in wanted), snapshot), *_lockouts(missing, present))
-        warnings += tuple(reach_warnings(missing, sorted(present)))
-        if any((rule.principal, rule.resource_type) == (SERVICE_PRINCIPAL, "topic") for rule in missing):
-            warnings += tuple(open_definitions_warnings([*present, *missing], None))
+        for service_warnings in hooks(lambda plugin: plugin.grant_warnings):
+            warnings += tuple(service_warnings(missing, present))
         plan = Plan(f"add {_count(missing or self.rules)}", changes, (), notes, warnings, snapshot.cluster_id)
         return plan._replace(steps=(granting(missing),), wants=_looks(missing)) if missing else plan
 

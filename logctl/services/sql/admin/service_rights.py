@@ -57,3 +57,11 @@ def reach_warnings(granted: Iterable[Rule], present: Collection[Rule]) -> list[s
         "SQL service read and write every topic that the service's login may read and write"
         + (f"; {SERVICE_PRINCIPAL} may now {', and '.join(reach)}" if reach else "")
     ]
+
+
+def grant_warnings(granted: Collection[Rule], present: Collection[Rule]) -> list[str]:
+    """Return the warnings of a plan that adds ACLs."""
+    warnings = reach_warnings(granted, sorted(present))
+    if any((rule.principal, rule.resource_type) == (SERVICE_PRINCIPAL, "topic") for rule in granted):
+        warnings += open_definitions_warnings([*present, *granted], None)
+    return warnings
