@@ -521,7 +521,7 @@ class DashboardApp(App[None], inherit_bindings=False):
             raise self._exception
 
     async def action_quit(self) -> None:
-        running = [job for job in self.jobs.started if not job.state.over]
+        running = [job for job in self.jobs if not job.state.over]
         if running and not (self._status.notice and self._status.notice.confirms_quit):
             text = f"quit again to exit and interrupt {counted(len(running), 'running job')}"
             self._status.show_notice(StatusNotice(text, is_error=True, confirms_quit=True))

@@ -126,7 +126,7 @@ def _show(
         gc.set_threshold(_OBJECTS_PER_COLLECTION)
         sys.setswitchinterval(_SWITCH_S)
         try:
-            with _stopping(app.jobs.started):
+            with _stopping(app.jobs):
                 app.run_to_end()
         finally:
             frame.is_left = SameScreenDriver.has_left

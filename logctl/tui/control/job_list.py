@@ -20,10 +20,12 @@ class JobChanged(Message):
         super().__init__()
 
 
-class JobList:
+class JobList(list["Job"]):
+    """The jobs that were started, the oldest first."""
+
     def __init__(self, app: DashboardApp) -> None:
+        super().__init__()
         self._app = app
-        self.started: list[Job] = []
 
     def start(self, title: str, command: str, make: MakeRun, edit: Callable[[], None] | None = None) -> Job:
         """Plan a change beside the screen, and show its progress. `edit`: opens its form again."""
@@ -32,7 +34,7 @@ class JobList:
         assert self._app.cluster is not None, "a replay makes no changes"
         job = Job(title, command, self._app.cluster, make, self._post_change)
         job.edit = edit
-        self.started.append(job)
+        self.append(job)
         job.start()
         self.publish()
         self.show(job)
@@ -42,7 +44,7 @@ class JobList:
         """Put the jobs into the store, where views find them."""
         from logctl.tui.control.jobs import jobs_reading
 
-        self._app.store.put(jobs_reading(self.started))
+        self._app.store.put(jobs_reading(self))
 
     def show(self, job: Job) -> None:
         """Show the preview or the progress of a change."""

@@ -43,7 +43,7 @@ def _bar(item: Item) -> str:
 
 def _jobs(dashboard: Dashboard, items: Sequence[Item]) -> list[Job]:
     names = {item["name"] for item in items}
-    return [job for job in cast("DashboardApp", dashboard).jobs.started if job.name in names]
+    return [job for job in cast("DashboardApp", dashboard).jobs if job.name in names]
 
 
 def _open(dashboard: Dashboard, items: Sequence[Item]) -> None:
