@@ -12,7 +12,7 @@ from statistics import median
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.snapshot import topics_of
-from logctl.admin.moves.reassignments import under_way
+from logctl.client.admin.partitions import under_way
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.wire.messages.metadata import MetadataRequest

@@ -23,9 +23,10 @@ from logctl.admin.moves.leftovers import (
     restoration,
 )
 from logctl.admin.moves.limits import check_gates
-from logctl.admin.moves.reassignments import MOVES, TargetReplicas, arguments_of, cancel_reassignments, under_way
+from logctl.admin.moves.reassignments import MOVES, TargetReplicas, arguments_of, move_state
 from logctl.admin.topics.partitions import parse_place, place_text
 from logctl.admin.wording import counted
+from logctl.client.admin.partitions import alter_reassignments, under_way
 from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -118,7 +119,7 @@ def _step(chosen: list[HeldPartition]) -> Step:
 def observe_move(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
     """The reassignments of these partitions ('orders:3'), as {"adding": [..], "removing": [..]}."""
     found = under_way(cluster, [parse_place(name) for name in names], deadline)
-    return ObservedStates({place_text(place): one.state() for place, one in found.items()}, {})
+    return ObservedStates({place_text(place): move_state(move) for place, move in found.items()}, {})
 
 
 def cancel(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
@@ -128,7 +129,7 @@ def cancel(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, d
     if dry:
         return outcomes
     places = [(str(topic), int(number)) for topic, number in arguments["partitions"]]
-    refusals, ended = cancel_reassignments(cluster, places, deadline)
+    refusals, ended = alter_reassignments(cluster, dict.fromkeys(places), deadline)
     for place, error in refusals.items():
         resource = Resource("move", place_text(place))
         outcomes[resource] = error

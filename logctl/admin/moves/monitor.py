@@ -11,9 +11,9 @@ from typing import NamedTuple
 from logctl.admin.balance.waves import ReplicaMove, busiest_bytes, duration_s
 from logctl.admin.moves.estimate import CopyHistory, TimeLeft
 from logctl.admin.moves.facts import reported_log_dirs
-from logctl.admin.moves.reassignments import RunningReassignment, under_way
 from logctl.admin.moves.throttles import NO_THROTTLES, Throttles, replication_throttles
 from logctl.client.admin.log_dirs import BrokerLogDir
+from logctl.client.admin.partitions import PartitionReassignment, under_way
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster
@@ -85,13 +85,13 @@ class MoveMonitor:
         return self._together(moves)
 
     def _measured(
-        self, place: TopicPartition, one: RunningReassignment, seen: _SeenReplicas, throttles: Throttles
+        self, place: TopicPartition, one: PartitionReassignment, seen: _SeenReplicas, throttles: Throttles
     ) -> RunningMove:
-        before, after = (tuple(sorted(one.replicas - others)) for others in (one.adding, one.removing))
+        before, after = (tuple(sorted({*one.replicas} - {*others})) for others in (one.adding, one.removing))
         rest = ReplicaMove(place, before, after, seen.leader(place))
         throttle = throttles.between(rest.leader, rest.adding) if place[0] in throttles.topics else None
         size = seen.size(place, rest.leader)
-        if size is None or not one.adding or not one.adding <= seen.reporting:
+        if size is None or not one.adding or not seen.reporting.issuperset(one.adding):
             return RunningMove(rest, throttle_bytes_per_s=throttle, stuck=seen.obstacle(rest))
         copies = [min(seen.size(place, broker) or 0, size) for broker in one.adding]
         self._sizes[place] = copied, total = sum(copies), size * len(copies)

@@ -25,9 +25,9 @@ from logctl.admin.configs.changes import change_settings
 from logctl.admin.listings.units import rate_text
 from logctl.admin.moves.facts import reported_log_dirs
 from logctl.admin.moves.held import listed
-from logctl.admin.moves.reassignments import under_way
 from logctl.admin.moves.throttles import LOG_DIR_RATE, RATES, REPLICAS, ThrottleSettings, throttle_settings
 from logctl.client.admin.configs import Entity
+from logctl.client.admin.partitions import under_way
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster

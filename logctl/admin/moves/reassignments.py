@@ -1,4 +1,4 @@
-"""The requests about reassignments (KIP-455), and partitions as plans observe them.
+"""Reassignments (KIP-455) and partitions as plans observe them.
 
 A partition that moves has the replicas of before and of after at once. What is looked at as `replicas orders:3` are the
 brokers that held it before the move until the move is over, and those of after then: never something in between.
@@ -6,17 +6,16 @@ brokers that held it before the move until the move is over, and those of after 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Partition, Resource, State, topics_of
 from logctl.admin.topics.partitions import parse_place, place_text
-from logctl.client.capabilities import need
+from logctl.client.admin.partitions import PartitionReassignment, under_way
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic
-from logctl.client.routing import Cluster, refusal
+from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed
-from logctl.wire import errors
 
 MOVES: Final = Resource("moves", "all")
 
@@ -31,15 +30,8 @@ class TargetReplicas(NamedTuple):
     log_dirs: tuple[str, ...] = ()
 
 
-class RunningReassignment(NamedTuple):
-    """`replicas`: those of before and of after."""
-
-    replicas: frozenset[int]
-    adding: frozenset[int]
-    removing: frozenset[int]
-
-    def state(self) -> State:
-        return {"adding": sorted(self.adding), "removing": sorted(self.removing)}
+def move_state(move: PartitionReassignment) -> State:
+    return {"adding": sorted(move.adding), "removing": sorted(move.removing)}
 
 
 def held(place: TopicPartition) -> Resource:
@@ -59,79 +51,6 @@ def targets_in(arguments: Mapping[str, Any]) -> dict[TopicPartition, tuple[int, 
     return {(str(topic), int(number)): tuple(map(int, ids)) for topic, number, ids in arguments["partitions"]}
 
 
-def under_way(
-    cluster: Cluster, places: Iterable[TopicPartition] | None, deadline: Deadline
-) -> dict[TopicPartition, RunningReassignment]:
-    """Each of these partitions (None: of all) that moves."""
-    from logctl.wire.messages.list_partition_reassignments import (
-        ListPartitionReassignmentsRequest,
-        ListPartitionReassignmentsTopics,
-    )
-
-    need(cluster, "ListPartitionReassignments", deadline)
-    topics = [ListPartitionReassignmentsTopics(name, numbers) for name, numbers in by_topic(places or ()).items()]
-    timeout_ms = deadline.left_ms
-    request = ListPartitionReassignmentsRequest(timeout_ms=timeout_ms, topics=None if places is None else topics)
-    response = cluster.ask(request, deadline)
-    if response.error_code:
-        raise refusal("cannot list the running reassignments", response.error_code, response.error_message)
-    return {
-        (topic.name, one.partition_index): RunningReassignment(
-            frozenset(one.replicas), frozenset(one.adding_replicas), frozenset(one.removing_replicas)
-        )
-        for topic in response.topics
-        for one in topic.partitions
-    }
-
-
-def reassign(
-    cluster: Cluster, targets: Mapping[TopicPartition, Sequence[int] | None], deadline: Deadline
-) -> dict[TopicPartition, LogctlError | None]:
-    """Start reassignments, or cancel them with None. Returns the refusal of each partition, or None."""
-    return _alter(cluster, targets, deadline)[0]
-
-
-def cancel_reassignments(
-    cluster: Cluster, places: Iterable[TopicPartition], deadline: Deadline
-) -> tuple[dict[TopicPartition, LogctlError | None], set[TopicPartition]]:
-    """Returns the refusal of each partition or None, and the partitions whose reassignment had already ended."""
-    return _alter(cluster, dict.fromkeys(places), deadline)
-
-
-def _alter(
-    cluster: Cluster, targets: Mapping[TopicPartition, Sequence[int] | None], deadline: Deadline
-) -> tuple[dict[TopicPartition, LogctlError | None], set[TopicPartition]]:
-    from logctl.wire.messages.alter_partition_reassignments import (
-        AlterPartitionReassignmentsRequest,
-        ReassignablePartition,
-        ReassignableTopic,
-    )
-
-    topics: dict[str, list[ReassignablePartition]] = {}
-    for (topic, number), replicas in targets.items():
-        topics.setdefault(topic, []).append(ReassignablePartition(number, None if replicas is None else list(replicas)))
-    request = AlterPartitionReassignmentsRequest(
-        timeout_ms=deadline.left_ms,
-        topics=[ReassignableTopic(name, partitions) for name, partitions in topics.items()],
-    )
-    response = cluster.ask(request, deadline)
-    if response.error_code:
-        refused = refusal("cannot move replicas", response.error_code, response.error_message)
-        return dict.fromkeys(targets, refused), set()
-    results = {(topic.name, one.partition_index): one for topic in response.responses for one in topic.partitions}
-    ended = {place for place, result in results.items() if result.error_code == errors.NO_REASSIGNMENT_IN_PROGRESS}
-    return {place: _outcome(place, results.get(place), cancels=ids is None) for place, ids in targets.items()}, ended
-
-
-def _outcome(place: TopicPartition, result: Any, *, cancels: bool) -> LogctlError | None:
-    if result is None:
-        return OperationFailed(f"the cluster reported no result for the reassignment request for {place_text(place)}")
-    if result.error_code in (errors.NONE, errors.NO_REASSIGNMENT_IN_PROGRESS):  # it has ended meanwhile
-        return None
-    verb = "cancel the reassignment of" if cancels else "move"
-    return refusal(f"cannot {verb} {place_text(place)}", result.error_code, result.error_message)
-
-
 def partitions_now(
     cluster: Cluster, places: Iterable[TopicPartition], deadline: Deadline
 ) -> tuple[dict[TopicPartition, Partition], dict[str, LogctlError]]:
@@ -147,7 +66,7 @@ def partitions_now(
 
 def observe_moves(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
     """All moves under way, as {"orders:3": {"adding": [..], "removing": [..]}}."""
-    found = {place_text(place): one.state() for place, one in under_way(cluster, None, deadline).items()}
+    found = {place_text(place): move_state(move) for place, move in under_way(cluster, None, deadline).items()}
     return ObservedStates(dict.fromkeys(names, found), {})
 
 
@@ -158,5 +77,5 @@ def observe_replicas(cluster: Cluster, names: tuple[str, ...], deadline: Deadlin
     found, failures = partitions_now(cluster, places, deadline)
     states: dict[str, State] = {place_text(place): {"brokers": sorted(one.replicas)} for place, one in found.items()}
     for place, one in moving.items():
-        states[place_text(place)] = {"brokers": sorted(one.replicas - one.adding), IN_PROGRESS: True}
+        states[place_text(place)] = {"brokers": sorted(set(one.replicas).difference(one.adding)), IN_PROGRESS: True}
     return ObservedStates(states, failures)

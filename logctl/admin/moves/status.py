@@ -15,11 +15,12 @@ from logctl.admin.moves.journalled import NamedReassignment, reassignments_of, t
 from logctl.admin.moves.leftovers import open_claims
 from logctl.admin.moves.monitor import MoveMonitor, RunningMoves
 from logctl.admin.moves.move_listing import ListedProgress, ListedThrottle
-from logctl.admin.moves.reassignments import TargetReplicas, partitions_now, under_way
+from logctl.admin.moves.reassignments import TargetReplicas, partitions_now
 from logctl.admin.moves.replica_paths import replica_paths
 from logctl.admin.moves.throttles import LOG_DIR_RATE, replication_throttles, throttle_settings
 from logctl.admin.topics.partitions import place_text
 from logctl.client.admin.log_dirs import leader_sizes
+from logctl.client.admin.partitions import under_way
 from logctl.client.deadline import Deadline
 from logctl.client.positions import by_topic
 from logctl.client.routing import Cluster

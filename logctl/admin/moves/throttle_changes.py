@@ -16,10 +16,10 @@ from logctl.admin.moves.leftovers import (
     open_claims,
     restoration,
 )
-from logctl.admin.moves.reassignments import under_way
 from logctl.admin.moves.throttles import replication_throttles, throttle_settings
 from logctl.admin.topics.changes import CombinedOperation
 from logctl.client.admin.configs import ALL_BROKERS, Entity
+from logctl.client.admin.partitions import under_way
 from logctl.common.errors import OperationFailed
 
 if TYPE_CHECKING:

@@ -30,11 +30,12 @@ from logctl.admin.moves.facts import present_room_bytes
 from logctl.admin.moves.gates import disk_gate
 from logctl.admin.moves.monitor import MoveMonitor, RunningMoves
 from logctl.admin.moves.owned_throttles import WaveThrottle
-from logctl.admin.moves.reassignments import MoveCancelled, held, partitions_now, reassign, targets_in, under_way
+from logctl.admin.moves.reassignments import MoveCancelled, held, partitions_now, targets_in
 from logctl.admin.topics.elections import elect
 from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import counted
 from logctl.client.admin.log_dirs import leader_sizes
+from logctl.client.admin.partitions import alter_reassignments, under_way
 from logctl.client.capabilities import need
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import TopicPartition
@@ -96,10 +97,10 @@ class _WaveRun:
         """Apache Kafka never ends a reassignment whose new target lacks a replica that it was adding. Not where no
         original replica is in sync: the cancellation would be an unclean election."""
         moving = under_way(self._cluster, self._targets, self._deadline)
-        superseded = [place for place, one in moving.items() if not one.adding.issubset(self._targets[place])]
+        superseded = [place for place, one in moving.items() if not set(one.adding).issubset(self._targets[place])]
         found = partitions_now(self._cluster, superseded, self._deadline)[0] if superseded else {}
-        if safe := [place for place, one in found.items() if set(one.isr) - moving[place].adding]:
-            reassign(self._cluster, dict.fromkeys(safe), self._deadline)
+        if safe := [place for place, one in found.items() if set(one.isr).difference(moving[place].adding)]:
+            alter_reassignments(self._cluster, dict.fromkeys(safe), self._deadline)[0]
 
     def _wave(self) -> tuple[Wave, set[TopicPartition]]:
         """The moves from where the partitions are now, and those that the cluster has begun."""
@@ -134,10 +135,10 @@ class _WaveRun:
     def _start(self) -> None:
         """The controller learns only with the broker's next heartbeat that a cordon is removed."""
         patience, backoff = self._deadline.at_most(_HEARTBEATS_S), Backoff()
-        self._outcomes = reassign(self._cluster, self._targets, self._deadline)
+        self._outcomes = alter_reassignments(self._cluster, self._targets, self._deadline)[0]
         while not patience.expired and any(map(_is_cordon_refusal, self._outcomes.values())):
             backoff.pause(patience)
-            self._outcomes = reassign(self._cluster, self._targets, self._deadline)
+            self._outcomes = alter_reassignments(self._cluster, self._targets, self._deadline)[0]
         self._open = {place for place, error in self._outcomes.items() if error is None}
 
     def _wait(self) -> Iterator[Event]:

@@ -51,6 +51,7 @@ from logctl.client.admin.cluster import fenced_brokers
 from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, TRANSACTIONS_TOPIC, group_coordinator_faults
 from logctl.client.admin.log_dirs import BrokerLogDir, log_dir_from
+from logctl.client.admin.partitions import under_way
 from logctl.client.admin.quorum import Quorum, describe_quorum
 from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
@@ -248,21 +249,8 @@ def missing(partition: Any, adding: Iterable[int] = ()) -> list[int]:
 
 
 def _with_moves(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
-    from logctl.wire.messages.list_partition_reassignments import ListPartitionReassignmentsRequest
-
-    need(cluster, "ListPartitionReassignments", deadline)
-    timeout_ms = deadline.left_ms
-    response = cluster.ask(ListPartitionReassignmentsRequest(timeout_ms=timeout_ms, topics=None), deadline)
-    if response.error_code:
-        raise refusal("cannot list the running reassignments", response.error_code, response.error_message)
-    moves = {
-        (topic.name, one.partition_index): ReassignmentProgress(
-            tuple(one.adding_replicas), tuple(one.removing_replicas)
-        )
-        for topic in response.topics
-        for one in topic.partitions
-    }
-    return view._replace(moves=moves)
+    running = under_way(cluster, None, deadline).items()
+    return view._replace(moves={key: ReassignmentProgress(move.adding, move.removing) for key, move in running})
 
 
 def _with_log_dirs(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:

@@ -24,8 +24,8 @@ from logctl.admin.topics.partition_files import read_partition_file, whole_numbe
 from logctl.admin.topics.partitions import parse_place, place_text
 from logctl.admin.topics.tier_status import remote_parts
 from logctl.client.admin.log_dirs import leader_sizes
-from logctl.client.connections import Gathered, Lost
-from logctl.client.deadline import Backoff, Deadline
+from logctl.client.admin.partitions import delete_records, no_leader
+from logctl.client.deadline import Deadline
 from logctl.client.link import NotOffered
 from logctl.client.names import unknown_topics
 from logctl.client.positions import (
@@ -40,9 +40,8 @@ from logctl.client.positions import (
 )
 from logctl.client.routing import Cluster, refusal
 from logctl.common.durations import span_ms
-from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, UsageError
+from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
-from logctl.wire.schema import Message
 from logctl.wire.special_timestamps import EARLIEST, LATEST
 
 if TYPE_CHECKING:
@@ -204,7 +203,7 @@ def trim_before(cluster: Cluster, wanted: Wanted, cut: Position, deadline: Deadl
         return Trim(dict.fromkeys(places, cut.value))
     for place in places:
         if cluster.leaders[place].node_id < 0:
-            raise _no_leader(place)
+            raise no_leader(place)
     ends = list_offsets(cluster, dict.fromkeys(places, LATEST), False, deadline)
     held = {place: Range(0, ends[place]) for place in places}
     return Trim(resolve(cluster, cut, held, False, deadline))
@@ -290,7 +289,7 @@ def _unreadable(found: Iterable[Any], places: Iterable[TopicPartition]) -> dict[
             failures[place_text(place)] = refusal(f"topic {topic.name}", topic.error_code)
         for entry in topic.partitions:
             if entry.partition_index == place[1] and entry.leader_id < 0:
-                failures[place_text(place)] = _no_leader(place)
+                failures[place_text(place)] = no_leader(place)
     return failures
 
 
@@ -309,81 +308,11 @@ def _sizes(cluster: Cluster, places: list[TopicPartition], deadline: Deadline) -
 
 
 def trim(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> dict[Any, Any]:
-    """The action of a Trim's step: each leader is asked once, and those that moved are followed. Kafka cannot rehearse
-    it."""
+    """The action of a Trim's step. Kafka cannot rehearse it."""
     if dry:
         return {}
-    open_still = {(topic, number): offset for topic, number, offset in arguments["cuts"]}
-    outcomes: dict[Resource, LogctlError | None] = {}
-    backoff = Backoff()
-    if any(place not in cluster.leaders for place in open_still):
-        cluster.refresh(deadline, dict.fromkeys(topic for topic, _ in open_still))
-    while True:
-        grouped = cluster.by_leader(open_still)
-        leaderless = grouped.pop(-1, [])
-        requests = {node: _request(places, open_still, deadline) for node, places in grouped.items()}
-        gathered = cluster.scatter(requests, deadline)
-        moved = [*leaderless, *_take(gathered, grouped, outcomes)]
-        if not moved:
-            return outcomes
-        if deadline.expired:
-            return outcomes | {_log(place): _no_leader(place) for place in moved}
-        open_still = {place: open_still[place] for place in moved}
-        backoff.pause(deadline)
-        cluster.refresh(deadline, dict.fromkeys(topic for topic, _ in moved))
-
-
-def _request(places: list[TopicPartition], cuts: Mapping[TopicPartition, int], deadline: Deadline) -> Message:
-    from logctl.wire.messages.delete_records import DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic
-
-    topics: dict[str, list[DeleteRecordsPartition]] = {}
-    for place in places:
-        topics.setdefault(place[0], []).append(DeleteRecordsPartition(place[1], cuts[place]))
-    return DeleteRecordsRequest(
-        topics=[DeleteRecordsTopic(name, entries) for name, entries in topics.items()],
-        timeout_ms=deadline.left_ms,
-    )
-
-
-_MOVED: Final = frozenset((errors.NOT_LEADER_OR_FOLLOWER, errors.LEADER_NOT_AVAILABLE, errors.REPLICA_NOT_AVAILABLE))
-
-
-def _take(
-    gathered: Gathered, grouped: Mapping[int, list[TopicPartition]], outcomes: dict[Resource, LogctlError | None]
-) -> list[TopicPartition]:
-    """Write down what became of each partition; answers those that have moved to another leader."""
-    moved: list[TopicPartition] = []
-    for response in gathered.answers.values():
-        for topic in response.topics:
-            for entry in topic.partitions:
-                place = topic.name, entry.partition_index
-                if entry.error_code in _MOVED:
-                    moved.append(place)
-                else:
-                    outcomes[_log(place)] = _outcome(place, entry.error_code)
-    for node, error in gathered.missing.items():
-        # An answer that was lost is settled by looking at where the log starts; so is one of a timeout.
-        if not isinstance(error, DeadlineExceeded | Lost):
-            outcomes.update({_log(place): error for place in grouped[node]})
-    return moved
-
-
-def _outcome(place: TopicPartition, code: int) -> LogctlError | None:
-    if code == errors.NONE or code == errors.REQUEST_TIMED_OUT:
-        return None
-    hint = ""
-    if code == errors.KAFKA_STORAGE_ERROR:
-        hint = "a deletion needs a working disk with some free space; `logctl cluster health` shows the disk's state"
-    elif code == errors.POLICY_VIOLATION:
-        hint = "a topic with cleanup.policy=compact cannot be trimmed: add 'delete' to its cleanup.policy first"
-    return refusal(f"cannot delete records from partition {place_text(place)}", code, hint=hint)
-
-
-def _no_leader(place: TopicPartition) -> LogctlError:
-    return OperationFailed(
-        f"partition {place_text(place)} has no leader",
-        "run `logctl partition list --offline` to find the brokers to start",
-    )
+    before = {(topic, number): offset for topic, number, offset in arguments["cuts"]}
+    return {_log(partition): error for partition, error in delete_records(cluster, before, deadline).items()}
 
 
 ACTIONS: Final = {"trim": trim}

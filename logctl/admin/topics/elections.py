@@ -9,7 +9,7 @@ A partition is observed as 'orders:3': its leader and its preferred leader.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from enum import Enum
 from typing import Any, Final, NamedTuple
 
@@ -26,6 +26,7 @@ from logctl.admin.changes.snapshot import (
 )
 from logctl.admin.topics.partition_files import read_partition_file
 from logctl.admin.topics.partitions import parse_place, place_text
+from logctl.client.admin.partitions import elect_leaders
 from logctl.client.deadline import Deadline
 from logctl.client.names import unknown_topics
 from logctl.client.positions import TopicPartition
@@ -219,48 +220,20 @@ def _state(one: Partition) -> dict[str, Any]:
 def elect(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> dict[Any, Any]:
     """The action of an Elect's step. Kafka cannot rehearse it. A partition that needs no election any more has what
     was wanted."""
-    from logctl.wire.messages.elect_leaders import ElectLeadersRequest, TopicPartitions
 
     if dry:
         return {}
-    topics: dict[str, list[int]] = {}
-    for topic, number in arguments["partitions"]:
-        topics.setdefault(topic, []).append(number)
-    request = ElectLeadersRequest(
-        election_type=ElectionType[arguments["kind"].upper()].value,
-        topic_partitions=[TopicPartitions(name, numbers) for name, numbers in topics.items()],
-        timeout_ms=deadline.left_ms,
-    )
-    response = cluster.ask(request, deadline, _codes)
-    if response.error_code != errors.NONE:
-        error = refusal("cannot elect leaders", response.error_code)
-        return {_resource((topic, number)): error for topic, number in arguments["partitions"]}
-    return {
-        _resource((result.topic, one.partition_id)): _outcome(result.topic, one)
-        for result in response.replica_election_results
-        for one in result.partition_result
-    }
-
-
-def _codes(response: Any) -> Iterable[int]:
-    yield response.error_code
-    for result in response.replica_election_results:
-        for one in result.partition_result:
-            yield one.error_code
+    partitions = [(topic, number) for topic, number in arguments["partitions"]]
+    refusals = elect_leaders(cluster, ElectionType[arguments["kind"].upper()].value, partitions, deadline)
+    for error in filter(None, refusals.values()):
+        error.hint = _HINTS.get(error.kafka_name or "", "")
+    return {_resource(partition): error for partition, error in refusals.items()}
 
 
 _HINTS: Final = {
-    errors.PREFERRED_LEADER_NOT_AVAILABLE: _IN_SYNC,
-    errors.ELIGIBLE_LEADERS_NOT_AVAILABLE: "start a broker that has a replica of the partition, and try again",
+    "PREFERRED_LEADER_NOT_AVAILABLE": _IN_SYNC,
+    "ELIGIBLE_LEADERS_NOT_AVAILABLE": "start a broker that has a replica of the partition, and try again",
 }
-
-
-def _outcome(topic: str, result: Any) -> LogctlError | None:
-    code = result.error_code
-    if code in (errors.NONE, errors.ELECTION_NOT_NEEDED):
-        return None
-    where = place_text((topic, result.partition_id))
-    return refusal(f"cannot elect a leader of partition {where}", code, result.error_message, _HINTS.get(code, ""))
 
 
 ACTIONS: Final = {"elect": elect}

@@ -13,9 +13,10 @@ from logctl.admin.listings.units import count_text, size_text
 
 if TYPE_CHECKING:
     from logctl.admin.changes.snapshot import Partition, Topic
-    from logctl.admin.topics.partitions import Moves, PartitionReassignment
+    from logctl.admin.topics.partitions import Moves
     from logctl.admin.topics.sizes import TopicSize
     from logctl.admin.topics.topics import FoundTopics
+    from logctl.client.admin.partitions import PartitionReassignment
 
 
 class ListedTopic(TypedDict):

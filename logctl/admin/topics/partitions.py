@@ -12,23 +12,15 @@ letter: there the setting is taken as it is.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Partition, Topic
+from logctl.client.admin.partitions import PartitionReassignment, under_way
 from logctl.client.deadline import Deadline
 from logctl.client.link import NotOffered
 from logctl.client.positions import TopicPartition
-from logctl.client.routing import Cluster, refusal
+from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable, UsageError
-from logctl.wire import errors
-
-
-class PartitionReassignment(NamedTuple):
-    """Brokers that are coming to a partition, and those that will go."""
-
-    adding: tuple[int, ...] = ()
-    removing: tuple[int, ...] = ()
-
 
 STILL: Final = PartitionReassignment()
 
@@ -40,21 +32,12 @@ _MOVES_TIMEOUT_S: Final = 2.0
 def moves(cluster: Cluster, deadline: Deadline) -> dict[TopicPartition, PartitionReassignment] | None:
     """Every partition that is moving (ListPartitionReassignments); None if the cluster does not report it, or not to
     this client."""
-    from logctl.wire.messages.list_partition_reassignments import ListPartitionReassignmentsRequest
-
     if not cluster.offers("ListPartitionReassignments"):
         return None
-    request = ListPartitionReassignmentsRequest(topics=None, timeout_ms=deadline.left_ms)
     try:
-        response = cluster.ask(request, deadline)
+        return under_way(cluster, None, deadline)
     except (NotOffered, AccessDenied):
         return None
-    if response.error_code != errors.NONE:
-        error = refusal("cannot list the running reassignments", response.error_code, response.error_message)
-        if isinstance(error, AccessDenied):
-            return None
-        raise error
-    return {(one.name, entry.partition_index): _move(entry) for one in response.topics for entry in one.partitions}
 
 
 def may_be_moving(partitions: Iterable[Partition]) -> bool:
@@ -70,10 +53,6 @@ def moves_if_lagging(cluster: Cluster, partitions: Iterable[Partition], deadline
         return moves(cluster, deadline.at_most(min(_MOVES_TIMEOUT_S, deadline.left_s / 2)))
     except (Unreachable, DeadlineExceeded, OperationFailed):
         return None
-
-
-def _move(entry: Any) -> PartitionReassignment:
-    return PartitionReassignment(tuple(entry.adding_replicas), tuple(entry.removing_replicas))
 
 
 def settled_replicas(partition: Partition, move: PartitionReassignment = STILL) -> tuple[int, ...]:

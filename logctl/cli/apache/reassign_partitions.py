@@ -207,7 +207,7 @@ def _document(
 
 def _execute(session: Session, given: GivenOptions) -> None:
     """Waits until the cluster has accepted the reassignment; --verify reports how it went on."""
-    from logctl.admin.moves.reassignments import under_way
+    from logctl.client.admin.partitions import under_way
 
     targets, timeout_ms = _targets(given), given.number("timeout")
     if not targets:
@@ -278,7 +278,7 @@ def _begin(session: Session, targets: Sequence[TargetReplicas], throttle: int | 
 
 
 def _verify(session: Session, given: GivenOptions) -> None:
-    from logctl.admin.moves.reassignments import under_way
+    from logctl.client.admin.partitions import under_way
 
     targets = _targets(given)
     current = _replicas(session, [one.place[0] for one in targets])
@@ -311,7 +311,7 @@ def _clear_throttles(session: Session, targets: Sequence[TargetReplicas]) -> Non
 
 
 def _cancel(session: Session, given: GivenOptions) -> None:
-    from logctl.admin.moves.reassignments import under_way
+    from logctl.client.admin.partitions import under_way
 
     targets = _targets(given)
     moving = under_way(session.cluster, None, session.deadline)
@@ -334,7 +334,7 @@ def _cancel(session: Session, given: GivenOptions) -> None:
 
 
 def _list(session: Session, given: GivenOptions) -> None:
-    from logctl.admin.moves.reassignments import under_way
+    from logctl.client.admin.partitions import under_way
 
     moving = under_way(session.cluster, None, session.deadline)
     if not moving:
@@ -342,7 +342,7 @@ def _list(session: Session, given: GivenOptions) -> None:
         return
     current = _replicas(session, [topic for topic, _ in moving])
     print("Current partition reassignments:")
-    for place, (_, adding, removing) in sorted(moving.items()):
+    for place, (adding, removing, _) in sorted(moving.items()):
         line = f"{_dashed(place)}: replicas: {','.join(map(str, current.get(place, ())))}."
         for title, brokers in (("adding", adding), ("removing", removing)):
             line += f" {title}: {','.join(map(str, sorted(brokers)))}." if brokers else ""

@@ -9,12 +9,12 @@ from logctl.admin.topics.partitions import (
     FILTERS,
     STILL,
     ObservedPartition,
-    PartitionReassignment,
     faults,
     parse_place,
     parse_places,
     replication_factor,
 )
+from logctl.client.admin.partitions import PartitionReassignment
 from logctl.common.errors import UsageError
 
 
