@@ -27,17 +27,12 @@ from logctl.admin.moves.owned_throttles import claim_of, throttled
 from logctl.admin.moves.reassignments import TargetReplicas
 from logctl.admin.moves.throttles import LOG_DIR_RATE
 from logctl.admin.topics.partitions import parse_place, place_text
-from logctl.client.admin.log_dirs import BrokerLogDir, describe_log_dirs
+from logctl.client.admin.log_dirs import BrokerLogDir, describe_log_dirs, move_replicas
 from logctl.client.capabilities import need
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import TopicPartition, by_topic
-from logctl.client.routing import Cluster, refusal
+from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable, UsageError
-from logctl.wire.messages.alter_replica_log_dirs import (
-    AlterReplicaLogDir,
-    AlterReplicaLogDirsRequest,
-    AlterReplicaLogDirTopic,
-)
 
 Paths = Mapping[TopicPartition, str]
 
@@ -195,13 +190,7 @@ def move(
 
 
 def _moving(cluster: Cluster, broker: int, wanted: Paths, deadline: Deadline) -> Generator[Event, None, Outcomes]:
-    request = AlterReplicaLogDirsRequest(dirs=[])
-    for path in sorted(set(wanted.values())):
-        topics = by_topic(place for place in wanted if wanted[place] == path)
-        request.dirs.append(AlterReplicaLogDir(path, [AlterReplicaLogDirTopic(*one) for one in topics.items()]))
-    results = cluster.client.ask(cluster.address(broker), request, deadline).results
-    codes = {(topic.topic_name, one.partition_index): one.error_code for topic in results for one in topic.partitions}
-    refused = {place: refusal(f"cannot move {place_text(place)}", code) for place, code in codes.items() if code}
+    refused = move_replicas(cluster, broker, wanted, deadline)
     yield from (ItemFailed(_resource(place, broker), error) for place, error in refused.items())
     yield from _wait(cluster, broker, {place: wanted[place] for place in wanted if place not in refused}, deadline)
     return {_resource(place, broker): refused.get(place) for place in wanted}

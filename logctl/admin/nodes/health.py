@@ -50,17 +50,16 @@ from logctl.admin.transactions.blocking import BlockingTransaction, blocking_tra
 from logctl.client.admin.cluster import fenced_brokers
 from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, TRANSACTIONS_TOPIC, group_coordinator_faults
-from logctl.client.admin.log_dirs import BrokerLogDir, log_dir_from
+from logctl.client.admin.log_dirs import BrokerLogDir, log_dirs_by_broker
 from logctl.client.admin.partitions import under_way
 from logctl.client.admin.quorum import Quorum, describe_quorum
 from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
 from logctl.client.link import Address
 from logctl.client.positions import TopicPartition
-from logctl.client.routing import Cluster, ClusterBroker, refusal
+from logctl.client.routing import Cluster, ClusterBroker
 from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable
 from logctl.tier.names import METADATA_TOPIC, SWITCH_SETTING
-from logctl.wire import errors
 from logctl.wire.messages.metadata import MetadataRequest
 
 _PATIENCE_S: Final = 5.0
@@ -254,20 +253,9 @@ def _with_moves(cluster: Cluster, view: ClusterView, deadline: Deadline) -> Clus
 
 
 def _with_log_dirs(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
-    from logctl.wire.messages.describe_log_dirs import DescribeLogDirsRequest
-
     need(cluster, "DescribeLogDirs", deadline)
-    request = DescribeLogDirsRequest(topics=None)
-    gathered = cluster.scatter(dict.fromkeys(view.brokers, request), deadline)
-    silent, found = dict(gathered.missing), {}
-    for node_id, response in gathered.answers.items():
-        # Before version 3 a refusal is an empty response.
-        code = response.error_code or (errors.NONE if response.results else errors.CLUSTER_AUTHORIZATION_FAILED)
-        if code:
-            silent[node_id] = refusal(f"cannot describe the log directories of broker {node_id}", code)
-        else:
-            found[node_id] = tuple(log_dir_from(node_id, one) for one in response.results)
-    return view._replace(log_dirs=found, silent=silent)
+    log_dirs, silent = log_dirs_by_broker(cluster, dict.fromkeys(view.brokers), deadline)
+    return view._replace(log_dirs=log_dirs, silent=silent)
 
 
 def _with_coordinators(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:

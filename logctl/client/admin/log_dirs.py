@@ -7,15 +7,15 @@ rest standing and is named.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
+from itertools import chain
 from typing import Any, Final, NamedTuple
 
 from logctl.client.connections import Gathered
 from logctl.client.deadline import Deadline
-from logctl.client.positions import TopicPartition
+from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import LogctlError, OperationFailed, Unreachable
 from logctl.wire import errors
-from logctl.wire.schema import Message
 
 _GONE: Final = "start the fenced broker, or remove it permanently with `logctl node decommission`"
 
@@ -108,9 +108,7 @@ def describe_log_dirs(
         if broker not in cluster.brokers:
             known = ", ".join(str(one) for one in sorted(cluster.brokers))
             raise OperationFailed(f"broker {broker} is not running or does not exist", f"running brokers: {known}")
-    request = _request(topics)
-    gathered = cluster.scatter(dict.fromkeys(wanted, request), deadline)
-    found, failures = _sorted_out(gathered)
+    found, failures = _sorted_out(log_dirs_by_broker(cluster, dict.fromkeys(wanted, topics), deadline))
     if not brokers:
         failures.update(_not_serving(cluster, deadline))
     if not found and failures:
@@ -131,33 +129,37 @@ def _not_serving(cluster: Cluster, deadline: Deadline) -> dict[str, LogctlError]
     }
 
 
-def _request(topics: Mapping[str, Iterable[int]] | None) -> Message:
+def log_dirs_by_broker(
+    cluster: Cluster, topics_by_broker: Mapping[int, Mapping[str, Iterable[int]] | None], deadline: Deadline
+) -> Gathered:
+    """By broker: its directories with the replicas of these partitions (all with None), or why there are none."""
     from logctl.wire.messages.describe_log_dirs import DescribableLogDirTopic, DescribeLogDirsRequest
 
-    if topics is None:
-        return DescribeLogDirsRequest(topics=None)
-    return DescribeLogDirsRequest(
-        topics=[DescribableLogDirTopic(topic=name, partitions=list(numbers)) for name, numbers in topics.items()]
-    )
+    requests = {
+        node: DescribeLogDirsRequest(
+            None if topics is None else [DescribableLogDirTopic(name, list(topics[name])) for name in topics]
+        )
+        for node, topics in topics_by_broker.items()
+    }
+    responses, missing = cluster.scatter(requests, deadline)
+    answers = {}
+    for node, response in responses.items():
+        # Before version 3 a refusal is an empty response.
+        if code := response.error_code or (errors.NONE if response.results else errors.CLUSTER_AUTHORIZATION_FAILED):
+            missing[node] = refusal(f"cannot describe the log directories of broker {node}", code)
+        else:
+            answers[node] = tuple(_log_dir(node, result) for result in response.results)
+    return Gathered(answers, missing)
 
 
 def _sorted_out(gathered: Gathered) -> tuple[list[BrokerLogDir], dict[str, LogctlError]]:
-    found: list[BrokerLogDir] = []
+    log_dirs = sorted(chain(*gathered.answers.values()), key=lambda log_dir: (log_dir.broker, log_dir.path))
     failures: dict[str, LogctlError] = {f"broker {node}": error for node, error in gathered.missing.items()}
-    for node, response in sorted(gathered.answers.items()):
-        code = response.error_code
-        if code == errors.NONE and not response.results:
-            code = errors.CLUSTER_AUTHORIZATION_FAILED
-        if code != errors.NONE:
-            failures[f"broker {node}"] = refusal(f"cannot describe the log directories of broker {node}", code)
-        found += sorted((log_dir_from(node, result) for result in response.results), key=lambda one: one.path)
-    for one in found:
-        if one.failure is not None:
-            failures[f"broker {one.broker} {one.path}"] = one.failure
-    return found, failures
+    failures.update((f"broker {each.broker} {each.path}", each.failure) for each in log_dirs if each.failure)
+    return log_dirs, failures
 
 
-def log_dir_from(broker: int, result: Any) -> BrokerLogDir:
+def _log_dir(broker: int, result: Any) -> BrokerLogDir:
     """A directory from a DescribeLogDirsResult."""
     failure = None
     if result.error_code != errors.NONE:
@@ -186,17 +188,31 @@ def _known(size_bytes: int) -> int | None:
 def leader_sizes(cluster: Cluster, places: Iterable[TopicPartition], deadline: Deadline) -> dict[TopicPartition, int]:
     """How large the log of each partition is at its leader, in bytes; unknown ones are left out, since
     this is for estimates."""
-    requests: dict[int, Message] = {}
-    for node, led in cluster.by_leader(places).items():
-        if node in cluster.brokers:
-            topics: dict[str, list[int]] = {}
-            for topic, number in led:
-                topics.setdefault(topic, []).append(number)
-            requests[node] = _request(topics)
-    found, _ = _sorted_out(cluster.scatter(requests, deadline))
+    led = {node: by_topic(own) for node, own in cluster.by_leader(places).items() if node in cluster.brokers}
+    found, _ = _sorted_out(log_dirs_by_broker(cluster, led, deadline))
     return {
         (replica.topic, replica.partition): replica.size_bytes
         for one in found
         for replica in one.replicas
         if not replica.is_future
+    }
+
+
+def move_replicas(
+    cluster: Cluster, broker: int, paths: Mapping[TopicPartition, str], deadline: Deadline
+) -> dict[TopicPartition, LogctlError]:
+    """Start to move replicas of a broker to these directories; returns the refusals."""
+    from logctl.wire.messages import alter_replica_log_dirs as wire
+
+    request = wire.AlterReplicaLogDirsRequest(dirs=[])
+    for path in sorted(set(paths.values())):
+        topics = by_topic(partition for partition in paths if paths[partition] == path).items()
+        request.dirs.append(wire.AlterReplicaLogDir(path, [wire.AlterReplicaLogDirTopic(*topic) for topic in topics]))
+    return {
+        (topic.topic_name, entry.partition_index): refusal(
+            f"cannot move {topic.topic_name}:{entry.partition_index}", entry.error_code
+        )
+        for topic in cluster.client.ask(cluster.address(broker), request, deadline).results
+        for entry in topic.partitions
+        if entry.error_code
     }
