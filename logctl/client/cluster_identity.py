@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from logctl.client.routing import metadata_request
 from logctl.common.errors import Unreachable
 
 
@@ -10,6 +11,7 @@ class ExpectedCluster:
     object. Without `cluster_id`, the first id that is reported becomes the expected id. `role` is for messages."""
 
     def __init__(self, role: str, cluster_id: str | None = None) -> None:
+        self.request = metadata_request()
         self._role = role
         self._cluster_id = cluster_id
 

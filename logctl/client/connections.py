@@ -11,14 +11,16 @@ import math
 import selectors
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from logctl.client.cluster_identity import ExpectedCluster
 from logctl.client.deadline import Deadline
 from logctl.client.link import Address, Call, Link, State, Traffic
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, Unreachable, UsageError
 from logctl.security.channel import Access, Secured
 from logctl.wire.schema import Message, Versions
+
+if TYPE_CHECKING:
+    from logctl.client.cluster_identity import ExpectedCluster
 
 _NEXT_ADDRESS_AFTER_S: Final = 1.0
 """How long connecting may take before the next broker is tried as well."""

@@ -35,7 +35,6 @@ from enum import Enum
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl import __version__
-from logctl.client.cluster_identity import ExpectedCluster
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, Unreachable
 from logctl.security.channel import WRITE_PARTS, Access, Channel, Secured
 from logctl.wire.api import API, API_VERSIONS
@@ -44,6 +43,7 @@ from logctl.wire.connection import NotOffered as NotOffered
 from logctl.wire.schema import Message, Versions
 
 if TYPE_CHECKING:
+    from logctl.client.cluster_identity import ExpectedCluster
     from logctl.security.sasl.exchange import SaslExchange
 
 _FIRST_THAT_LEAVES_THE_WAIT_TO_CLIENTS: Final = 2
@@ -363,10 +363,8 @@ class Link:
             self.state = State.READY
             self.resume()
         else:
-            from logctl.wire.messages.metadata import MetadataRequest
-
             self.state = State.IDENTIFYING
-            self._ask(MetadataRequest(topics=[]))
+            self._ask(self._unconfirmed.request)
 
     def _identified(self, call: Call) -> None:
         assert self._unconfirmed is not None

@@ -266,7 +266,7 @@ class Cluster:
         By `topic_ids` only of a cluster that names topics by them in its answers (Metadata 12, Apache Kafka 3.1).
         `create`: a cluster that creates topics by itself shall do so with those that do not exist.
         """
-        request = _metadata_request(topics, topic_ids, create)
+        request = metadata_request(topics, topic_ids, create=create)
         entrance = self.entrance(deadline)
         try:
             response = self.client.ask_one_of(self._places(request, deadline), request, deadline)
@@ -311,19 +311,14 @@ class Cluster:
         if self._learnt is not None and self._learnt[0] is response:
             return self._learnt[1]
         self.derived.clear()
-        self.cluster_id = response.cluster_id
-        self.controller_id = response.controller_id
-        self.brokers = {
-            broker.node_id: ClusterBroker(broker.node_id, Address(broker.host, broker.port), broker.rack)
-            for broker in response.brokers
-        }
+        learnt = metadata_from(response)
+        self.cluster_id, self.controller_id, self.brokers, _ = learnt
         for topic in response.topics:
             if topic.error_code == errors.NONE:
                 self.topic_ids[topic.name] = topic.topic_id
             name, leaders = topic.name, self.leaders
             for partition in topic.partitions:
                 leaders[name, partition.partition_index] = _shared_leader(partition.leader_id, partition.leader_epoch)
-        learnt = Metadata(response.cluster_id, response.controller_id, self.brokers, response.topics)
         self._learnt = response, learnt
         return learnt
 
@@ -352,13 +347,28 @@ def leaderless(places: Iterable[tuple[str, int]]) -> OperationFailed:
     )
 
 
-def _metadata_request(topics: Iterable[str] | None, topic_ids: Iterable[bytes], create: bool) -> Message:
+def metadata_request(
+    topics: Iterable[str] | None = (),
+    topic_ids: Iterable[bytes] = (),
+    *,
+    create: bool = False,
+    operations: bool = False,
+) -> Message:
+    """The request for these topics, or for all with None. `operations`: with the user's rights on each."""
     from logctl.wire.messages.metadata import MetadataRequest, MetadataRequestTopic
 
     wanted = None if topics is None else [MetadataRequestTopic(name=name) for name in topics]
     if wanted is not None:
         wanted += [MetadataRequestTopic(topic_id=topic_id, name=None) for topic_id in topic_ids]
-    return MetadataRequest(topics=wanted, allow_auto_topic_creation=create)
+    return MetadataRequest(wanted, allow_auto_topic_creation=create, include_topic_authorized_operations=operations)
+
+
+def metadata_from(response: Any) -> Metadata:
+    brokers = {
+        broker.node_id: ClusterBroker(broker.node_id, Address(broker.host, broker.port), broker.rack)
+        for broker in response.brokers
+    }
+    return Metadata(response.cluster_id, response.controller_id, brokers, response.topics)
 
 
 _DENIED: Final = frozenset(

@@ -17,6 +17,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Final
 
+from logctl.client.admin.cluster import topic_operations
 from logctl.client.admin.configs import Entity, describe_settings
 from logctl.client.deadline import Backoff, Deadline, boot_time_s, now_ms
 from logctl.client.names import check_name
@@ -284,15 +285,11 @@ class TableWriter:
 def check_write_rights(cluster: Cluster, topic: str, transactional_id: str, deadline: Deadline) -> None:
     """Raises AccessDenied if a TableWriter would be refused. The present writer is not fenced: the coordinator checks
     the right first, and then refuses a transaction timeout of 0."""
-    from logctl.wire.messages.metadata import MetadataRequest, MetadataRequestTopic
 
     with suppress(OperationFailed):
         TransactionRequests(cluster, transactional_id).init_producer_id(0, NO_IDENTITY, deadline)
-    request = MetadataRequest(
-        [MetadataRequestTopic(name=topic)], allow_auto_topic_creation=False, include_topic_authorized_operations=True
-    )
-    [found] = cluster.ask(request, deadline).topics
-    if found.topic_authorized_operations > 0 and not found.topic_authorized_operations & _WRITE_BIT:
+    operations = topic_operations(cluster, [topic], deadline)[topic]
+    if operations > 0 and not operations & _WRITE_BIT:
         raise refusal(f"topic {topic}", errors.TOPIC_AUTHORIZATION_FAILED)
 
 

@@ -12,10 +12,10 @@ from statistics import median
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.snapshot import topics_of
+from logctl.client.admin.cluster import probe_brokers
 from logctl.client.admin.partitions import under_way
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.wire.messages.metadata import MetadataRequest
 
 ADJUST_EVERY_S: Final = 5.0
 _LATENCY_FACTOR: Final = 3
@@ -53,10 +53,10 @@ def measure_strain(cluster: Cluster, brokers: Sequence[int], deadline: Deadline)
         for name, topic in topics.items()
         for one in topic.partitions
     )
-    probes = {broker: MetadataRequest(topics=[]) for broker in brokers if broker in cluster.brokers}
+    probed = [broker for broker in brokers if broker in cluster.brokers]
     took_ms = []
     for _ in range(_PROBES):
         began_s = time.monotonic()
-        cluster.scatter(probes, deadline.at_most(_PROBE_TIMEOUT_S))
+        probe_brokers(cluster, probed, deadline.at_most(_PROBE_TIMEOUT_S))
         took_ms.append((time.monotonic() - began_s) * 1000)
     return ClusterStrain(median(took_ms), lagging)

@@ -46,14 +46,14 @@ from logctl.admin.nodes.voters import (
 )
 from logctl.admin.topics.hidden import hidden_text, hidden_topics
 from logctl.admin.wording import counted
+from logctl.client.admin.cluster import unregister_broker
 from logctl.client.capabilities import need
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.link import NotOffered
-from logctl.client.routing import Cluster, refusal
+from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, Declined, LogctlError, OperationFailed
 from logctl.common.node_description import LocalNode
 from logctl.local import local_cluster, local_nodes
-from logctl.wire import errors
 
 
 class LocalNodeFolder(NamedTuple):
@@ -305,7 +305,6 @@ def forget_broker(
 ) -> dict[Resource, LogctlError | None]:
     """The action that unregisters a broker. It waits until a broker that has just stopped is fenced, because a running
     broker must stay registered."""
-    from logctl.wire.messages.unregister_broker import UnregisterBrokerRequest
 
     need(cluster, "UnregisterBroker", deadline)
     node_id = int(arguments["node_id"])
@@ -319,11 +318,7 @@ def forget_broker(
                 f"broker {node_id} is still running", "stop the broker, then repeat the command to decommission it"
             )
         backoff.pause(deadline)
-    response = cluster.ask(UnregisterBrokerRequest(broker_id=node_id), deadline)
-    code = response.error_code
-    if code in (errors.NONE, errors.BROKER_ID_NOT_REGISTERED):
-        return {_broker(node_id): None}
-    return {_broker(node_id): refusal(f"cannot unregister broker {node_id}", code, response.error_message)}
+    return {_broker(node_id): unregister_broker(cluster, node_id, deadline)}
 
 
 def set_aside(

@@ -13,12 +13,12 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
-from logctl.client.capabilities import ask_each, need
+from logctl.client.admin.cluster import update_feature_levels
+from logctl.client.capabilities import ask_each
 from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster, refusal
+from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.tier.names import PLUGIN_METADATA_LEVEL
-from logctl.wire import errors
 
 METADATA_VERSION: Final = "metadata.version"
 
@@ -280,27 +280,8 @@ def update_features(
     cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
 ) -> dict[Resource, LogctlError | None]:
     """The action of a ChangeFeatures' step. `dry`: the controller validates only, where it can (UpdateFeatures 1)."""
-    from logctl.client.coordinators import newest
-    from logctl.wire.messages.update_features import FeatureUpdateKey, UpdateFeaturesRequest
-
-    need(cluster, "UpdateFeatures", deadline)
-    how, levels = arguments["how"], arguments["levels"]
-    if dry and newest(cluster, "UpdateFeatures", deadline) < 1:
-        return {}
-    updates = [
-        FeatureUpdateKey(feature=name, max_version_level=level, allow_downgrade=how != RAISE, upgrade_type=how)
-        for name, level in levels.items()
-    ]
-    timeout_ms = deadline.left_ms
-    request = UpdateFeaturesRequest(timeout_ms=timeout_ms, feature_updates=updates, validate_only=dry)
-    response = cluster.ask(request, deadline)
-    found = {one.feature: (one.error_code, one.error_message) for one in response.results}
-    whole = response.error_code, response.error_message
-    return {Resource("feature", name): _outcome(name, whole if whole[0] else found.get(name, whole)) for name in levels}
-
-
-def _outcome(name: str, result: tuple[int, str | None]) -> LogctlError | None:
-    return None if result[0] == errors.NONE else refusal(f"cannot change {name}", *result)
+    refusals = update_feature_levels(cluster, arguments["levels"], arguments["how"], deadline, validate_only=dry)
+    return {Resource("feature", name): error for name, error in refusals.items()}
 
 
 ACTIONS: Final = {"update": update_features}

@@ -47,7 +47,7 @@ from logctl.admin.nodes.reuse import Reuse
 from logctl.admin.nodes.shared_settings import DifferingSetting, differing_settings, read_shared_settings
 from logctl.admin.topics.tier_status import TopicTier, tiered_topics
 from logctl.admin.transactions.blocking import BlockingTransaction, blocking_transactions
-from logctl.client.admin.cluster import fenced_brokers
+from logctl.client.admin.cluster import fenced_brokers, probe_brokers
 from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, TRANSACTIONS_TOPIC, group_coordinator_faults
 from logctl.client.admin.log_dirs import BrokerLogDir, log_dirs_by_broker
@@ -60,7 +60,6 @@ from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, ClusterBroker
 from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable
 from logctl.tier.names import METADATA_TOPIC, SWITCH_SETTING
-from logctl.wire.messages.metadata import MetadataRequest
 
 _PATIENCE_S: Final = 5.0
 _BROKERS_SHARE: Final = 0.75
@@ -322,7 +321,7 @@ def _with_certificates(cluster: Cluster, view: ClusterView, deadline: Deadline) 
     for address in map(cluster.address, view.brokers):
         if _days_left(cluster, address) < _EXPIRING_DAYS:
             cluster.client.disconnect(address)  # the connection may be older than a renewal
-    reached = cluster.scatter({broker: MetadataRequest(topics=[]) for broker in view.brokers}, deadline).answers
+    reached = probe_brokers(cluster, view.brokers, deadline).answers
     days = {broker: _days_left(cluster, cluster.address(broker)) for broker in reached}
     return view._replace(certificate_days={one: left for one, left in days.items() if left < _EXPIRING_DAYS})
 

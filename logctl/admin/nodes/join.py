@@ -11,13 +11,12 @@ from typing import NamedTuple
 
 from logctl.admin.nodes.features import level_text, list_features
 from logctl.admin.nodes.voters import ALIVE_MS, parse_listener
-from logctl.client.admin.cluster import fenced_brokers
+from logctl.client.admin.cluster import fenced_brokers, probe_brokers
 from logctl.client.admin.quorum import describe_quorum
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, Declined, LogctlError, OperationFailed
-from logctl.wire.messages.metadata import MetadataRequest
 
 
 class JoinInfo(NamedTuple):
@@ -135,8 +134,8 @@ def wait_until_all_list(cluster: Cluster, node_ids: set[int], deadline: Deadline
     while not deadline.expired:
         brokers = cluster.refresh(deadline).brokers
         if node_ids <= brokers.keys():
-            asked = cluster.scatter(dict.fromkeys(brokers, MetadataRequest(topics=[])), deadline.at_most(1.0))
-            if all(node_ids <= {broker.node_id for broker in found.brokers} for found in asked.answers.values()):
+            asked = probe_brokers(cluster, brokers, deadline.at_most(1.0))
+            if all(node_ids <= listed for listed in asked.answers.values()):
                 return
         backoff.pause(deadline)
 

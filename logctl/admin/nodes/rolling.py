@@ -27,12 +27,12 @@ from logctl.admin.nodes.health import look
 from logctl.admin.topics.hidden import hidden_text, hidden_topic_counts
 from logctl.admin.topics.min_isr import UNREADABLE, min_isr_for_checks
 from logctl.admin.wording import counted, listed
+from logctl.client.admin.cluster import broker_metadata, probe_brokers
 from logctl.client.admin.quorum import Quorum, describe_quorum
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.link import Address, Link, NotOffered
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, Declined, LogctlError, OperationFailed, Unreachable
-from logctl.wire.messages.metadata import MetadataRequest
 
 NODE_TIMEOUT_S: Final = 600.0
 """For a node on another machine, whose unit may take 300 s to stop, and for a node that changes its engine."""
@@ -227,8 +227,8 @@ class QuorumWatch:
 
 def _effects_now(cluster: Cluster, node_id: int, watch: QuorumWatch, deadline: Deadline) -> list[str]:
     view = look(cluster, deadline, ("topics",))
-    others = {broker: MetadataRequest(topics=[]) for broker in view.brokers if broker != node_id}
-    silent = cluster.scatter(others, deadline.at_most(_REQUEST_S)).missing if others else {}
+    others = [broker for broker in view.brokers if broker != node_id]
+    silent = probe_brokers(cluster, others, deadline.at_most(_REQUEST_S)).missing if others else {}
     effects = blocked_by(node_id, view.topics, min_isr_for_checks(cluster, view.topics, deadline), silent)
     effects += _unchecked(hidden_topic_counts(cluster, [node_id], deadline).get(node_id))
     if (quorum := quorum_of(cluster, deadline)) is not None:
@@ -285,7 +285,7 @@ def _connection(cluster: Cluster, address: Address | None, deadline: Deadline) -
     if address is None:
         return None
     try:
-        cluster.client.ask(address, MetadataRequest(topics=[]), deadline.at_most(_REQUEST_S))
+        broker_metadata(cluster, address, (), deadline.at_most(_REQUEST_S))
     except LogctlError:
         return None
     return cluster.client.connection(address)
@@ -338,12 +338,12 @@ class _Rejoin:
         """By the node's own metadata, without partitions that were deleted or moved away meanwhile."""
         self._cluster.refresh(deadline)
         address = self._cluster.address(self._node_id)
-        response = self._cluster.client.ask(address, MetadataRequest(topics=None), deadline)
-        if all(broker.node_id != self._node_id for broker in response.brokers):
+        metadata = broker_metadata(self._cluster, address, None, deadline)
+        if self._node_id not in metadata.brokers:
             raise Unreachable(f"broker {self._node_id} is fenced")
         return sum(
             (topic.name, partition.number) in self.partitions
-            for topic in map(topic_from, response.topics)
+            for topic in map(topic_from, metadata.topics)
             for partition in topic.partitions
             if self._node_id in partition.replicas and self._node_id not in partition.isr
         )

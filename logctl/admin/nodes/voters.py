@@ -24,12 +24,11 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.wording import counted
-from logctl.client.admin.quorum import Quorum, QuorumReplica, describe_quorum
+from logctl.client.admin.quorum import Quorum, QuorumReplica, add_raft_voter, describe_quorum, remove_raft_voter
 from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster, refusal
+from logctl.client.routing import Cluster
 from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageError
-from logctl.wire import errors
 from logctl.wire.primitives import uuid_from_text
 
 KRAFT_VERSION: Final = Resource("feature", "kraft.version")
@@ -314,49 +313,28 @@ def add_voter(
     cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
 ) -> dict[Resource, LogctlError | None]:
     """The action that gives a node a vote. The leader cannot rehearse it; it waits until the node has caught up."""
-    from logctl.wire.messages.add_raft_voter import AddRaftVoterRequest, Listener
 
     need(cluster, "AddRaftVoter", deadline)
     node_id = int(arguments["node_id"])
-    listeners = [Listener(*parse_listener(text)) for text in arguments["listeners"]]
+    listeners = [parse_listener(text) for text in arguments["listeners"]]
     if dry:
         return {}
-    request = AddRaftVoterRequest(
-        cluster_id=cluster.cluster_id,
-        timeout_ms=deadline.left_ms,
-        voter_id=node_id,
-        voter_directory_id=_parse_directory(arguments["directory_id"]),
-        listeners=listeners,
-    )
-    response = cluster.ask(request, deadline)
-    return {voter(node_id): _outcome(f"cannot make node {node_id} a voter", response, errors.DUPLICATE_VOTER)}
+    directory_id = _parse_directory(arguments["directory_id"])
+    return {voter(node_id): add_raft_voter(cluster, node_id, directory_id, listeners, deadline)}
 
 
 def remove_voter(
     cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
 ) -> dict[Resource, LogctlError | None]:
     """The action that takes a vote away. The guard looks again: a voter may have gone since it was planned."""
-    from logctl.wire.messages.remove_raft_voter import RemoveRaftVoterRequest
 
     need(cluster, "RemoveRaftVoter", deadline)
     node_id = int(arguments["node_id"])
-    request = RemoveRaftVoterRequest(
-        cluster_id=cluster.cluster_id,
-        voter_id=node_id,
-        voter_directory_id=_parse_directory(arguments["directory_id"]),
-    )
+    directory_id = _parse_directory(arguments["directory_id"])
     state = observe_quorum(cluster, ("now",), deadline).states["now"] or {}
     if str(node_id) in state["voters"]:
         refuse_minority(state, node_id)
-    if dry:
-        return {}
-    response = cluster.ask(request, deadline)
-    return {voter(node_id): _outcome(f"cannot remove voter {node_id}", response, errors.VOTER_NOT_FOUND)}
-
-
-def _outcome(what: str, response: Any, already: int) -> LogctlError | None:
-    code = response.error_code
-    return None if code in (errors.NONE, already) else refusal(what, code, response.error_message)
+    return {} if dry else {voter(node_id): remove_raft_voter(cluster, node_id, directory_id, deadline)}
 
 
 ACTIONS: Final = {"add": add_voter, "remove": remove_voter}

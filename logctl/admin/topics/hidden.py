@@ -6,17 +6,16 @@ cluster, and names every replica.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection
 from typing import Final
 
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.wording import counted
+from logctl.client.admin.cluster import denied_topics
 from logctl.client.admin.log_dirs import describe_log_dirs
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
-from logctl.wire import errors
-from logctl.wire.messages.metadata import MetadataRequest, MetadataRequestTopic
 
 _REQUEST_S: Final = 5.0
 
@@ -31,16 +30,9 @@ def hidden_topic_counts(cluster: Cluster, brokers: Collection[int], deadline: De
         return {}
     unlisted = {(found.broker, replica.topic) for found in directories for replica in found.replicas}
     unlisted = {(broker, topic) for broker, topic in unlisted if topic not in visible}
-    denied = _denied(cluster, sorted({topic for _, topic in unlisted}), deadline) if unlisted else set()
+    denied = denied_topics(cluster, sorted({topic for _, topic in unlisted}), deadline) if unlisted else set()
     counts = {broker: sum((broker, topic) in unlisted for topic in denied) for broker in running}
     return {broker: count for broker, count in counts.items() if count}
-
-
-def _denied(cluster: Cluster, names: Sequence[str], deadline: Deadline) -> set[str]:
-    """The others are being created or deleted."""
-    asked = [MetadataRequestTopic(bytes(16), name) for name in names]
-    response = cluster.ask(MetadataRequest(topics=asked, allow_auto_topic_creation=False), deadline)
-    return {topic.name for topic in response.topics if topic.error_code == errors.TOPIC_AUTHORIZATION_FAILED}
 
 
 def hidden_text(count: int) -> str:

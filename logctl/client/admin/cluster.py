@@ -1,23 +1,37 @@
-"""Brokers that are registered and fenced (DescribeCluster 2, KIP-1073)."""
+"""The cluster as a whole: its brokers, its features, and the user's rights."""
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Mapping
+from typing import Any, Final
+
 from logctl.client.capabilities import need
+from logctl.client.connections import Gathered
 from logctl.client.coordinators import newest
 from logctl.client.deadline import Deadline
 from logctl.client.link import Address, NotOffered
-from logctl.client.routing import Cluster, ClusterBroker, refusal
+from logctl.client.routing import Cluster, ClusterBroker, Metadata, metadata_from, metadata_request, refusal, refusal_in
+from logctl.common.errors import LogctlError
+from logctl.wire import errors
+
+_UPGRADE: Final = 1
+
+
+def _describe(cluster: Cluster, deadline: Deadline, *, fenced: bool = False, operations: bool = False) -> Any:
+    from logctl.wire.messages.describe_cluster import DescribeClusterRequest
+
+    request = DescribeClusterRequest(include_cluster_authorized_operations=operations, include_fenced_brokers=fenced)
+    return cluster.ask(request, deadline)
 
 
 def fenced_brokers(cluster: Cluster, deadline: Deadline) -> dict[int, ClusterBroker]:
     """Brokers that are registered and not serving. Raises NotOffered where the cluster does not report them (before
     DescribeCluster 2, Apache Kafka 4.0)."""
-    from logctl.wire.messages.describe_cluster import DescribeClusterRequest
 
     need(cluster, "DescribeCluster", deadline)
     if newest(cluster, "DescribeCluster", deadline) < 2:
         raise NotOffered("this cluster does not report fenced brokers; that needs Apache Kafka 4.0 or later")
-    response = cluster.ask(DescribeClusterRequest(include_fenced_brokers=True), deadline)
+    response = _describe(cluster, deadline, fenced=True)
     if response.error_code:
         raise refusal("cannot list the brokers of the cluster", response.error_code, response.error_message)
     return {
@@ -25,3 +39,56 @@ def fenced_brokers(cluster: Cluster, deadline: Deadline) -> dict[int, ClusterBro
         for one in response.brokers
         if one.is_fenced
     }
+
+
+def cluster_operations(cluster: Cluster, deadline: Deadline) -> int:
+    """A bit for each operation that the user may do on the cluster; negative if they are not reported."""
+    return int(_describe(cluster, deadline, operations=True).cluster_authorized_operations)
+
+
+def topic_operations(cluster: Cluster, names: Iterable[str], deadline: Deadline) -> dict[str, int]:
+    """By topic, as `cluster_operations`."""
+    return {
+        topic.name: 0 if topic.error_code == errors.TOPIC_AUTHORIZATION_FAILED else topic.topic_authorized_operations
+        for topic in cluster.ask(metadata_request(names, operations=True), deadline).topics
+    }
+
+
+def denied_topics(cluster: Cluster, names: Iterable[str], deadline: Deadline) -> set[str]:
+    """Those of the topics that the user may not describe."""
+    topics = cluster.ask(metadata_request(names), deadline).topics
+    return {topic.name for topic in topics if topic.error_code == errors.TOPIC_AUTHORIZATION_FAILED}
+
+
+def probe_brokers(cluster: Cluster, brokers: Iterable[int], deadline: Deadline) -> Gathered:
+    """Send each broker a cheap request. By broker: the ids of the brokers that its metadata lists."""
+    responses, missing = cluster.scatter(dict.fromkeys(brokers, metadata_request()), deadline)
+    return Gathered({node: metadata_from(response).brokers.keys() for node, response in responses.items()}, missing)
+
+
+def broker_metadata(cluster: Cluster, address: Address, topics: Iterable[str] | None, deadline: Deadline) -> Metadata:
+    """One broker's own metadata of these topics, or of all with None. The cluster does not store it."""
+    return metadata_from(cluster.client.ask(address, metadata_request(topics), deadline))
+
+
+def unregister_broker(cluster: Cluster, node_id: int, deadline: Deadline) -> LogctlError | None:
+    """Returns the refusal; a broker that is not registered is no error."""
+    from logctl.wire.messages.unregister_broker import UnregisterBrokerRequest
+
+    response = cluster.ask(UnregisterBrokerRequest(broker_id=node_id), deadline)
+    return refusal_in(response, f"cannot unregister broker {node_id}", errors.BROKER_ID_NOT_REGISTERED)
+
+
+def update_feature_levels(
+    cluster: Cluster, levels: Mapping[str, int], upgrade_type: int, deadline: Deadline, *, validate_only: bool
+) -> dict[str, LogctlError | None]:
+    """Returns the refusal of each feature or None; nothing if the cluster cannot validate (UpdateFeatures 0)."""
+    from logctl.wire.messages.update_features import FeatureUpdateKey, UpdateFeaturesRequest
+
+    need(cluster, "UpdateFeatures", deadline)
+    if validate_only and newest(cluster, "UpdateFeatures", deadline) < 1:
+        return {}
+    updates = [FeatureUpdateKey(name, level, upgrade_type != _UPGRADE, upgrade_type) for name, level in levels.items()]
+    response = cluster.ask(UpdateFeaturesRequest(deadline.left_ms, updates, validate_only), deadline)
+    results = {} if response.error_code else {result.feature: result for result in response.results}
+    return {name: refusal_in(results.get(name, response), f"cannot change {name}") for name in levels}

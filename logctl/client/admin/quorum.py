@@ -11,8 +11,8 @@ from typing import Any, Final, NamedTuple
 
 from logctl.client.capabilities import need
 from logctl.client.deadline import Backoff, Deadline
-from logctl.client.routing import Cluster, refusal
-from logctl.common.errors import DeadlineExceeded, Unreachable
+from logctl.client.routing import Cluster, refusal, refusal_in
+from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable
 from logctl.wire import errors
 from logctl.wire.primitives import ZERO_UUID, uuid_text
 
@@ -137,3 +137,22 @@ def _known(number: int) -> int | None:
 
 def _behind(leader: int | None, follower: int | None) -> int | None:
     return None if leader is None or follower is None else max(0, leader - follower)
+
+
+def add_raft_voter(
+    cluster: Cluster, node_id: int, directory_id: bytes, listeners: Iterable[tuple[str, str, int]], deadline: Deadline
+) -> LogctlError | None:
+    """Give a node a vote (KIP-853), once it has caught up. Returns the refusal; a node that votes is no error."""
+    from logctl.wire.messages.add_raft_voter import AddRaftVoterRequest, Listener
+
+    endpoints = [Listener(*listener) for listener in listeners]
+    request = AddRaftVoterRequest(cluster.cluster_id, deadline.left_ms, node_id, directory_id, endpoints)
+    return refusal_in(cluster.ask(request, deadline), f"cannot make node {node_id} a voter", errors.DUPLICATE_VOTER)
+
+
+def remove_raft_voter(cluster: Cluster, node_id: int, directory_id: bytes, deadline: Deadline) -> LogctlError | None:
+    """Returns the refusal; a node without a vote is no error."""
+    from logctl.wire.messages.remove_raft_voter import RemoveRaftVoterRequest
+
+    response = cluster.ask(RemoveRaftVoterRequest(cluster.cluster_id, node_id, directory_id), deadline)
+    return refusal_in(response, f"cannot remove voter {node_id}", errors.VOTER_NOT_FOUND)

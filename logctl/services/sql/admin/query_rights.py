@@ -23,6 +23,7 @@ from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Undo
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest
 from logctl.admin.wording import listed
+from logctl.client.admin.cluster import cluster_operations, topic_operations
 from logctl.client.deadline import Deadline
 from logctl.client.names import legal
 from logctl.client.routing import Cluster
@@ -37,7 +38,6 @@ from logctl.services.sql.admin.service_rights import (
 )
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QUERY_PREFIX, QueryDefinition, SqlDefinitions
 from logctl.services.sql.model.status import STATUS_TOPIC
-from logctl.wire import errors
 
 _NOTHING: Final = Plan("")
 
@@ -73,16 +73,10 @@ def service_rules(queries: Iterable[QueryDefinition]) -> list[Rule]:
 def refuse_author_without_rights(cluster: Cluster, queries: Collection[QueryDefinition], deadline: Deadline) -> None:
     """Raises AccessDenied unless this login may read the queries' inputs and write their results. A cluster that does
     not report authorized operations refuses nothing here."""
-    from logctl.wire.messages.metadata import MetadataRequest, MetadataRequestTopic
 
     if not (rights := dict.fromkeys(right for query in queries for right in query.topic_rights)):
         return
-    topics = [MetadataRequestTopic(name=name) for name in sorted({topic for _, topic in rights})]
-    request = MetadataRequest(topics, allow_auto_topic_creation=False, include_topic_authorized_operations=True)
-    allowed = {
-        found.name: 0 if found.error_code == errors.TOPIC_AUTHORIZATION_FAILED else found.topic_authorized_operations
-        for found in cluster.ask(request, deadline).topics
-    }
+    allowed = topic_operations(cluster, sorted({topic for _, topic in rights}), deadline)
     if lacking := [(operation, topic) for operation, topic in rights if _lacks(allowed.get(topic, -1), operation)]:
         named = ", ".join(f"{operation.title()} on topic {topic}" for operation, topic in lacking)
         raise AccessDenied(
@@ -216,13 +210,11 @@ def _knows_service(cluster: Cluster, rules: Iterable[Rule], deadline: Deadline) 
 
 
 def _may_alter_acls(cluster: Cluster, deadline: Deadline) -> bool:
-    from logctl.wire.messages.describe_cluster import DescribeClusterRequest
 
     try:
-        response = cluster.ask(DescribeClusterRequest(include_cluster_authorized_operations=True), deadline)
+        return not _lacks(cluster_operations(cluster, deadline), "alter")
     except OperationFailed:  # before Apache Kafka 2.8; the step will show
         return True
-    return not _lacks(response.cluster_authorized_operations, "alter")
 
 
 # -- revoking ----------------------------------------------------------------------------------------------------------
