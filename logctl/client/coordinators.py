@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 from logctl.client.connections import Lost
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.link import Address
-from logctl.client.routing import Cluster, ClusterBroker, refusal
+from logctl.client.routing import Cluster, ClusterBroker, refusal, refusal_in
 from logctl.common.errors import LogctlError, Unreachable
 from logctl.wire import errors
 from logctl.wire.api import BY_NAME
@@ -24,7 +24,9 @@ if TYPE_CHECKING:
 _PATIENCE_S: Final = 5.0
 _FAILOVER_S: Final = 10.0
 _FIRST_FIND_WITH_MANY_KEYS: Final = 4
-_COME_AGAIN: Final = frozenset(
+GROUP, TRANSACTION = 0, 1
+"""The key types of FindCoordinator."""
+COME_AGAIN: Final = frozenset(
     (errors.NOT_COORDINATOR, errors.COORDINATOR_NOT_AVAILABLE, errors.COORDINATOR_LOAD_IN_PROGRESS)
 )
 
@@ -91,7 +93,7 @@ class Coordinators:
             self._find(pending, again, answers, deadline)
             asked = self._asked([group for group in pending if group in self.of], request, together)
             for result in self._scatter(asked, read, answers, again, deadline):
-                if result.code in _COME_AGAIN:
+                if result.code in COME_AGAIN:
                     self.of.pop(result.group_id, None)
                     again[result.group_id] = refusal(f"group {result.group_id}", result.code, result.message)
                 else:
@@ -138,27 +140,37 @@ class Coordinators:
         self, groups: list[str], again: dict[str, LogctlError], answers: CoordinatorAnswers, deadline: Deadline
     ) -> None:
         """Look up the coordinators that are not known yet."""
-        from logctl.wire.messages.find_coordinator import FindCoordinatorRequest
+        if wanted := [group for group in groups if group not in self.of]:
+            self.of.update(find_coordinators(self.cluster, GROUP, wanted, again, answers.failures, deadline))
 
-        wanted = [group for group in groups if group not in self.of]
-        if not wanted:
-            return
-        if newest(self.cluster, "FindCoordinator", deadline) >= _FIRST_FIND_WITH_MANY_KEYS:
-            response = self.cluster.ask(FindCoordinatorRequest(coordinator_keys=wanted), deadline)
-            located = {found.key: found for found in response.coordinators}
+
+def find_request(key_type: int, keys: list[str]) -> Message:
+    """With the fields of all versions: up to version 3 a request is about one key."""
+    from logctl.wire.messages.find_coordinator import FindCoordinatorRequest
+
+    return FindCoordinatorRequest(key=keys[0], key_type=key_type, coordinator_keys=keys)
+
+
+def find_coordinators(
+    cluster: Cluster,
+    key_type: int,
+    keys: list[str],
+    again: dict[str, LogctlError],
+    failures: dict[str, LogctlError],
+    deadline: Deadline,
+) -> dict[str, ClusterBroker]:
+    """The coordinator of each key. Errors that may pass are added to `again`, the others to `failures`."""
+    if newest(cluster, "FindCoordinator", deadline) >= _FIRST_FIND_WITH_MANY_KEYS:
+        results = {result.key: result for result in cluster.ask(find_request(key_type, keys), deadline).coordinators}
+    else:  # no error code redirects the request: the caller repeats it
+        results = {key: cluster.ask(find_request(key_type, [key]), deadline, lambda response: ()) for key in keys}
+    brokers, noun = {}, "group" if key_type == GROUP else "transactional id"
+    for key, result in results.items():
+        if error := refusal_in(result, f"cannot find the coordinator of {noun} {key}"):
+            (again if result.error_code in COME_AGAIN else failures)[key] = error
         else:
-            located = {key: self.cluster.ask(FindCoordinatorRequest(key=key), deadline, _no_codes) for key in wanted}
-        for group, found in located.items():
-            if found.error_code:
-                error = refusal(f"cannot find the coordinator of group {group}", found.error_code, found.error_message)
-                (again if found.error_code in _COME_AGAIN else answers.failures)[group] = error
-            else:
-                self.of[group] = ClusterBroker(found.node_id, Address(found.host, found.port), None)
-
-
-def _no_codes(response: Any) -> tuple[int, ...]:
-    """No error code redirects the request: the caller repeats it by itself."""
-    return ()
+            brokers[key] = ClusterBroker(result.node_id, Address(result.host, result.port), None)
+    return brokers
 
 
 def _take(result: GroupResult, answers: CoordinatorAnswers, final: Sequence[int]) -> None:

@@ -70,13 +70,14 @@ def list_(
 
     Replaces kafka-transactions list.
     """
-    from logctl.client.admin.transactions import OPEN_STATES, Wanted, list_transactions
+    from logctl.admin.transactions.states import checked_states, select_transactions
+    from logctl.client.admin.transactions import OPEN_STATES, Wanted
 
     longer_ms = duration_filter if longer_than is None else _milliseconds(longer_than)
     if longer_ms is not None and not state:
         state = OPEN_STATES  # brokers measure from the start of an id's last transaction, also after its end
-    wanted = Wanted(state, producer_id, longer_ms, pattern).check()
-    found = list_transactions(session.cluster, wanted, session.deadline)
+    wanted = Wanted(checked_states(state), producer_id, longer_ms, pattern)
+    found = select_transactions(session.cluster, wanted, session.deadline)
     items: list[ListedTransaction] = [
         {
             "name": one.transactional_id,
@@ -132,7 +133,7 @@ def producers(
 
     Brokers track only idempotent and transactional producers. Replaces kafka-transactions describe-producers.
     """
-    from logctl.admin.transactions.producers import producers_of
+    from logctl.client.admin.transactions import producers_of
 
     places, failures = _places(session, topics, named, partitions, broker)
     found = producers_of(session.cluster, places, session.deadline, broker)

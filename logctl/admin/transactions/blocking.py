@@ -14,10 +14,10 @@ from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
 from logctl.admin.listings.units import duration_text
-from logctl.admin.transactions.producers import ProducerState, holds, ids_may_be_hidden, producers_of, transactions_of
+from logctl.admin.transactions.producers import holds, transactions_of
 from logctl.admin.wording import counted
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
-from logctl.client.admin.transactions import TransactionDescription
+from logctl.client.admin.transactions import ProducerState, TransactionDescription, ids_may_be_hidden, producers_of
 from logctl.client.deadline import Deadline
 from logctl.client.partition_offsets import Wanted, edges
 from logctl.client.positions import Range, TopicPartition

@@ -8,8 +8,7 @@ from logctl.admin.listings.columns import DETAIL, duration, moment, plain
 from logctl.admin.listings.listing import Listing, OfCluster
 
 if TYPE_CHECKING:
-    from logctl.admin.transactions.producers import ProducerState
-    from logctl.client.admin.transactions import TransactionDescription
+    from logctl.client.admin.transactions import ProducerState, TransactionDescription
 
 
 class ListedTransaction(TypedDict):

@@ -31,7 +31,7 @@ def oldest_open(
 ) -> dict[TopicPartition, OpenTransaction]:
     """The transaction that each partition waits for; nothing if the cluster does not report it, or not to this
     client."""
-    from logctl.admin.transactions.producers import producers_of
+    from logctl.client.admin.transactions import producers_of
 
     try:
         states = producers_of(cluster, places, deadline.at_most(deadline.left_s / 2)).states

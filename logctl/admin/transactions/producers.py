@@ -1,4 +1,4 @@
-"""The producers of a partition in its leader's state, and hanging transactions (KIP-664).
+"""Finds hanging transactions (KIP-664).
 
 A transaction hangs in a partition when the partition's leader has it open and no coordinator will end it. The criteria:
 the leader lists a producer with an open transaction (DescribeProducers) that last wrote longer ago than any transaction
@@ -9,105 +9,23 @@ does not hold the partition (DescribeTransactions), or is over.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from typing import Any, Final, NamedTuple
+from typing import NamedTuple
 
-from logctl.client.admin.transactions import TransactionDescription, Wanted, describe_transactions, list_transactions
+from logctl.client.admin.transactions import (
+    ProducerState,
+    TransactionDescription,
+    Wanted,
+    describe_transactions,
+    ids_may_be_hidden,
+    list_transactions,
+    producers_of,
+)
 from logctl.client.capabilities import need
-from logctl.client.deadline import Backoff, Deadline
+from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
-from logctl.client.routing import Cluster, leaderless, refusal
+from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError
 from logctl.wire import errors
-
-_PATIENCE_S: Final = 5.0
-_PROBE_ID: Final = "logctl-probe"
-
-
-class ProducerState(NamedTuple):
-    """One producer in one partition; -1 stands for unknown or none. `start_offset`: of its open transaction."""
-
-    place: TopicPartition
-    producer_id: int
-    producer_epoch: int
-    last_sequence: int
-    last_timestamp_ms: int
-    coordinator_epoch: int
-    start_offset: int
-
-    @property
-    def is_open(self) -> bool:
-        return self.start_offset >= 0
-
-
-class Producers(NamedTuple):
-    states: list[ProducerState]
-    failures: dict[TopicPartition, LogctlError]
-
-
-def producers_of(
-    cluster: Cluster, places: Iterable[TopicPartition], deadline: Deadline, broker: int | None = None
-) -> Producers:
-    """The producers in the state of the partitions' leaders, or in that of `broker`, a replica of all of them.
-
-    Raises NotOffered.
-    """
-    need(cluster, "DescribeProducers", deadline)
-    found = Producers([], {})
-    left = sorted(places)
-    backoff, patience = Backoff(), deadline.at_most(_PATIENCE_S)
-    while left:
-        grouped = cluster.by_leader(left) if broker is None else {broker: left}
-        trouble: dict[TopicPartition, LogctlError] = {place: leaderless([place]) for place in grouped.pop(-1, [])}
-        gathered = cluster.scatter({node: _request(some) for node, some in grouped.items()}, deadline)
-        for node, error in gathered.missing.items():
-            found.failures.update(dict.fromkeys(grouped[node], error))
-        for answer in gathered.answers.values():
-            _take(answer, found, trouble)
-        left = list(trouble)
-        if left:
-            backoff.pause(patience)
-        if left and patience.expired:
-            found.failures.update(trouble)
-            break
-        if left:
-            cluster.refresh(deadline, {topic for topic, _ in left})
-    found.states.sort()
-    return found
-
-
-def _request(places: Iterable[TopicPartition]) -> Any:
-    from logctl.wire.messages.describe_producers import DescribeProducersRequest, TopicRequest
-
-    topics: dict[str, list[int]] = {}
-    for topic, number in places:
-        topics.setdefault(topic, []).append(number)
-    return DescribeProducersRequest(
-        topics=[TopicRequest(name=name, partition_indexes=numbers) for name, numbers in topics.items()]
-    )
-
-
-def _take(answer: Any, found: Producers, trouble: dict[TopicPartition, LogctlError]) -> None:
-    for topic in answer.topics:
-        for entry in topic.partitions:
-            place = topic.name, entry.partition_index
-            if entry.error_code:
-                subject = f"cannot describe the producers of partition {place[1]} of {place[0]}"
-                error = refusal(subject, entry.error_code, entry.error_message)
-                (trouble if errors.describe(entry.error_code).retriable else found.failures)[place] = error
-                continue
-            found.states.extend(
-                ProducerState(
-                    place,
-                    one.producer_id,
-                    one.producer_epoch,
-                    one.last_sequence,
-                    one.last_timestamp,
-                    one.coordinator_epoch,
-                    one.current_txn_start_offset,
-                )
-                for one in entry.active_producers
-            )
-
 
 # -- hanging ---------------------------------------------------------------------------------------------------------
 
@@ -175,14 +93,6 @@ def transactions_of(
         **listed.failures, **{name: one for name, one in described.failures.items() if one.kafka_name != gone}
     }  # fmt: skip
     return {one.producer_id: one for one in described.transactions}, failures
-
-
-def ids_may_be_hidden(cluster: Cluster, deadline: Deadline) -> bool:
-    """A coordinator omits the transactional ids that the user may not describe, as if it did not know them."""
-    from logctl.wire.messages.describe_transactions import DescribeTransactionsRequest
-
-    [probe] = cluster.ask(DescribeTransactionsRequest([_PROBE_ID]), deadline).transaction_states
-    return bool(probe.error_code == errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
 
 
 def hanging_among(states: Iterable[ProducerState], known: Mapping[int, TransactionDescription]) -> list[Hanging]:

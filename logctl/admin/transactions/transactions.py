@@ -19,13 +19,20 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.listings.units import iso_time
-from logctl.admin.transactions.producers import ProducerState, holds, ids_may_be_hidden, producers_of, transactions_of
-from logctl.client.admin.transactions import TransactionDescription, describe_transactions
+from logctl.admin.transactions.producers import holds, transactions_of
+from logctl.client.admin.transactions import (
+    ProducerState,
+    TransactionDescription,
+    describe_transactions,
+    ids_may_be_hidden,
+    producers_of,
+    write_abort_marker,
+)
 from logctl.client.capabilities import need
-from logctl.client.deadline import Backoff, Deadline
+from logctl.client.deadline import Deadline
 from logctl.client.names import check_name
 from logctl.client.positions import TopicPartition
-from logctl.client.routing import Cluster, refusal
+from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
 
@@ -169,39 +176,6 @@ def abort(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dr
     if dry:
         return {resource: None}
     return {resource: write_abort_marker(cluster, place, arguments, deadline)}
-
-
-def write_abort_marker(
-    cluster: Cluster, place: TopicPartition, producer: Mapping[str, Any], deadline: Deadline
-) -> LogctlError | None:
-    """Have the leader of a partition write the abort marker of a producer; None when it did."""
-    from logctl.wire.messages.write_txn_markers import (
-        WritableTxnMarker,
-        WritableTxnMarkerTopic,
-        WriteTxnMarkersRequest,
-    )
-
-    marker = WritableTxnMarker(
-        producer_id=producer["producer_id"],
-        producer_epoch=producer["producer_epoch"],
-        transaction_result=False,
-        topics=[WritableTxnMarkerTopic(name=place[0], partition_indexes=[place[1]])],
-        coordinator_epoch=producer["coordinator_epoch"],
-    )
-    backoff = Backoff()
-    while True:
-        leader = cluster.leaders[place].node_id if place in cluster.leaders else -1
-        code = errors.LEADER_NOT_AVAILABLE
-        if leader in cluster.brokers:
-            address = cluster.address(leader)
-            answer = cluster.client.ask(address, WriteTxnMarkersRequest(markers=[marker]), deadline)
-            code = answer.markers[0].topics[0].partitions[0].error_code
-        if code == errors.NONE:
-            return None
-        if deadline.expired or not errors.describe(code).retriable:
-            return refusal(f"cannot abort the transaction in partition {place[1]} of {place[0]}", code)
-        backoff.pause(deadline)
-        cluster.refresh(deadline, (place[0],))
 
 
 # -- all that a transactional id has open ----------------------------------------------------------------------------

@@ -63,10 +63,11 @@ def failed(error: LogctlError) -> int:
 
 
 def _list(session: Session, given: GivenOptions) -> None:
-    from logctl.client.admin.transactions import Wanted, list_transactions
+    from logctl.admin.transactions.states import select_transactions
+    from logctl.client.admin.transactions import Wanted
 
     wanted = Wanted(longer_than_ms=given.number("duration-filter"), pattern=given.text("transactional-id-pattern"))
-    found = list_transactions(session.cluster, wanted, session.deadline)
+    found = select_transactions(session.cluster, wanted, session.deadline)
     for failure in found.failures.values():
         raise failure
     rows = [(one.transactional_id, one.coordinator, one.producer_id, one.state) for one in found.transactions]
@@ -110,7 +111,7 @@ def _place(session: Session, given: GivenOptions) -> tuple[str, int]:
 
 
 def _describe_producers(session: Session, given: GivenOptions) -> None:
-    from logctl.admin.transactions.producers import producers_of
+    from logctl.client.admin.transactions import producers_of
 
     place = _place(session, given)
     found = producers_of(session.cluster, [place], session.deadline, given.number("broker-id"))
@@ -171,7 +172,7 @@ def _abort(session: Session, given: GivenOptions) -> None:
 
 def _start_offset(session: Session, given: GivenOptions, partition: tuple[str, int]) -> int:
     """Of the open transaction that the options identify. Raises ScriptFailure."""
-    from logctl.admin.transactions.producers import producers_of
+    from logctl.client.admin.transactions import producers_of
 
     offset, producer = given.number("start-offset"), (given.number("producer-id"), given.number("producer-epoch"))
     if offset is None and producer[0] is None:

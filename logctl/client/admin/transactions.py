@@ -1,4 +1,4 @@
-"""Transactions and their states, from their coordinators (KIP-664).
+"""Transactions from their coordinators, and producers from the leaders of partitions (KIP-664).
 
 Every broker lists the transactional ids that it coordinates (ListTransactions); the details of one
 (DescribeTransactions) come from its coordinator. A broker that does not answer is named, and the others are listed.
@@ -16,13 +16,13 @@ from logctl.client.admin.coordinator_faults import (
     offline_coordinators,
 )
 from logctl.client.capabilities import need
-from logctl.client.coordinators import newest
+from logctl.client.coordinators import COME_AGAIN, TRANSACTION, find_coordinators
 from logctl.client.deadline import Backoff, Deadline
-from logctl.client.link import Address
-from logctl.client.positions import TopicPartition
-from logctl.client.routing import Cluster, ClusterBroker, refusal
-from logctl.common.errors import LogctlError, OperationFailed, UsageError
+from logctl.client.positions import TopicPartition, by_topic
+from logctl.client.routing import Cluster, ClusterBroker, leaderless, refusal
+from logctl.common.errors import LogctlError
 from logctl.wire import errors
+from logctl.wire.schema import Message
 
 STATES: Final = (
     "Empty",
@@ -35,11 +35,8 @@ STATES: Final = (
     "PrepareEpochFence",
 )
 OPEN_STATES: Final = ("Ongoing", "PrepareCommit", "PrepareAbort", "PrepareEpochFence")
-_TRANSACTION: Final = 1
 _PATIENCE_S: Final = 5.0
-_COME_AGAIN: Final = frozenset(
-    (errors.NOT_COORDINATOR, errors.COORDINATOR_NOT_AVAILABLE, errors.COORDINATOR_LOAD_IN_PROGRESS)
-)
+_PROBE_ID: Final = "logctl-probe"
 
 
 class Wanted(NamedTuple):
@@ -50,14 +47,6 @@ class Wanted(NamedTuple):
     producer_ids: tuple[int, ...] = ()
     longer_than_ms: int | None = None
     pattern: str | None = None
-
-    def check(self) -> Wanted:
-        """The same with states spelt as Kafka spells them. Raises UsageError."""
-        known = {state.lower(): state for state in STATES}
-        for state in self.states:
-            if state.lower() not in known:
-                raise UsageError(f"--state {state}: unknown transaction state", f"valid states: {', '.join(STATES)}")
-        return self._replace(states=tuple(known[state.lower()] for state in self.states))
 
 
 class TransactionOverview(NamedTuple):
@@ -96,14 +85,12 @@ class FoundTransactions(NamedTuple):
 
 
 def list_transactions(cluster: Cluster, wanted: Wanted, deadline: Deadline) -> FoundTransactions:
-    """The transactional ids that the brokers coordinate. Raises NotOffered, or OperationFailed for a filter that the
-    cluster does not know."""
+    """The transactional ids that the brokers coordinate. A broker ignores a filter that it does not know. Raises
+    NotOffered."""
     from logctl.wire.messages.list_transactions import ListTransactionsRequest
 
     need(cluster, "ListTransactions", deadline)
     offline = offline_coordinators(leaders_of(cluster.refresh(deadline, [TRANSACTIONS_TOPIC]), TRANSACTIONS_TOPIC))
-    version = newest(cluster, "ListTransactions", deadline)
-    _check_filters(wanted, version)
     request = ListTransactionsRequest(
         state_filters=list(wanted.states),
         producer_id_filters=list(wanted.producer_ids),
@@ -118,7 +105,7 @@ def list_transactions(cluster: Cluster, wanted: Wanted, deadline: Deadline) -> F
         if not (found.transactions or found.failures):
             gathered.some()
         found.failures.update({f"broker {node}": error for node, error in gathered.missing.items()})
-        loading = {node for node, answer in gathered.answers.items() if answer.error_code in _COME_AGAIN}
+        loading = {node for node, answer in gathered.answers.items() if answer.error_code in COME_AGAIN}
         last = patience.expired
         for node, answer in gathered.answers.items():
             if node not in loading or last:
@@ -131,21 +118,7 @@ def list_transactions(cluster: Cluster, wanted: Wanted, deadline: Deadline) -> F
     return found
 
 
-def _check_filters(wanted: Wanted, version: int) -> None:
-    for flag, given, since, release in (
-        ("--duration-longer-than", wanted.longer_than_ms is not None, 1, "3.8"),
-        ("--pattern", wanted.pattern is not None, 2, "4.1"),
-    ):
-        if given and version < since:
-            raise OperationFailed(
-                f"the cluster cannot filter transactions by {flag}, which needs Apache Kafka {release} or later"
-            )
-
-
 def _take_list(node: int, answer: Any, found: FoundTransactions) -> None:
-    if answer.error_code == errors.INVALID_REGULAR_EXPRESSION:
-        hint = "write a regular expression for transactional ids, such as --pattern 'payments-.*'"
-        raise UsageError("--pattern is not a valid regular expression", hint)
     if answer.error_code:
         found.failures[f"broker {node}"] = refusal(f"cannot list the transactions of broker {node}", answer.error_code)
         return
@@ -166,7 +139,8 @@ def describe_transactions(cluster: Cluster, ids: Iterable[str], deadline: Deadli
     backoff, patience = Backoff(), deadline.at_most(_PATIENCE_S)
     while left:
         trouble: dict[str, LogctlError] = {}
-        where = _find_coordinators(cluster, left, trouble, found.failures, deadline)
+        need(cluster, "FindCoordinator", deadline)
+        where = find_coordinators(cluster, TRANSACTION, left, trouble, found.failures, deadline)
         _ask_coordinators(cluster, where, trouble, found, deadline)
         if not trouble or patience.expired:
             found.failures.update(trouble)
@@ -177,35 +151,6 @@ def describe_transactions(cluster: Cluster, ids: Iterable[str], deadline: Deadli
     return found
 
 
-def _find_coordinators(
-    cluster: Cluster,
-    ids: Iterable[str],
-    trouble: dict[str, LogctlError],
-    failures: dict[str, LogctlError],
-    deadline: Deadline,
-) -> dict[str, ClusterBroker]:
-    """The coordinator of each transactional id; those that may be found later are put into `trouble`, what is final
-    into `failures`."""
-    from logctl.wire.messages.find_coordinator import FindCoordinatorRequest
-
-    need(cluster, "FindCoordinator", deadline)
-    keys = list(ids)
-    if newest(cluster, "FindCoordinator", deadline) >= 4:
-        request = FindCoordinatorRequest(key_type=_TRANSACTION, coordinator_keys=keys)
-        located = {one.key: one for one in cluster.ask(request, deadline).coordinators}
-    else:
-        asked = {key: FindCoordinatorRequest(key=key, key_type=_TRANSACTION) for key in keys}
-        located = {key: cluster.ask(request, deadline, lambda answer: ()) for key, request in asked.items()}
-    where = {}
-    for key, one in located.items():
-        if one.error_code:
-            error = refusal(f"cannot find the coordinator of transactional id {key}", one.error_code, one.error_message)
-            (trouble if one.error_code in _COME_AGAIN else failures)[key] = error
-        else:
-            where[key] = ClusterBroker(one.node_id, Address(one.host, one.port), None)
-    return where
-
-
 def _ask_coordinators(
     cluster: Cluster,
     where: Mapping[str, ClusterBroker],
@@ -213,15 +158,11 @@ def _ask_coordinators(
     found: FoundTransactions,
     deadline: Deadline,
 ) -> None:
-    from logctl.wire.messages.describe_transactions import DescribeTransactionsRequest
 
     by_broker: dict[ClusterBroker, list[str]] = {}
     for key, broker in where.items():
         by_broker.setdefault(broker, []).append(key)
-    requests = {
-        broker: (broker.address, DescribeTransactionsRequest(transactional_ids=keys))
-        for broker, keys in by_broker.items()
-    }
+    requests = {broker: (broker.address, _describe_request(keys)) for broker, keys in by_broker.items()}
     gathered = cluster.client.scatter(requests, deadline)
     for broker, error in gathered.missing.items():
         found.failures.update(dict.fromkeys(by_broker[broker], error))
@@ -234,7 +175,7 @@ def _take_description(node: int, state: Any, trouble: dict[str, LogctlError], fo
     key = state.transactional_id
     if state.error_code:
         error = refusal(f"cannot describe transactional id {key}", state.error_code)
-        (trouble if state.error_code in _COME_AGAIN else found.failures)[key] = error
+        (trouble if state.error_code in COME_AGAIN else found.failures)[key] = error
         return
     places = tuple(sorted((topic.topic, number) for topic in state.topics for number in topic.partitions))
     found.transactions.append(
@@ -249,3 +190,128 @@ def _take_description(node: int, state: Any, trouble: dict[str, LogctlError], fo
             places,
         )
     )
+
+
+def _describe_request(ids: list[str]) -> Message:
+    from logctl.wire.messages.describe_transactions import DescribeTransactionsRequest
+
+    return DescribeTransactionsRequest(transactional_ids=ids)
+
+
+def ids_may_be_hidden(cluster: Cluster, deadline: Deadline) -> bool:
+    """A coordinator omits the transactional ids that the user may not describe, as if it did not know them."""
+    [probe] = cluster.ask(_describe_request([_PROBE_ID]), deadline).transaction_states
+    return bool(probe.error_code == errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+
+
+# -- producers -------------------------------------------------------------------------------------------------------
+
+
+class ProducerState(NamedTuple):
+    """One producer in one partition; -1 stands for unknown or none. `start_offset`: of its open transaction."""
+
+    place: TopicPartition
+    producer_id: int
+    producer_epoch: int
+    last_sequence: int
+    last_timestamp_ms: int
+    coordinator_epoch: int
+    start_offset: int
+
+    @property
+    def is_open(self) -> bool:
+        return self.start_offset >= 0
+
+
+class Producers(NamedTuple):
+    states: list[ProducerState]
+    failures: dict[TopicPartition, LogctlError]
+
+
+def producers_of(
+    cluster: Cluster, places: Iterable[TopicPartition], deadline: Deadline, broker: int | None = None
+) -> Producers:
+    """The producers in the state of the partitions' leaders, or in that of `broker`, a replica of all of them.
+
+    Raises NotOffered.
+    """
+    need(cluster, "DescribeProducers", deadline)
+    found = Producers([], {})
+    left = sorted(places)
+    backoff, patience = Backoff(), deadline.at_most(_PATIENCE_S)
+    while left:
+        grouped = cluster.by_leader(left) if broker is None else {broker: left}
+        trouble: dict[TopicPartition, LogctlError] = {place: leaderless([place]) for place in grouped.pop(-1, [])}
+        gathered = cluster.scatter({node: _producers_request(some) for node, some in grouped.items()}, deadline)
+        for node, error in gathered.missing.items():
+            found.failures.update(dict.fromkeys(grouped[node], error))
+        for answer in gathered.answers.values():
+            _take_producers(answer, found, trouble)
+        left = list(trouble)
+        if left:
+            backoff.pause(patience)
+        if left and patience.expired:
+            found.failures.update(trouble)
+            break
+        if left:
+            cluster.refresh(deadline, {topic for topic, _ in left})
+    found.states.sort()
+    return found
+
+
+def _producers_request(places: Iterable[TopicPartition]) -> Any:
+    from logctl.wire.messages.describe_producers import DescribeProducersRequest, TopicRequest
+
+    return DescribeProducersRequest([TopicRequest(*topic) for topic in by_topic(places).items()])
+
+
+def _take_producers(answer: Any, found: Producers, trouble: dict[TopicPartition, LogctlError]) -> None:
+    for topic in answer.topics:
+        for entry in topic.partitions:
+            place = topic.name, entry.partition_index
+            if entry.error_code:
+                subject = f"cannot describe the producers of partition {place[1]} of {place[0]}"
+                error = refusal(subject, entry.error_code, entry.error_message)
+                (trouble if errors.describe(entry.error_code).retriable else found.failures)[place] = error
+                continue
+            found.states.extend(
+                ProducerState(
+                    place,
+                    one.producer_id,
+                    one.producer_epoch,
+                    one.last_sequence,
+                    one.last_timestamp,
+                    one.coordinator_epoch,
+                    one.current_txn_start_offset,
+                )
+                for one in entry.active_producers
+            )
+
+
+def write_abort_marker(
+    cluster: Cluster, place: TopicPartition, producer: Mapping[str, Any], deadline: Deadline
+) -> LogctlError | None:
+    """Have the leader of a partition write the abort marker of a producer; None when it did."""
+    from logctl.wire.messages.write_txn_markers import WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest
+
+    marker = WritableTxnMarker(
+        producer_id=producer["producer_id"],
+        producer_epoch=producer["producer_epoch"],
+        transaction_result=False,
+        topics=[WritableTxnMarkerTopic(name=place[0], partition_indexes=[place[1]])],
+        coordinator_epoch=producer["coordinator_epoch"],
+    )
+    backoff = Backoff()
+    while True:
+        leader = cluster.leaders[place].node_id if place in cluster.leaders else -1
+        code = errors.LEADER_NOT_AVAILABLE
+        if leader in cluster.brokers:
+            address = cluster.address(leader)
+            answer = cluster.client.ask(address, WriteTxnMarkersRequest(markers=[marker]), deadline)
+            code = answer.markers[0].topics[0].partitions[0].error_code
+        if code == errors.NONE:
+            return None
+        if deadline.expired or not errors.describe(code).retriable:
+            return refusal(f"cannot abort the transaction in partition {place[1]} of {place[0]}", code)
+        backoff.pause(deadline)
+        cluster.refresh(deadline, (place[0],))

@@ -8,9 +8,9 @@ import pytest
 
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Resource, Snapshot
-from logctl.admin.transactions.producers import ProducerState, hanging_among
+from logctl.admin.transactions.producers import hanging_among
 from logctl.admin.transactions.transactions import AbortHanging, Terminate
-from logctl.client.admin.transactions import TransactionDescription, Wanted
+from logctl.client.admin.transactions import ProducerState, TransactionDescription, Wanted
 from logctl.common.errors import OperationFailed, UsageError
 
 
