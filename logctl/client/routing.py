@@ -295,10 +295,9 @@ class Cluster:
 
     def _withdrawal(self, address: Address, deadline: Deadline) -> Unreachable | None:
         """The fault for which a node of logctl has left its cluster, if that is why it closes connections."""
-        from logctl.wire.messages.describe_damage import DescribeDamageRequest
 
         try:
-            faults = self.client.ask(address, DescribeDamageRequest(), deadline.at_most(1.0)).log_dirs
+            faults = self.client.ask(address, damage_request(), deadline.at_most(1.0)).log_dirs
         except LogctlError:
             return None
         if not faults:
@@ -369,6 +368,12 @@ def metadata_from(response: Any) -> Metadata:
         for broker in response.brokers
     }
     return Metadata(response.cluster_id, response.controller_id, brokers, response.topics)
+
+
+def damage_request() -> Message:
+    from logctl.wire.messages.describe_damage import DescribeDamageRequest
+
+    return DescribeDamageRequest()
 
 
 _DENIED: Final = frozenset(

@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.wording import counted
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
+from logctl.client.admin.storage import describe_damage
 from logctl.client.deadline import Deadline
 from logctl.client.link import Address, NotOffered
 from logctl.client.routing import Cluster, refusal
@@ -158,11 +159,8 @@ def read_storage_faults(
 ) -> StorageFaults:
     """Ask these brokers, and briefly the fenced ones. Raises LogctlError if one of `brokers` has the API and does not
     answer, unless others report a fault."""
-    from logctl.wire.messages.describe_damage import DescribeDamageRequest
-
-    gathered = cluster.scatter(dict.fromkeys(brokers, DescribeDamageRequest()), deadline)
-    to_fenced = {broker: (address, DescribeDamageRequest()) for broker, address in fenced.items()}
-    running = cluster.client.scatter(to_fenced, deadline.at_most(_FENCED_PATIENCE_S)).answers if fenced else {}
+    gathered = describe_damage(cluster, {broker: cluster.address(broker) for broker in brokers}, deadline)
+    running = describe_damage(cluster, fenced, deadline.at_most(_FENCED_PATIENCE_S)).answers if fenced else {}
     log_dirs = tuple(
         LogDirFault(broker, one.log_dir, one.is_closed, one.description, one.hint)
         for broker, response in sorted({**running, **gathered.answers}.items())

@@ -19,12 +19,12 @@ from logctl.admin.tier.verify import TierVerifier
 from logctl.admin.tier.verify_segment import ObjectFaults, check_segment
 from logctl.admin.topics.tier_status import described_tiers
 from logctl.admin.wording import counted, listed
+from logctl.client.admin.storage import repair_segment
 from logctl.client.deadline import Backoff, Deadline
-from logctl.client.routing import Cluster, refusal
+from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed, PartialFailure
 from logctl.tier.location import url_of
 from logctl.tier.segment import RemotePartition, RemoteSegment
-from logctl.wire.messages.repair_remote_segment import RepairRemoteSegmentRequest
 from logctl.wire.primitives import uuid_from_text, uuid_text
 
 if TYPE_CHECKING:
@@ -228,18 +228,11 @@ class _RepairRun:
     def _ask(self, node: int, segment: RemoteSegment) -> None:
         """Returns when the broker has seen sound objects."""
         name, _, number = segment.partition
-        request = RepairRemoteSegmentRequest(name, number, segment.segment_id, int.from_bytes(os.urandom(7)))
-        backoff = Backoff()
+        attempt, backoff = int.from_bytes(os.urandom(7)), Backoff()
         while True:
             self._stop_if_cancelled()
             self._deadline.renew()
-            gathered = self._cluster.scatter({node: request}, self._deadline)
-            if node in gathered.missing:
-                raise gathered.missing[node]
-            response = gathered.answers[node]
-            if response.error_code:
-                raise refusal(f"broker {node} cannot repair the segment", response.error_code, response.error_message)
-            if not response.is_running:
+            if not repair_segment(self._cluster, node, (name, number), segment.segment_id, attempt, self._deadline):
                 return
             backoff.pause(self._deadline)
 

@@ -7,12 +7,12 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.listings import shell_words
+from logctl.client.admin.storage import describe_tiered_storage
 from logctl.common.errors import UsageError
 from logctl.security.secret_sources import is_reference
 from logctl.tier import names
 from logctl.tier.location import open_store, url_of
 from logctl.tier.store_url import parse_url
-from logctl.wire.messages.describe_tiered_storage import DescribeTieredStorageRequest
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -51,11 +51,10 @@ def reported_url(session: Session) -> str:
     """The store of the brokers. A server that only a broker names gets no request, because requests carry the user's
     credentials. Raises UsageError."""
     cluster = session.cluster
-    brokers = cluster.refresh(session.deadline).brokers
+    cluster.refresh(session.deadline)
     if not cluster.offers("DescribeTieredStorage"):
         raise UsageError("the brokers of this cluster do not report the URL of their remote store", _NAME_STORE)
-    requests = dict.fromkeys(brokers, DescribeTieredStorageRequest(topics=[]))
-    answers = cluster.scatter(requests, session.deadline).answers.values()
+    answers = describe_tiered_storage(cluster, (), session.deadline).answers.values()
     urls = sorted({parse_url(answer.url).text for answer in answers if answer.url})
     if not urls:
         message = "no broker reports a remote store: tiered storage is off, or this user may not see the store's URL"

@@ -35,10 +35,11 @@ from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import counted
 from logctl.client.admin.configs import Config, Entity, describe_each
 from logctl.client.admin.log_dirs import leader_sizes
+from logctl.client.admin.storage import compact_partitions, describe_compaction
 from logctl.client.deadline import Deadline
 from logctl.client.names import unknown_topics
-from logctl.client.positions import TopicPartition
-from logctl.client.routing import Cluster, refusal
+from logctl.client.positions import TopicPartition, by_topic
+from logctl.client.routing import Cluster, refusal, refusal_in
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
 
@@ -138,22 +139,17 @@ def _refuse_others(
 
 
 def _reported(cluster: Cluster, names: Sequence[str] | None, deadline: Deadline) -> CompactionStatus:
-    from logctl.wire.messages.describe_compaction import DescribeCompactionRequest
 
-    request = DescribeCompactionRequest(topics=None if names is None else list(names))
-    gathered = cluster.scatter(dict.fromkeys(sorted(cluster.brokers), request), deadline)
+    gathered = describe_compaction(cluster, names, deadline)
     failures: dict[str, LogctlError] = {f"broker {node}": error for node, error in gathered.missing.items()}
     replicas = []
-    for node, response in gathered.answers.items():
-        for topic in response.topics:
-            for entry in topic.partitions:
-                if entry.error_code == errors.POLICY_VIOLATION:
-                    _refuse_others([topic.name], {})
-                place = topic.name, entry.partition_index
-                if entry.error_code != errors.NONE:
-                    failures[f"{place_text(place)} on broker {node}"] = refusal(place_text(place), entry.error_code)
-                else:
-                    replicas.append(_replica(cluster, node, place, entry))
+    for (node, partition), entry in gathered.answers.items():
+        if entry.error_code == errors.POLICY_VIOLATION:
+            _refuse_others([partition[0]], {})
+        if entry.error_code != errors.NONE:
+            failures[f"{place_text(partition)} on broker {node}"] = refusal(place_text(partition), entry.error_code)
+        else:
+            replicas.append(_replica(cluster, node, partition, entry))
     return CompactionStatus(sorted(replicas), failures, is_exact=True)
 
 
@@ -307,38 +303,30 @@ def trigger(
 def _trigger(
     cluster: Cluster, places: Sequence[TopicPartition], waits: bool, deadline: Deadline
 ) -> Generator[Event, None, Outcomes]:
-    from logctl.wire.messages.compact_partitions import CompactPartitionsRequest, CompactPartitionsTopic
 
-    by_topic: dict[str, list[int]] = {}
-    for topic, number in places:
-        by_topic.setdefault(topic, []).append(number)
-    request = CompactPartitionsRequest(topics=[CompactPartitionsTopic(*one) for one in by_topic.items()])
-    cluster.refresh(deadline, list(by_topic))
+    topics = list(by_topic(places))
+    cluster.refresh(deadline, topics)
     sizes = LogSizes(leader_sizes(cluster, places, deadline))
-    gathered = cluster.scatter(dict.fromkeys(sorted(cluster.brokers), request), deadline)
-    outcomes = ExplainedOutcomes(map(compaction_of, by_topic))
+    gathered = compact_partitions(cluster, places, deadline)
+    outcomes = ExplainedOutcomes(map(compaction_of, topics))
     ends: dict[tuple[TopicPartition, int], int] = {}
-    for node, response in gathered.answers.items():
-        for topic in response.topics:
-            for entry in topic.partitions:
-                place = topic.name, entry.partition_index
-                if entry.error_code == errors.NONE:
-                    ends[place, node] = entry.end_offset
-                elif entry.error_code != errors.UNKNOWN_TOPIC_OR_PARTITION:
-                    error = refusal(f"cannot compact {place_text(place)}", entry.error_code, entry.error_message)
-                    outcomes[compaction_of(topic.name)] = error
+    for (node, partition), entry in gathered.answers.items():
+        if entry.error_code == errors.NONE:
+            ends[partition, node] = entry.end_offset
+        elif error := refusal_in(entry, f"cannot compact {place_text(partition)}", errors.UNKNOWN_TOPIC_OR_PARTITION):
+            outcomes[compaction_of(partition[0])] = error
     for (topic, _), leader in ((place, cluster.leaders.get(place)) for place in places):
         if leader is not None and leader.node_id in gathered.missing:
             outcomes[compaction_of(topic)] = gathered.missing[leader.node_id]
     if not waits:
-        outcomes.sentences = {compaction_of(topic): _still_running(topic, sizes) for topic in by_topic}
+        outcomes.sentences = {compaction_of(topic): _still_running(topic, sizes) for topic in topics}
         return outcomes
     yield from _until_clean(cluster, ends, outcomes, deadline)
     afterwards = Deadline(deadline.timeout_s, whole=deadline)
     sizes.update(leader_sizes(cluster, places, afterwards))
     chosen = set(places)
-    leaders = [one for one in _reported(cluster, [*by_topic], afterwards).replicas if one.is_leader]
-    for topic in by_topic:
+    leaders = [one for one in _reported(cluster, topics, afterwards).replicas if one.is_leader]
+    for topic in topics:
         _explain(topic, [one for one in leaders if one.place[0] == topic and one.place in chosen], sizes, outcomes)
     return outcomes
 

@@ -16,6 +16,7 @@ from logctl.admin.changes.snapshot import Topic, topics_of
 from logctl.admin.listings import shell_words
 from logctl.client.admin.configs import topic_configs
 from logctl.client.admin.log_dirs import leader_sizes
+from logctl.client.admin.storage import describe_tiered_storage
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, offsets_request
 from logctl.client.routing import Cluster, leaderless, refusal
@@ -219,12 +220,10 @@ def described_tiers(
     cluster: Cluster, topics: Iterable[str] | None, deadline: Deadline, failures: dict[str, LogctlError]
 ) -> dict[int, Any]:
     """The responses to DescribeTieredStorage, by broker. Adds the brokers that did not answer to `failures`."""
-    from logctl.wire.messages.describe_tiered_storage import DescribeTieredStorageRequest
 
     if not cluster.offers("DescribeTieredStorage"):
         return {}
-    request = DescribeTieredStorageRequest(topics=None if topics is None else list(topics))
-    gathered = cluster.scatter(dict.fromkeys(sorted(cluster.brokers), request), deadline)
+    gathered = describe_tiered_storage(cluster, topics, deadline)
     for node, error in gathered.missing.items():
         if not isinstance(error, NotOffered):
             failures[f"broker {node}"] = error
