@@ -18,6 +18,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.balance.waves import Wave
+from logctl.admin.changes.config_values import entries_of
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import IMPLIED, RESTORE_THROTTLES, Change, Plan, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource
@@ -86,14 +87,10 @@ class ThrottleClaim(NamedTuple):
         return any(replica.is_future for one in log_dirs for replica in one.replicas)
 
 
-def _entries(text: str | None) -> list[str]:
-    return [entry.strip() for entry in (text or "").split(",") if entry.strip()]
-
-
 def _without(text: str | None, partitions: Iterable[int], before: str | None) -> str | None:
     """A list of partition:broker without what was added for these partitions."""
-    own, earlier = set(map(str, partitions)), set(_entries(before))
-    kept = [entry for entry in _entries(text) if entry in earlier or entry.partition(":")[0] not in own]
+    own, earlier = set(map(str, partitions)), set(entries_of(before or ""))
+    kept = [entry for entry in entries_of(text or "") if entry in earlier or entry.partition(":")[0] not in own]
     return before if set(kept) == earlier else ",".join(kept) or None
 
 
@@ -239,7 +236,7 @@ class WaveThrottle:
         for move in self._copying:
             topic = Entity("topic", move.place[0])
             for setting, brokers in zip(REPLICAS, (move.before, move.adding), strict=True):
-                there = _entries(now.get(topic, {}).get(setting))
+                there = entries_of(now.get(topic, {}).get(setting) or "")
                 for entry in (f"{move.place[1]}:{broker}" for broker in brokers):
                     if "*" not in there and entry not in there:
                         self._added.setdefault(topic, {}).setdefault(setting, []).append(entry)

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from logctl.admin.changes.config_values import entries_of
 from logctl.admin.nodes.voters import AddVoter
 from logctl.common.errors import UsageError
 
@@ -39,20 +40,16 @@ def read_settings(config: str) -> VoterSettings:
     node_id = pairs.get("node.id", "")
     if not node_id.isdecimal():
         raise UsageError(f"the file {config} has no node.id", "give --config with the node's server.properties")
-    names = _items(pairs.get("controller.listener.names", ""))
+    names = entries_of(pairs.get("controller.listener.names", ""))
     for setting in ("advertised.listeners", "listeners"):
-        found = tuple(one for one in _items(pairs.get(setting, "")) if one.partition("://")[0] in names)
+        found = tuple(one for one in entries_of(pairs.get(setting, "")) if one.partition("://")[0] in names)
         if found:
-            directories = [one for name in _DIRECTORIES for one in _items(pairs.get(name, ""))]
+            directories = [one for name in _DIRECTORIES for one in entries_of(pairs.get(name, ""))]
             return VoterSettings(int(node_id), found, _directory_id(Path(directories[0])) if directories else None)
     raise UsageError(
         f"{config} has no listener that is named in controller.listener.names",
         "give a controller's server.properties: only controllers can be voters",
     )
-
-
-def _items(text: str) -> list[str]:
-    return [item.strip() for item in text.split(",") if item.strip()]
 
 
 def _directory_id(log_dir: Path) -> str | None:

@@ -10,6 +10,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from logctl.admin.changes.config_values import entries_of
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.contexts.inventory_fields import ROLES
 from logctl.admin.remote.node_files import KEYSTORE_SUFFIX, data_directories, places_of
@@ -47,10 +48,6 @@ class NodeListener(NamedTuple):
         return f"{self.name}://{self.address}"
 
 
-def _items(text: str) -> list[str]:
-    return [item.strip() for item in text.split(",") if item.strip()]
-
-
 def _parsed(texts: Iterable[str], default_host: str = "") -> list[NodeListener]:
     """Entries that are not NAME://HOST:PORT are left out: the node reports them."""
     parts = ((name, *address.rpartition(":")[::2]) for name, _, address in (text.partition("://") for text in texts))
@@ -62,11 +59,11 @@ def _parsed(texts: Iterable[str], default_host: str = "") -> list[NodeListener]:
 
 
 def listeners_in(settings: Settings) -> list[NodeListener]:
-    return _parsed(_items(settings.get("listeners", "")))
+    return _parsed(entries_of(settings.get("listeners", "")))
 
 
 def roles_in(settings: Settings) -> tuple[str, ...]:
-    return tuple(role for role in ROLES if role in _items(settings.get("process.roles", role)))
+    return tuple(role for role in ROLES if role in entries_of(settings.get("process.roles", role)))
 
 
 def is_secured(settings: Settings) -> bool:
@@ -76,11 +73,11 @@ def is_secured(settings: Settings) -> bool:
 
 
 def _controller_name(settings: Settings) -> str:
-    return next(iter(_items(settings.get("controller.listener.names", "").upper())), "CONTROLLER")
+    return next(iter(entries_of(settings.get("controller.listener.names", "").upper())), "CONTROLLER")
 
 
 def _advertised(host: RemoteHost, settings: Settings) -> list[NodeListener]:
-    named = {listener.name: listener for listener in _parsed(_items(settings.get("advertised.listeners", "")))}
+    named = {listener.name: listener for listener in _parsed(entries_of(settings.get("advertised.listeners", "")))}
     return [_reachable(named.get(listener.name, listener), host) for listener in listeners_in(settings)]
 
 
@@ -110,7 +107,7 @@ def local_listeners(settings: Settings) -> list[NodeListener]:
 
 
 def broker_listener_names(settings: Settings) -> list[str]:
-    controllers = _items(settings.get("controller.listener.names", "CONTROLLER").upper())
+    controllers = entries_of(settings.get("controller.listener.names", "CONTROLLER").upper())
     return [listener.name for listener in listeners_in(settings) if listener.name not in controllers]
 
 
