@@ -13,7 +13,7 @@ from itertools import chain
 from pathlib import Path
 from typing import BinaryIO, Final
 
-from logctl.common.fsync import fsync
+from logctl.common.fsync import fsync, fsync_folder
 from logctl.tier.store import ObjectMissing, StoredObject, StoreFault
 
 _PARTIAL: Final = re.compile(r"(.+?)(\.[0-9a-f]{16})?\.partial")
@@ -45,7 +45,7 @@ class FolderStore:
             raise
         with self._faults("written"):
             for folder in (*reversed(folders), self._root):
-                _sync_folder(folder)
+                fsync_folder(folder)
 
     def _write(self, file: BinaryIO, parts: Iterable[bytes]) -> None:
         """An OSError of `parts` is no fault of the store."""
@@ -75,7 +75,7 @@ class FolderStore:
                 path.unlink(missing_ok=True)
             for folders in {tuple(self._folders_of(key)) for key in keys}:
                 with suppress(FileNotFoundError):
-                    _sync_folder(folders[-1] if folders else self._root)
+                    fsync_folder(folders[-1] if folders else self._root)
                 with suppress(OSError):  # not empty
                     for folder in reversed(folders):
                         folder.rmdir()
@@ -142,11 +142,3 @@ def _partials_of(paths: set[Path]) -> Iterator[Path]:
             for name in [name for name in os.listdir(folder) if name.endswith(".partial")]:
                 if (found := _PARTIAL.fullmatch(name)) and folder / found[1] in paths:
                     yield folder / name
-
-
-def _sync_folder(folder: Path) -> None:
-    descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
-    try:
-        fsync(descriptor)
-    finally:
-        os.close(descriptor)

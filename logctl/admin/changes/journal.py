@@ -40,7 +40,7 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Resource, State
 from logctl.common.errors import Declined, LogctlError, UsageError
 from logctl.common.folders import state_home
-from logctl.common.fsync import fsync
+from logctl.common.fsync import fsync, fsync_folder
 from logctl.security.secrets import concealed
 
 _DIGITS: Final = "0123456789abcdefghjkmnpqrstvwxyz"
@@ -107,7 +107,7 @@ class Journal:
         finally:
             os.close(file)
         if size == 0:
-            _flush_folder(self.folder)
+            fsync_folder(self.folder)
 
     def _unwritable(self, error: OSError) -> Unwritable:
         return Unwritable(
@@ -310,11 +310,3 @@ def _is_same_file(file: int, path: Path) -> bool:
         return os.path.samestat(os.fstat(file), path.stat())
     except FileNotFoundError:
         return False
-
-
-def _flush_folder(folder: Path) -> None:
-    file = os.open(folder, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
-    try:
-        fsync(file)
-    finally:
-        os.close(file)
