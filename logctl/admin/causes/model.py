@@ -129,3 +129,8 @@ def brokers_text(ids: Iterable[int]) -> str:
     """'broker 2', 'brokers 1, 2, 3'."""
     ordered = sorted(ids)
     return f"{'broker' if len(ordered) == 1 else 'brokers'} {listed(ordered, 5)}"
+
+
+def positional(name: str) -> list[str]:
+    """Return the words that give a name as a command's last argument, also if the name starts with a dash."""
+    return ["--", name] if name.startswith("-") else [name]

@@ -10,7 +10,7 @@ from enum import Enum
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.causes.evidence import Unexplained, finding_text, severity_of
-from logctl.admin.causes.model import Cause, Kind, Remedy, brokers_text, cause, change_remedy, read_remedy
+from logctl.admin.causes.model import Cause, Kind, Remedy, brokers_text, cause, change_remedy, positional, read_remedy
 from logctl.admin.changes.snapshot import Topic, topics_of
 from logctl.admin.listings.units import duration_text, size_text
 from logctl.admin.nodes.findings import HealthFinding, Severity, not_permitted
@@ -275,14 +275,10 @@ def _remedies(event: _TierEvent, found: Sequence[HealthFinding]) -> list[Remedy]
     topics = [finding.name for finding in found if finding.partitions]
     remedies = [status_remedy(topics[0] if len(topics) == 1 else None)]
     if damaged := [finding.topic for finding in found if finding.topic]:
-        remedies.append(read_remedy("verify the remote segments", ["tier", "verify", *_named(damaged[0])]))
+        remedies.append(read_remedy("verify the remote segments", ["tier", "verify", *positional(damaged[0])]))
     return remedies
 
 
 def status_remedy(topic: str | None) -> Remedy:
-    words = ["--partitions", *_named(topic)] if topic else []
+    words = ["--partitions", *positional(topic)] if topic else []
     return read_remedy("show the state of tiered storage", ["tier", "status", *words])
-
-
-def _named(topic: str) -> list[str]:
-    return ["--", topic] if topic.startswith("-") else [topic]

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from logctl.admin.causes.evidence import Evidence, Unexplained
-from logctl.admin.causes.model import Cause, Level, Remedy, cause, change_remedy, read_remedy
+from logctl.admin.causes.model import Cause, Level, Remedy, cause, change_remedy, positional, read_remedy
 from logctl.admin.nodes.broker_checks import transaction_severity
 from logctl.admin.transactions.blocking import BlockingTransaction
 from logctl.admin.wording import counted, listed
@@ -75,12 +75,8 @@ def _remedies(transaction: BlockingTransaction) -> list[Remedy]:
     if transaction.state == "Ongoing":
         return [change_remedy("terminate the transaction", "txn terminate", transactional_id=name)]
     if name is None:
-        return [read_remedy("show the producers", ["txn", "producers", "--open", *_argument(topic)])]
-    return [read_remedy("show the transaction", ["txn", "describe", *_argument(name)])]
-
-
-def _argument(text: str) -> list[str]:
-    return ["--", text] if text.startswith("-") else [text]
+        return [read_remedy("show the producers", ["txn", "producers", "--open", *positional(topic)])]
+    return [read_remedy("show the transaction", ["txn", "describe", *positional(name)])]
 
 
 def _merged(causes: Sequence[Cause]) -> Cause:

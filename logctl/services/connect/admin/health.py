@@ -7,7 +7,7 @@ from enum import Enum, auto
 from typing import Any, Final
 
 from logctl.admin.causes.evidence import Unexplained
-from logctl.admin.causes.model import Cause, cause, change_remedy, read_remedy
+from logctl.admin.causes.model import Cause, cause, change_remedy, positional, read_remedy
 from logctl.admin.nodes.findings import HealthFinding, Severity
 from logctl.admin.nodes.health import ClusterView
 from logctl.admin.wording import counted
@@ -62,7 +62,7 @@ def _connector_cause(finding: HealthFinding) -> Cause:
     name = finding.name
     remedies = [
         change_remedy("restart the failed connectors and tasks", "connector restart", connectors=[name], failed=True),
-        read_remedy("describe the connector", ["connector", "describe", *(["--"] if name[0] == "-" else []), name]),
+        read_remedy("describe the connector", ["connector", "describe", *positional(name)]),
     ]
     title = f"Connector {name} has failed"
     return cause(
