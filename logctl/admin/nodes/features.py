@@ -58,10 +58,6 @@ class Feature(NamedTuple):
     highest: int | None
     level: int
 
-    @property
-    def level_text(self) -> str:
-        return level_text(self.name, self.level)
-
 
 class Features(NamedTuple):
     """All features by name. `epoch` counts changes, None if not reported."""

@@ -248,7 +248,6 @@ class Forms(NamedTuple):
     value: str = "string"
 
 
-FORMS: Final = ("string", "hex", "base64", "json")
 _AS_THEY_ARE: Final = Forms()
 
 
