@@ -26,14 +26,14 @@ from logctl.tier.store_url import parse_url
 from logctl.wire import errors
 from logctl.wire.api import BY_NAME
 from logctl.wire.connection import NotOffered
+from logctl.wire.special_timestamps import EARLIEST, EARLIEST_LOCAL, EARLIEST_PENDING_UPLOAD, LATEST, LATEST_TIERED
 
 COPY_DISABLE: Final = "remote.log.copy.disable"
 _LIMITS: Final = ("local.retention.ms", "local.retention.bytes", "retention.ms", "retention.bytes")
 _AS_TOTAL: Final = -2
 _TOPICS_PER_PAGE: Final = 2000
 
-_END, _START, _LOCAL_START, _LAST_TIERED, _FIRST_PENDING = -1, -2, -4, -5, -6
-_SINCE_VERSION: Final = {_START: 0, _LOCAL_START: 8, _LAST_TIERED: 9, _FIRST_PENDING: 11, _END: 0}
+_SINCE_VERSION: Final = {EARLIEST: 0, EARLIEST_LOCAL: 8, LATEST_TIERED: 9, EARLIEST_PENDING_UPLOAD: 11, LATEST: 0}
 """The special timestamps of ListOffsets, and the version of the request that each needs."""
 _TASKS: Final = {task.value: task.name.lower().replace("_", " ") for task in TierTask}
 
