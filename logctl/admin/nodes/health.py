@@ -49,7 +49,12 @@ from logctl.admin.topics.tier_status import TopicTier, tiered_topics
 from logctl.admin.transactions.blocking import BlockingTransaction, blocking_transactions
 from logctl.client.admin.cluster import fenced_brokers, probe_brokers
 from logctl.client.admin.configs import Entity, describe_each
-from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, TRANSACTIONS_TOPIC, group_coordinator_faults
+from logctl.client.admin.coordinator_faults import (
+    OFFSETS_TOPIC,
+    TRANSACTIONS_TOPIC,
+    CoordinatorFault,
+    group_coordinator_faults,
+)
 from logctl.client.admin.log_dirs import BrokerLogDir, log_dirs_by_broker
 from logctl.client.admin.partitions import under_way
 from logctl.client.admin.quorum import Quorum, describe_quorum
@@ -100,7 +105,7 @@ class ClusterView(NamedTuple):
     throttles: Throttles = NO_THROTTLES
     uncompacted: Mapping[str, str] = MappingProxyType({})
     open_listeners: Mapping[int, tuple[str, ...]] = MappingProxyType({})
-    coordinator_faults: Mapping[str, list[int]] = MappingProxyType({})
+    coordinator_faults: Mapping[CoordinatorFault, list[int]] = MappingProxyType({})
     certificate_days: Mapping[int, float] = MappingProxyType({})
     """The days left, of each broker that shows this client a certificate which expires soon."""
     unseen: Mapping[str, LogctlError] = MappingProxyType({})

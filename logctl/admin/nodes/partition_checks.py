@@ -15,7 +15,7 @@ from logctl.admin.nodes.findings import (
 from logctl.admin.nodes.health import ClusterView, missing
 from logctl.admin.nodes.rack_spread import crowded_partitions
 from logctl.admin.wording import counted
-from logctl.client.admin.coordinator_faults import LOADING, OFFSETS_TOPIC
+from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
 
 
 def offline_partitions(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
@@ -117,7 +117,7 @@ def rack_spread(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthF
 
 def group_coordinators(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
     for fault, numbers in view.coordinator_faults.items():
-        severity = Severity.WARNING if fault.startswith(LOADING) else Severity.CRITICAL
+        severity = Severity.WARNING if fault.is_loading else Severity.CRITICAL
         sentence = (
             f"{counted(len(numbers), 'partition')} {fault} (some groups have no coordinator): {first_ten(numbers)}"
         )

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from functools import cache
 from itertools import count
-from typing import Final
+from typing import Final, NamedTuple
 
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster, Metadata
@@ -20,17 +20,24 @@ from logctl.wire.offsets_topic import partition_for
 
 OFFSETS_TOPIC: Final = "__consumer_offsets"
 TRANSACTIONS_TOPIC: Final = "__transaction_state"
-LOADING: Final = "still loading"
 _HANDOVER_S: Final = 2.0
 """How long a new leader may take to become the coordinator."""
-_FAULTS: Final = {
-    errors.NOT_COORDINATOR: "not loaded",
-    errors.COORDINATOR_NOT_AVAILABLE: "not loaded",
-    errors.COORDINATOR_LOAD_IN_PROGRESS: LOADING,
-}
+_FAULT_CODES: Final = (errors.NOT_COORDINATOR, errors.COORDINATOR_NOT_AVAILABLE, errors.COORDINATOR_LOAD_IN_PROGRESS)
 
-CoordinatorFaults = dict[str, list[int]]
-"""A fault ('not loaded on broker 2') -> the partitions that have it."""
+
+class CoordinatorFault(NamedTuple):
+    """Why a partition of a coordinator's topic is not served."""
+
+    leader: int | None
+    is_loading: bool = False
+
+    def __str__(self) -> str:
+        state = "still loading" if self.is_loading else "not loaded"
+        return "without a leader" if self.leader is None else f"{state} on broker {self.leader}"
+
+
+CoordinatorFaults = dict[CoordinatorFault, list[int]]
+"""A fault -> the partitions that have it."""
 
 
 def leaders_of(metadata: Metadata, topic: str) -> dict[int, int | None]:
@@ -45,7 +52,7 @@ def leaders_of(metadata: Metadata, topic: str) -> dict[int, int | None]:
 
 def offline_coordinators(leaders: Mapping[int, int | None]) -> CoordinatorFaults:
     offline = sorted(number for number, leader in leaders.items() if leader is None)
-    return {"without a leader": offline} if offline else {}
+    return {CoordinatorFault(None): offline} if offline else {}
 
 
 def group_coordinator_faults(
@@ -73,8 +80,8 @@ def _probe(
     faults: CoordinatorFaults = {}
     for broker, response in sorted(gathered.answers.items()):
         for group in response.groups:
-            if group.error_code in _FAULTS:
-                fault = f"{_FAULTS[group.error_code]} on broker {broker}"
+            if group.error_code in _FAULT_CODES:
+                fault = CoordinatorFault(broker, group.error_code == errors.COORDINATOR_LOAD_IN_PROGRESS)
                 faults.setdefault(fault, []).append(partition_for(group.group_id, len(leaders)))
     return faults
 

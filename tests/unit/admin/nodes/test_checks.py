@@ -15,6 +15,7 @@ from logctl.admin.nodes.health import ClusterView, ReassignmentProgress, _watche
 from logctl.admin.nodes.open_listeners import open_listeners
 from logctl.admin.nodes.shared_settings import DifferingSetting
 from logctl.admin.transactions.blocking import BlockedPartition, BlockingTransaction
+from logctl.client.admin.coordinator_faults import CoordinatorFault
 from logctl.client.admin.log_dirs import BrokerLogDir
 from logctl.client.admin.log_dirs import LogDirReplica as HeldReplica
 from logctl.client.admin.quorum import Quorum, QuorumReplica
@@ -255,7 +256,7 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
     ),
     (
         "group-coordinators",
-        changed(coordinator_faults={"not loaded on broker 2": [0, 7]}),
+        changed(coordinator_faults={CoordinatorFault(2): [0, 7]}),
         "critical",
         "topic __consumer_offsets",
         "2 partitions not loaded on broker 2 (some groups have no coordinator): 0, 7",
