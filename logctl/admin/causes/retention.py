@@ -10,8 +10,8 @@ from logctl.admin.causes.tier import is_upload_stuck
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.topics.tier_status import COPY_DISABLE, is_true, tier_status, topic_tier
 from logctl.client.admin.configs import Entity, describe_each, topic_configs
+from logctl.client.admin.partition_offsets import edges
 from logctl.client.deadline import Deadline, now_ms
-from logctl.client.partition_offsets import edges
 from logctl.client.routing import Cluster
 from logctl.tier.names import TOPIC_SWITCH
 

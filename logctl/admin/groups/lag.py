@@ -33,10 +33,10 @@ from logctl.admin.groups.groups import (
 )
 from logctl.admin.groups.groups import list_groups as list_all
 from logctl.client.admin.group_kinds import IDLE_STATES, SHARE, Group, Member
+from logctl.client.admin.partition_offsets import Edges, edges
 from logctl.client.capabilities import lacking
 from logctl.client.coordinators import Coordinators, GroupResult, newest
 from logctl.client.deadline import Deadline
-from logctl.client.partition_offsets import Edges, edges
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, Metadata, refusal
 from logctl.common.errors import LogctlError, OperationFailed

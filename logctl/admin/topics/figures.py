@@ -8,8 +8,8 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.listings.units import duration_text, size_text
 from logctl.client.admin.configs import topic_configs
+from logctl.client.admin.partition_offsets import edges
 from logctl.client.deadline import Deadline
-from logctl.client.partition_offsets import edges
 from logctl.client.routing import Cluster
 from logctl.tier.names import TOPIC_SWITCH
 

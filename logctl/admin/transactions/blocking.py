@@ -17,9 +17,9 @@ from logctl.admin.listings.units import duration_text
 from logctl.admin.transactions.producers import holds, transactions_of
 from logctl.admin.wording import counted
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
+from logctl.client.admin.partition_offsets import Wanted, edges
 from logctl.client.admin.transactions import ProducerState, TransactionDescription, ids_may_be_hidden, producers_of
 from logctl.client.deadline import Deadline
-from logctl.client.partition_offsets import Wanted, edges
 from logctl.client.positions import Range, TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError

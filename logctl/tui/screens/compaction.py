@@ -69,7 +69,7 @@ def _sizes(session: Session, visible: Sequence[str]) -> ReadItems:
     from logctl.admin.topics.listing import sized
     from logctl.admin.topics.sizes import topic_sizes
     from logctl.admin.topics.topics import TopicSelection
-    from logctl.client.partition_offsets import edges
+    from logctl.client.admin.partition_offsets import edges
 
     names = [name for name in visible if ":" not in name]
     if not names:

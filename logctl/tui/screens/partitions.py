@@ -123,7 +123,7 @@ def _figures(session: Session, visible: Sequence[str]) -> ReadItems:
     """Sizes at the leaders and offsets of the partitions in the window."""
     from logctl.admin.topics.partitions import parse_places
     from logctl.client.admin.log_dirs import leader_sizes
-    from logctl.client.partition_offsets import edges
+    from logctl.client.admin.partition_offsets import edges
 
     places = parse_places([name for name in visible if ":" in name])
     wanted = {topic: numbers for topic, numbers in places.items() if numbers}

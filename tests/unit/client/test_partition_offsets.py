@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import pytest
+from logctl.client.admin.partition_offsets import edges
 from support.fakes.scripted import ScriptedCluster
 from support.fakes.scripted_logs import ScriptedLogs
 
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
-from logctl.client.partition_offsets import edges
 from logctl.client.routing import Cluster
 from logctl.wire.messages.list_offsets import ListOffsetsRequest
 

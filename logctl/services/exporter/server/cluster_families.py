@@ -11,7 +11,7 @@ from logctl.admin.nodes.findings import Severity
 from logctl.admin.nodes.health import ClusterView, missing
 from logctl.admin.topics.sizes import sum_up
 from logctl.client.admin.log_dirs import Directories
-from logctl.client.partition_offsets import Edges
+from logctl.client.admin.partition_offsets import Edges
 from logctl.client.routing import Metadata
 from logctl.common.metrics.exposition import Family
 from logctl.common.metrics.partition_lines import PartitionLines

@@ -12,9 +12,9 @@ from logctl.admin.groups.groups import GroupSelection, meant, unknown_group
 from logctl.admin.groups.lag import Entries, describe_listed, positions_of
 from logctl.admin.groups.markers import Position
 from logctl.client.admin.group_kinds import SHARE, Group
+from logctl.client.admin.partition_offsets import Edges
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
-from logctl.client.partition_offsets import Edges
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 from logctl.services.exporter.model.scope import NameFilter

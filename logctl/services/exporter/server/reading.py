@@ -21,8 +21,8 @@ from logctl.admin.contexts.contexts import Context
 from logctl.admin.contexts.session import session_with
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
 from logctl.admin.nodes.health import unanswered
+from logctl.client.admin.partition_offsets import Edges, OffsetsByPartition, edges
 from logctl.client.deadline import Deadline
-from logctl.client.partition_offsets import Edges, OffsetsByPartition, edges
 from logctl.client.routing import Cluster, Metadata
 from logctl.common.errors import Declined, LogctlError, Unreachable
 from logctl.services.exporter.model.scope import GROUPS, HEALTH, METADATA, OFFSETS, SIZES, TIME_LAG, ExportScope

@@ -11,8 +11,8 @@ from logctl.admin.listings.listing import Listing, View
 from logctl.admin.listings.units import size_text
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.log_dirs import describe_log_dirs
+from logctl.client.admin.partition_offsets import edges
 from logctl.client.deadline import Deadline
-from logctl.client.partition_offsets import edges
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed

@@ -6,8 +6,8 @@ from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
 from logctl.admin.changes.snapshot import topics_of
+from logctl.client.admin.partition_offsets import edges
 from logctl.client.deadline import Deadline, now_ms
-from logctl.client.partition_offsets import edges
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed

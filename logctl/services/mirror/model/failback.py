@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import NamedTuple
 
+from logctl.client.admin.partition_offsets import edges
 from logctl.client.deadline import Deadline
-from logctl.client.partition_offsets import edges
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, UsageError

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 
+from logctl.client.admin.partition_offsets import edges
 from logctl.client.deadline import Deadline
-from logctl.client.partition_offsets import edges
 from logctl.client.positions import Range, TopicPartition, by_topic
 from logctl.client.routing import Cluster
 from logctl.services.mirror.model.control import MirrorControl

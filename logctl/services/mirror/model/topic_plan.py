@@ -12,9 +12,9 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any, Final
 
+from logctl.client.admin.partition_offsets import edges
 from logctl.client.deadline import Deadline
 from logctl.client.names import is_pattern, legal
-from logctl.client.partition_offsets import edges
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import AccessDenied, LogctlError

@@ -27,10 +27,10 @@ from contextlib import contextmanager, suppress
 from functools import partial
 from typing import Final
 
+from logctl.client.admin.partition_offsets import edges
 from logctl.client.batch_sender import BatchAppended
 from logctl.client.connections import await_response
 from logctl.client.deadline import Deadline, now_ms
-from logctl.client.partition_offsets import edges
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable

@@ -10,9 +10,9 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 
+from logctl.client.admin.partition_offsets import edges
 from logctl.client.connections import Client
 from logctl.client.deadline import Deadline, now_ms
-from logctl.client.partition_offsets import edges
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError

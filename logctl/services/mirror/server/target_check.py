@@ -11,8 +11,8 @@ from collections.abc import Iterable
 from typing import Any, Final, NamedTuple
 
 from logctl.client.admin.configs import topic_configs
+from logctl.client.admin.partition_offsets import OffsetsByPartition, edges
 from logctl.client.deadline import Deadline
-from logctl.client.partition_offsets import OffsetsByPartition, edges
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster
 from logctl.services.mirror.model.failback import records_left_out

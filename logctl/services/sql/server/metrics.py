@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Final, get_args
 
+from logctl.client.admin.partition_offsets import edges
 from logctl.client.connections import Client
 from logctl.client.deadline import Deadline
-from logctl.client.partition_offsets import edges
 from logctl.client.routing import Cluster
 from logctl.common.metrics.exposition import Family
 from logctl.services.runtime.monitoring import ServiceMetrics

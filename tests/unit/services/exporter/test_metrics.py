@@ -9,6 +9,7 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+from logctl.client.admin.partition_offsets import Edges, OffsetsByPartition
 from support.clients.scrape import Scrape
 from support.command_runner import run_command
 from support.fakes.scripted import ScriptedCluster
@@ -20,7 +21,6 @@ from logctl.admin.groups.lag import PartitionLag
 from logctl.client.admin.group_kinds import NOWHERE, Group, Member
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
-from logctl.client.partition_offsets import Edges, OffsetsByPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded
 from logctl.common.metrics.exposition import render
