@@ -70,7 +70,8 @@ def list_(
 
     Replaces kafka-transactions list.
     """
-    from logctl.client.admin.transactions import OPEN_STATES, Wanted, checked_states, select_transactions
+    from logctl.admin.transactions.states import checked_states, select_transactions
+    from logctl.client.admin.transactions import OPEN_STATES, Wanted
 
     longer_ms = duration_filter if longer_than is None else _milliseconds(longer_than)
     if longer_ms is not None and not state:

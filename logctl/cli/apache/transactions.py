@@ -63,7 +63,8 @@ def failed(error: LogctlError) -> int:
 
 
 def _list(session: Session, given: GivenOptions) -> None:
-    from logctl.client.admin.transactions import Wanted, select_transactions
+    from logctl.admin.transactions.states import select_transactions
+    from logctl.client.admin.transactions import Wanted
 
     wanted = Wanted(longer_than_ms=given.number("duration-filter"), pattern=given.text("transactional-id-pattern"))
     found = select_transactions(session.cluster, wanted, session.deadline)
