@@ -10,7 +10,7 @@ from logctl.client.deadline import Deadline
 from logctl.common.errors import OperationFailed
 from logctl.common.metrics.exposition import Family
 from logctl.security.http_json import JsonService
-from logctl.services.runtime.jvm_state import SupervisedJvm
+from logctl.services.runtime.jvm_supervisor import JvmSupervisor
 from logctl.services.runtime.monitoring import ServiceMetrics
 
 
@@ -20,7 +20,7 @@ class JvmMetrics(ServiceMetrics):
     api_name: ClassVar[str]
     status_path: ClassVar[str]
 
-    def __init__(self, jvm: SupervisedJvm) -> None:
+    def __init__(self, jvm: JvmSupervisor) -> None:
         self._jvm = jvm
 
     def status_families(self, document: Any) -> Iterable[Family]:

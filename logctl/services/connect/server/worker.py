@@ -1,10 +1,8 @@
-"""Supervises the JVM of a Connect worker: starts it, copies its log, restarts it after a crash, and stops it."""
+"""The JVM of a Connect worker: its command line, its readiness, and the cause of its end."""
 
 from __future__ import annotations
 
-import os
 import re
-import shlex
 import subprocess
 import time
 from collections.abc import Collection, Mapping, Sequence
@@ -16,10 +14,8 @@ from logctl.client.routing import Cluster
 from logctl.common.detached import describe_exit
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 from logctl.common.files.properties import escaped
-from logctl.local.jvm.jdk import java_command, performance_flags
+from logctl.local.jvm.jdk import java_command
 from logctl.local.jvm.reasons import failure_line
-from logctl.local.jvm.relay import OutputRelay
-from logctl.local.jvm.watchdog import start_watched
 from logctl.local.local_nodes import write_private
 from logctl.security.secrets import HIDDEN
 from logctl.services.connect.server.plugins import installed_plugins
@@ -31,9 +27,9 @@ from logctl.services.connect.server.settings import (
     worker_properties,
 )
 from logctl.services.connect.server.topic_watch import TopicWatch
-from logctl.services.runtime.jvm_state import SupervisedJvm
+from logctl.services.runtime.jvm_supervisor import JvmSupervisor, jvm_flags
 from logctl.services.runtime.listening import listening_socket, local_url
-from logctl.services.runtime.process import Problem, Service
+from logctl.services.runtime.process import Service
 
 PLUGINS_FILE: Final = "plugins.txt"
 """In the service's folder: the folder of the worker's plugins."""
@@ -48,10 +44,7 @@ _FATAL: Final = re.compile(
 _STACK_TRACE_S: Final = 1.0
 _TOPIC_CHECK_INTERVAL_S: Final = 10.0
 _TOPIC_CHECK_TIMEOUT_S: Final = 3.0
-_POLL_S: Final = 0.1
 _STOP_S: Final = 30.0
-_MAX_PAUSE_S: Final = 30.0
-_STABLE_S: Final = 60.0
 _LOG4J: Final = """\
 rootLogger.level = {level}
 rootLogger.appenderRef.out.ref = out
@@ -88,31 +81,25 @@ def run_worker(service: Service, setup: WorkerSetup) -> None:
         listening_socket(listener.host, listener.port).close()
     write_private(service.folder / PLUGINS_FILE, str(setup.plugins))
     service.identify(*worker_identity(setup.settings))
-    supervised = SupervisedJvm()
+    supervisor = JvmSupervisor(service, "the Connect worker's JVM", _STOP_S)
     if service.has_metrics:
         from logctl.services.connect.server.metrics import ConnectMetrics
 
-        service.metrics = ConnectMetrics(supervised)
-    pause_s = 1.0
-    while True:
-        brokers = len(service.wait_for_cluster().brokers)
-        begun_s = time.monotonic()
-        jvm = _WorkerJvm(service, setup, brokers, supervised)
+        service.metrics = ConnectMetrics(supervisor)
+
+    def run_once() -> str:
+        nonlocal setup
+        jvm = _WorkerJvm(service, setup, len(service.wait_for_cluster().brokers), supervisor)
         cause = jvm.run()
-        if service.stopping.is_set():
-            return
-        if not service.was_ready and _cluster_answers(service):
+        if not service.stopping.is_set() and not service.was_ready and _cluster_answers(service):
             raise OperationFailed(
                 f"the Connect worker ended while it was starting: {cause}",
                 f"read the Connect worker's log with `logctl service logs {service.name}`",
             )
         setup = setup._replace(settings={**setup.settings, "listeners": ",".join(map(str, jvm.listeners))})
-        pause_s = 1.0 if time.monotonic() - begun_s > _STABLE_S else min(_MAX_PAUSE_S, pause_s * 2)
-        service.not_ready()
-        advice = "logctl restarts the Connect worker's JVM automatically"
-        service.report_problem(Problem(f"the Connect worker's JVM ended: {cause}", advice))
-        service.log("restart", f"The Connect worker's JVM ended ({cause}); restarting it in {pause_s:g} s")
-        service.stopping.wait(pause_s)
+        return cause
+
+    supervisor.supervise(run_once, "logctl restarts the Connect worker's JVM automatically", "restarting it")
 
 
 def _cluster_answers(service: Service) -> bool:
@@ -127,8 +114,8 @@ class _WorkerJvm:
     """One run of the JVM. It is ready once its log reports both the REST API and the first assignment: a request to
     /health could need a login that the supervisor does not have."""
 
-    def __init__(self, service: Service, setup: WorkerSetup, brokers: int, supervised: SupervisedJvm) -> None:
-        self._supervised = supervised
+    def __init__(self, service: Service, setup: WorkerSetup, brokers: int, supervisor: JvmSupervisor) -> None:
+        self._supervisor = supervisor
         self._service = service
         self._setup = setup
         plugins = installed_plugins(setup.plugins)
@@ -145,17 +132,11 @@ class _WorkerJvm:
         lines = (f"{_escaped_name(name)}={escaped(value)}\n" for name, value in self._properties.items())
         write_private(file, "".join(lines))
         try:
-            process = start_watched([*self._command(), _MAIN_CLASS, str(file)])
-            self._supervised.note_start(process)
-            assert process.stdin is not None
-            assert process.stdout is not None
-            with process.stdin:
-                self._service.log("start", f"Started the Connect worker's JVM (process {process.pid})", pid=process.pid)
-                relay = OutputRelay(process.stdout, self._take_line)
-                code = self._wait(process)
+            code, output = self._supervisor.run(
+                [*self._command(), _MAIN_CLASS, str(file)], self._take_line, self._watch
+            )
         finally:
             file.unlink(missing_ok=True)
-        output = relay.drain()
         if fatal := _FATAL.search(output):
             failure = failure_line(output[fatal.start() :])
         else:
@@ -165,42 +146,30 @@ class _WorkerJvm:
     def _command(self) -> list[str]:
         logging = self._service.folder / "log4j2.properties"
         write_private(logging, _LOG4J.format(level=self._setup.log_level.upper()))
-        flags = [*performance_flags(default=["-XX:+UseG1GC"]), "-XX:+ExitOnOutOfMemoryError"]
-        flags.append(f"-Dlog4j2.configurationFile={logging}")
-        if endpoint := self._setup.security.get("sasl.oauthbearer.token.endpoint.url"):
-            flags.append(f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={endpoint}")
-        flags += shlex.split(os.environ.get("KAFKA_OPTS", ""))
-        return java_command(self._setup.heap, self._setup.jars, flags)
+        endpoint = self._setup.security.get("sasl.oauthbearer.token.endpoint.url")
+        flags = [f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={endpoint}"] if endpoint else []
+        return java_command(self._setup.heap, self._setup.jars, jvm_flags(logging, flags))
 
-    def _wait(self, process: subprocess.Popen[bytes]) -> int:
-        while self._awaited and self._keeps_running(process, _POLL_S):
+    def _watch(self, process: subprocess.Popen[bytes]) -> None:
+        while self._awaited and self._supervisor.keeps_running() and not self._has_failed:
             pass
-        if not self._awaited and self._keeps_running(process, 0):
-            self._serve(process)
+        if not self._awaited and self._supervisor.keeps_running(0) and not self._has_failed:
+            self._serve()
         if self._has_failed:
             with suppress(subprocess.TimeoutExpired):
                 process.wait(_STACK_TRACE_S)
             process.kill()
-        process.terminate()
-        with suppress(subprocess.TimeoutExpired):
-            return process.wait(_STOP_S)
-        self._service.log("stop", f"The Connect worker's JVM has not stopped in {_STOP_S:g} s; killing it")
-        process.kill()
-        return process.wait()
 
-    def _keeps_running(self, process: subprocess.Popen[bytes], pause_s: float) -> bool:
-        return not self._service.stopping.wait(pause_s) and process.poll() is None and not self._has_failed
-
-    def _serve(self, process: subprocess.Popen[bytes]) -> None:
+    def _serve(self) -> None:
         scheme, host, port = self.listeners[0]
         url = local_url(host, port, has_tls=scheme == "https")
         watch = TopicWatch(worker_identity(self._setup.settings)[1], url)
         self._service.report_problem(None)
         self._check_topics(watch)
-        self._supervised.status_url = self._open_url()
+        self._supervisor.status_url = self._open_url()
         self._service.ready(url)
         checked_s = time.monotonic()
-        while self._keeps_running(process, _POLL_S):
+        while self._supervisor.keeps_running() and not self._has_failed:
             if time.monotonic() - checked_s > _TOPIC_CHECK_INTERVAL_S:
                 self._check_topics(watch)
                 checked_s = time.monotonic()

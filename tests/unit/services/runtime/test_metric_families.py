@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 from support.clients.scrape import Scrape
@@ -13,7 +14,7 @@ from logctl.services.connect.server.metrics import ConnectMetrics
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause
 from logctl.services.mirror.server.copier_types import CopiedProgress
 from logctl.services.mirror.server.metrics import lag_families
-from logctl.services.runtime.jvm_state import SupervisedJvm
+from logctl.services.runtime.jvm_supervisor import JvmSupervisor
 from logctl.services.sql.model.status import QueryStatus
 from logctl.services.sql.server.metrics import SqlMetrics
 
@@ -50,7 +51,11 @@ def test_queries_have_series_only_on_the_leader(is_leader: bool) -> None:
 def test_the_name_of_a_connector_stays_text_and_its_trace_stays_out() -> None:
     name = 'Zoë "a\\b"} 1\nup{x="'
     status = {"connector": {"state": "RUNNING"}, "tasks": [{"id": 3, "state": "FAILED", "trace": "s3cret"}]}
-    seen = Scrape(render(ConnectMetrics(SupervisedJvm()).status_families({name: {"status": status}})).decode())
+    seen = Scrape(
+        render(
+            ConnectMetrics(JvmSupervisor(Mock(), "the JVM", 1.0)).status_families({name: {"status": status}})
+        ).decode()
+    )
     assert seen.value("kafka_connect_connector_status", connector=name, status="running") == 1
     assert seen.value("kafka_connect_connector_task_status", connector=name, task=3, status="failed") == 1
     assert "s3cret" not in seen.text

@@ -1,34 +1,28 @@
-"""Supervises the JVM of a local Flink: starts it, copies its log, restarts it after a crash, and stops it.
+"""The JVM of a local Flink: its settings, its readiness, and the cause of its end.
 
 Jobs live as long as the JVM, so each start begins with an empty working folder.
 """
 
 from __future__ import annotations
 
-import os
 import re
-import shlex
 import shutil
 import subprocess
-import time
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple
 
 from logctl.common.detached import describe_exit
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files.properties import escaped
-from logctl.local.jvm.jdk import java_command, performance_flags
+from logctl.local.jvm.jdk import java_command
 from logctl.local.jvm.reasons import decisive_line, failure_line
-from logctl.local.jvm.relay import OutputRelay
-from logctl.local.jvm.watchdog import start_watched
 from logctl.local.local_nodes import write_private
 from logctl.local.services import DEFAULT_IDENTITIES
 from logctl.security.secrets import HIDDEN
-from logctl.services.runtime.jvm_state import SupervisedJvm
+from logctl.services.runtime.jvm_supervisor import JvmSupervisor, jvm_flags
 from logctl.services.runtime.listening import listening_socket, local_url
-from logctl.services.runtime.process import Problem, Service
+from logctl.services.runtime.process import Service
 
 _LOOPBACK: Final = "127.0.0.1"
 _MAIN_SOURCE: Final = Path(__file__).with_name("LocalFlink.java")
@@ -41,10 +35,7 @@ _OPENED_PACKAGES: Final = (
 )  # fmt: skip
 _MANAGED_MIB_PER_SLOT: Final = 128
 """For sorting and joining in ad-hoc queries. It is allocated only while it is used."""
-_POLL_S: Final = 0.1
 _STOP_S: Final = 20.0
-_MAX_PAUSE_S: Final = 30.0
-_STABLE_S: Final = 60.0
 _LISTENERS: Final = {
     "rest.address": _LOOPBACK,
     "rest.bind-address": _LOOPBACK,
@@ -116,43 +107,35 @@ def run_flink(service: Service, setup: FlinkSetup) -> None:
     # Each instance has its own jobs, so no two instances are interchangeable.
     is_default = service.name == DEFAULT_IDENTITIES["flink"] or service.data is not None
     service.identify(DEFAULT_IDENTITIES["flink"] if is_default else service.name, {})
-    supervised = SupervisedJvm()
+    supervisor = JvmSupervisor(service, "Flink's JVM", _STOP_S)
     if service.has_metrics:
         from logctl.services.sql.server.flink.metrics import FlinkMetrics
 
-        service.metrics = FlinkMetrics(supervised)
-    service.wait_for_cluster()
-    pause_s = 1.0
-    while True:
-        begun_s = time.monotonic()
-        jvm = _FlinkJvm(service, setup, supervised)
+        service.metrics = FlinkMetrics(supervisor)
+
+    def run_once() -> str:
+        nonlocal setup
+        jvm = _FlinkJvm(service, setup, supervisor)
         cause = jvm.run()
-        if service.stopping.is_set():
-            return
-        if not service.was_ready:
+        if not service.stopping.is_set() and not service.was_ready:
             hint = f"read Flink's log with `logctl service logs {service.name}`"
             raise OperationFailed(
                 f"Flink ended while it was starting: {cause}",
                 "install a JDK: Flink needs more than a Java runtime" if "jdk.compiler" in cause else hint,
             )
         setup = setup._replace(port=jvm.port or setup.port)
-        pause_s = 1.0 if time.monotonic() - begun_s > _STABLE_S else min(_MAX_PAUSE_S, pause_s * 2)
-        service.not_ready()
-        service.report_problem(
-            Problem(
-                f"Flink's JVM ended: {cause}",
-                "Flink has exited, so all Flink jobs are lost; logctl restarts Flink automatically",
-            )
-        )
-        service.log("restart", f"Flink's JVM ended ({cause}); its jobs are lost; restarting in {pause_s:g} s")
-        service.stopping.wait(pause_s)
+        return cause
+
+    service.wait_for_cluster()
+    advice = "Flink has exited, so all Flink jobs are lost; logctl restarts Flink automatically"
+    supervisor.supervise(run_once, advice, "its jobs are lost; restarting")
 
 
 class _FlinkJvm:
     """One run of the JVM. `port`: of the gateway, once it listens."""
 
-    def __init__(self, service: Service, setup: FlinkSetup, supervised: SupervisedJvm) -> None:
-        self._supervised = supervised
+    def __init__(self, service: Service, setup: FlinkSetup, supervisor: JvmSupervisor) -> None:
+        self._supervisor = supervisor
         self._service = service
         self._setup = setup
         self._work = service.folder / "work"
@@ -163,17 +146,9 @@ class _FlinkJvm:
         shutil.rmtree(self._work, ignore_errors=True)
         self._work.mkdir(mode=0o700)
         try:
-            process = start_watched(self._command())
-            self._supervised.note_start(process)
-            assert process.stdin is not None
-            assert process.stdout is not None
-            with process.stdin:
-                self._service.log("start", f"Started Flink's JVM (process {process.pid})", pid=process.pid)
-                relay = OutputRelay(process.stdout, self._take_line)
-                code = self._wait(process)
+            code, output = self._supervisor.run(self._command(), self._take_line, self._watch)
         finally:
             shutil.rmtree(self._work, ignore_errors=True)  # the graphs of jobs hold the cluster's login
-        output = relay.drain()
         if code < 0:
             return describe_exit(code)
         if self.port:  # earlier errors are those of jobs
@@ -189,31 +164,23 @@ class _FlinkJvm:
         write_private(logging, _LOG4J + "".join(quiet))
         settings = flink_settings(self._setup, self._work)
         write_private(file, "".join(f"{name}={escaped(value)}\n" for name, value in settings.items()))
-        flags = [*performance_flags(default=["-XX:+UseG1GC"]), "-XX:+ExitOnOutOfMemoryError"]
-        flags += [f"-Dlog4j2.configurationFile={logging}", f"-Djava.io.tmpdir={self._work}", "-Duser.timezone=UTC"]
+        flags = [f"-Djava.io.tmpdir={self._work}", "-Duser.timezone=UTC"]
         flags += [f"--add-opens=java.base/java.{package}=ALL-UNNAMED" for package in _OPENED_PACKAGES]
-        flags += shlex.split(os.environ.get("KAFKA_OPTS", ""))
-        command = java_command(self._setup.heap, self._setup.jars, flags)
+        command = java_command(self._setup.heap, self._setup.jars, jvm_flags(logging, flags))
         return [*command, str(_MAIN_SOURCE), str(file), str(self._setup.port)]
 
-    def _wait(self, process: subprocess.Popen[bytes]) -> int:
+    def _watch(self, process: subprocess.Popen[bytes]) -> None:
         is_announced = False
-        while not self._service.stopping.wait(_POLL_S) and process.poll() is None:
+        while self._supervisor.keeps_running():
             if self.port and not is_announced:
                 is_announced = True
                 self._service.report_problem(None)
                 self._service.ready(local_url(_LOOPBACK, self.port))
-        process.terminate()
-        with suppress(subprocess.TimeoutExpired):
-            return process.wait(_STOP_S)
-        self._service.log("stop", f"Flink's JVM has not stopped in {_STOP_S:g} s; killing it")
-        process.kill()
-        return process.wait()
 
     def _take_line(self, line: str) -> None:
         self._service.log("flink", _concealed(line))
         if not self.port and (match := _READY.match(line)):
-            self._supervised.status_url = local_url(_LOOPBACK, int(match[2]))
+            self._supervisor.status_url = local_url(_LOOPBACK, int(match[2]))
             self.port = int(match[1])
 
 
