@@ -33,6 +33,14 @@ class UsageError(LogctlError):
     """Flags, settings, context or file are wrong; found before anything was changed."""
 
 
+class PortUnavailable(UsageError):
+    """A service cannot listen on its port."""
+
+
+class MetricsPortUnavailable(UsageError):
+    """A metrics endpoint cannot listen on its port."""
+
+
 class PartialFailure(LogctlError):
     """Some items failed and others did not; `failures` holds one sentence for each that did."""
 

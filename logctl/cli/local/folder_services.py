@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Final
 from logctl.cli.local.terminal import TERMINAL, carry_out_change
 from logctl.cli.shell.output import note, warn
 from logctl.common.atomic_write import atomic_write
-from logctl.common.errors import LogctlError, UsageError
+from logctl.common.errors import LogctlError, MetricsPortUnavailable, PortUnavailable, UsageError
 from logctl.local import lifecycle, local_nodes
 from logctl.local.metrics_ports import stored_metrics_address
 from logctl.local.secured_folder import admin_properties, is_secured
@@ -151,10 +151,11 @@ def _start_services(folder: Path, wanted: Wanted, wait_s: float, free_ports: boo
         try:
             service = start_in_background([kind, "run", *options, *metrics, *cluster], wait_s, data=folder.resolve())
         except LogctlError as error:
-            if "--port" in error.hint:  # for `up`, that is the port of the node
+            # The hints name flags of the service; for `up`, these flags give the ports of the nodes.
+            if isinstance(error, PortUnavailable) or (kind == "metrics" and isinstance(error, MetricsPortUnavailable)):
                 choice = ",".join(f"{kind}:PORT" if name == kind else _text({name: wanted[name]}) for name in wanted)
                 error.hint = f"choose another port for service '{kind}' with `--with {choice}`"
-            elif metrics and "--metrics-port" in error.hint:
+            elif metrics and isinstance(error, MetricsPortUnavailable):
                 error.hint = (
                     f"the {kind} service serves its metrics on port {metrics[-1]} "
                     f"(--metrics-port minus {_BELOW_METRICS_PORT[kind]}): free that port, "

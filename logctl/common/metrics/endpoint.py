@@ -20,7 +20,7 @@ from concurrent.futures import Future
 from http import HTTPStatus
 from typing import Final
 
-from logctl.common.errors import LogctlError, UsageError
+from logctl.common.errors import LogctlError, MetricsPortUnavailable, UsageError
 from logctl.common.metrics.exposition import CONTENT_TYPE, Family, render_pieces
 
 MOST_CONNECTIONS: Final = 32
@@ -38,7 +38,7 @@ class MetricsEndpoint:
     The callables run on threads of the endpoint. `collect` may raise LogctlError, which gives status 503 with its
     message. `health` and `ready` return an empty text when all is well, or else the sentence for status 503.
     `collect_within` replaces `collect` for a scrape that states its timeout, and gets that timeout in seconds.
-    A port that cannot be used raises UsageError with `hint`.
+    A port that cannot be used raises MetricsPortUnavailable with `hint`.
     """
 
     def __init__(
@@ -197,10 +197,12 @@ def _listen(host: str, port: int, hint: str) -> socket.socket:
         listener = socket.create_server((host, port), family=socket.AF_INET6 if ":" in host else socket.AF_INET)
     except (OSError, OverflowError, TypeError, UnicodeError) as error:  # TypeError: a NUL in the host name
         reason = (getattr(error, "strerror", None) or str(error)).partition(" (while")[0]
+        message = f"cannot serve metrics on {host}:{port}: {reason}"
         is_unknown_host = getattr(error, "errno", None) in (errno.EADDRNOTAVAIL, socket.EAI_NONAME)
         if is_unknown_host or isinstance(error, TypeError | UnicodeError):
             hint = "give the metrics endpoint a host name or IP address of this machine"
-        raise UsageError(f"cannot serve metrics on {host}:{port}: {reason}", hint) from error
+            raise UsageError(message, hint) from error
+        raise MetricsPortUnavailable(message, hint) from error
     listener.setblocking(False)
     return listener
 

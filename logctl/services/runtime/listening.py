@@ -6,7 +6,7 @@ import errno
 import socket
 from typing import Final
 
-from logctl.common.errors import UsageError
+from logctl.common.errors import PortUnavailable, UsageError
 from logctl.local.services import all_services
 from logctl.security.exposure import is_loopback
 
@@ -24,16 +24,16 @@ def check_exposure(host: str, *, is_secured: bool, insecure: bool, how_to_secure
 
 
 def listening_socket(host: str, port: int) -> socket.socket:
-    """Raises UsageError, which names the service that has the port, if there is one."""
+    """Raises PortUnavailable, which names the service that has the port, if there is one."""
     try:
         family = socket.AF_INET6 if ":" in host else socket.AF_INET
         return socket.create_server((host, port), family=family, backlog=1024)
     except OSError as error:
         if error.errno != errno.EADDRINUSE:
             reason = (error.strerror or str(error)).partition(" (while")[0]
-            raise UsageError(f"cannot listen on {host}:{port}: {reason}", "check --host and --port") from None
+            raise PortUnavailable(f"cannot listen on {host}:{port}: {reason}", "check --host and --port") from None
     owner = _port_owner(port) or "another program"
-    raise UsageError(f"port {port} of {host} is in use by {owner}", "choose another port with --port")
+    raise PortUnavailable(f"port {port} of {host} is in use by {owner}", "choose another port with --port")
 
 
 def _port_owner(port: int) -> str | None:
