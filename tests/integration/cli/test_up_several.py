@@ -6,13 +6,17 @@ import json
 import os
 import shutil
 import signal
+import socket
 import subprocess
 from collections.abc import Callable
 from pathlib import Path
 
+import pytest
 from support.fixtures.cli import CommandResult, command, environment, run
 from support.waiting import wait_until
 
+from logctl.admin.nodes.start import start_node
+from logctl.common.errors import OperationFailed
 from logctl.common.node_description import LocalNode
 from logctl.local import local_nodes
 
@@ -114,3 +118,14 @@ def test_nodes_leave_one_by_one_and_not_by_a_number(folder: Path) -> None:
     damaged = run("up", "--detach", "--data", str(folder))
     assert damaged.code == 1
     assert "nodes.json cannot be read" in damaged.err
+
+
+def test_a_restart_raises_the_nodes_error_and_prints_nothing(folder: Path, capfd: pytest.CaptureFixture[str]) -> None:
+    assert run("up", "--port", "0", "--detach", "--data", str(folder)).code == 0
+    port = int(nodes(folder)[0].addresses[0].rpartition(":")[2])
+    assert run("down", "--data", str(folder)).code == 0
+    with socket.create_server(("127.0.0.1", port)), pytest.raises(OperationFailed, match=f"127.0.0.1:{port}"):
+        start_node(folder, 1, 60.0)
+    start_node(folder, 1, 60.0)
+    assert nodes(folder)[0].addresses == [f"127.0.0.1:{port}"]
+    assert capfd.readouterr() == ("", "")
