@@ -13,9 +13,10 @@ import time
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from support.clusters.standalone_apache import StandaloneApache
 from support.ports import free_port
 
-from logctl.local.apache import ApacheNode, answers
+from logctl.local.apache import answers
 
 BROKERS = ("apache", "logctl")
 
@@ -88,7 +89,7 @@ class OurNode:
         assert done.returncode == 0, done.stdout + done.stderr
 
 
-Broker = ApacheNode | OurNode
+Broker = StandaloneApache | OurNode
 
 
 def broker(name: str, directory: Path, flush: str) -> Broker:
@@ -96,7 +97,7 @@ def broker(name: str, directory: Path, flush: str) -> Broker:
     settings = COMMON | FLUSH[name][flush]
     if name == "logctl":
         return OurNode(directory, free_port(), settings)
-    return ApacheNode(
+    return StandaloneApache(
         directory, free_port(), free_port(), settings=settings, heap="1g", jvm_flags=JVM, dies_with_parent=True
     )
 

@@ -44,11 +44,11 @@ from bench.load import payloads  # noqa: E402
 from bench.table import Goal, Samples, in_turn, render  # noqa: E402
 from bench.wire import Conversation  # noqa: E402
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic  # noqa: E402
+from support.clusters.standalone_apache import StandaloneApache  # noqa: E402
 from support.ports import free_port  # noqa: E402
 
 from logctl.engine.log.checkpoints import COMPACTED, read_offsets  # noqa: E402
 from logctl.engine.log.disk import RealDisk  # noqa: E402
-from logctl.local.apache import ApacheNode  # noqa: E402
 from logctl.wire import errors  # noqa: E402
 from logctl.wire.checksum import crc32c  # noqa: E402
 from logctl.wire.compression import compress  # noqa: E402
@@ -211,7 +211,7 @@ def running(name: str, directory: Path) -> Iterator[Broker]:
         one = OurNode(directory, free_port(), SETTINGS | {"log.flush.policy": "os"})
     else:
         settings = SETTINGS | APACHE_BUFFER
-        one = ApacheNode(
+        one = StandaloneApache(
             directory, free_port(), free_port(), settings=settings, heap="1g", jvm_flags=JVM, dies_with_parent=True
         )
     try:
@@ -267,7 +267,7 @@ class Compaction(NamedTuple):
 
 def allow_compaction(one: Broker, topic: str) -> int:
     """Returns the offset up to which the log will be clean."""
-    data = one.data if isinstance(one, ApacheNode) else one.directory / "data"
+    data = one.data if isinstance(one, StandaloneApache) else one.directory / "data"
     end = max(int(path.stem) for path in (data / f"{topic}-0").glob("*.log"))
     assert end, "all of the topic is in the segment being written"
     entry = ConfigEntry("cleanup.policy", "compact", incremental_operation=AlterConfigOpType.SET)
@@ -293,7 +293,7 @@ def compacted(one: Broker, topic: str, record_bytes: int) -> Compaction:
 
 def cleaned_to(one: Broker, topic: str) -> int:
     """Apache Kafka notes it in a file at once; our node does so once a minute, and answers requests."""
-    if isinstance(one, ApacheNode):
+    if isinstance(one, StandaloneApache):
         return read_offsets(RealDisk(), str(one.data / COMPACTED), []).get((topic, 0), 0)
     with closing(Conversation(one.address)) as line:
         answer = line.ask(DescribeCompactionRequest(topics=[topic]), 0)

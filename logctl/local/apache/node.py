@@ -1,8 +1,8 @@
 """One Apache Kafka process: its settings, its directory, its start and its end.
 
-`server.properties` is written at every start, the storage is formatted at the first, and `start()` returns once the
-client port has answered ApiVersions. The paths of its files are a `NodeFiles`: by default all in one directory of the
-node, for a cluster beside the log directories (see cluster.py), for a config file in the log directory (by_config.py).
+`server.properties` is written at every start, and the storage is formatted at the first. The paths of a node's files
+are a `NodeFiles`: by default all in one directory of the node, for a cluster beside the log directories (cluster.py),
+for a config file in the log directory (by_config.py).
 """
 
 from __future__ import annotations
@@ -13,15 +13,13 @@ import shlex
 import shutil
 import signal
 import subprocess
-import time
 import uuid
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from types import TracebackType
 from typing import Final, NamedTuple
 
-from logctl.common.errors import DeadlineExceeded, OperationFailed
+from logctl.common.errors import OperationFailed
 from logctl.common.files.properties import escaped
 from logctl.common.ports import refuse_taken
 from logctl.local.apache.scripts import run_tool
@@ -102,9 +100,7 @@ class ApacheNode:
 
     `port` is for clients, `controller_port` for the quorum, both on `host`. `brokers`: their number in the cluster,
     from which replication factors follow. `settings` have Apache's names and take precedence over what is derived here.
-    With `voters_in_log` a new directory names its voter in the metadata log (kraft.version 1), as `kafka-storage format
-    --standalone` does. As a context manager it starts on entry and stops on exit. With `dies_with_parent` the kernel
-    kills the process when this one ends, so that an interrupted test run leaves no JVM behind.
+    With `dies_with_parent` the kernel kills the process when this process ends.
     """
 
     directory: Path
@@ -114,7 +110,6 @@ class ApacheNode:
     node_id: int = 1
     cluster_id: str = ""
     voters: str = ""
-    voters_in_log: bool = False
     host: str = "127.0.0.1"
     heap: str = "1g"
     jvm_flags: Sequence[str] = JVM_FLAGS
@@ -152,13 +147,6 @@ class ApacheNode:
     def running(self) -> bool:
         return self.process is not None and self.process.poll() is None
 
-    def __enter__(self) -> ApacheNode:
-        self.start()
-        return self
-
-    def __exit__(self, kind: type[BaseException] | None, value: BaseException | None, tb: TracebackType | None) -> None:
-        self.stop()
-
     # -- settings ------------------------------------------------------------------------------------------------------
 
     def properties(self) -> dict[str, str]:
@@ -186,8 +174,6 @@ class ApacheNode:
         }
 
     def _quorum(self) -> dict[str, str]:
-        if self.voters_in_log:
-            return {"controller.quorum.bootstrap.servers": f"{self.host}:{self.controller_port}"}
         alone_votes = f"{self.node_id}@{self.host}:{self.controller_port}"
         return {"controller.quorum.voters": self.voters or alone_votes}
 
@@ -211,8 +197,7 @@ class ApacheNode:
         self.write_files()
         identity = self.cluster_id or new_cluster_id()
         properties = str(self.paths.properties)
-        storage = ["format", "-t", identity, "-c", properties, *(["--standalone"] if self.voters_in_log else [])]
-        storage += ["@/dev/stdin"] if options else []
+        storage = ["format", "-t", identity, "-c", properties, *(["@/dev/stdin"] if options else [])]
         lines = "".join(f"{option}\n" for option in options)
         done = run_tool(
             "kafka.tools.StorageTool", *storage, stdin=lines, version=self.version, kafka_home=self.kafka_home
@@ -236,48 +221,15 @@ class ApacheNode:
             env=java_environment(),
         )  # fmt: skip
 
-    def start(self, timeout_s: float = 60.0) -> None:
-        """Format when new, start the JVM and return once the client port answers ApiVersions."""
-        self.format()
-        self.launch()
-        deadline = time.monotonic() + timeout_s
-        while not self.answers():
-            if not self.running:
-                raise self.failure()
-            if time.monotonic() > deadline:
-                self.kill()
-                raise DeadlineExceeded(
-                    f"Apache Kafka did not answer on {self.address} in time; from the node's log: {self.why_ended()}",
-                    f"See the node's log: {self.log}",
-                )
-            time.sleep(0.02)
-
     def answers(self, timeout_s: float = 2.0) -> bool:
         settings, port = self.properties(), self.address.rpartition(":")[2]
         at_port = (text.strip() for text in settings.get("listeners", "").split(",") if text.endswith(f":{port}"))
         name = next(at_port, "").partition("://")[0].upper()
         return answers(self.address, timeout_s, has_tls=protocols_of(settings).get(name, name).endswith("SSL"))
 
-    def failure(self) -> OperationFailed:
-        """The error for a node that ended during its start, with the reason from its log."""
-        return OperationFailed(
-            f"Apache Kafka ended while it was starting: {self.why_ended()}", f"See the node's log: {self.log}"
-        )
-
     def why_ended(self) -> str:
         """The decisive line in the log of the last run."""
-        return why_ended(self.paths)
-
-    def stop(self, timeout_s: float = 30.0) -> None:
-        """SIGTERM for an orderly stop; after `timeout_s` SIGKILL. Nothing happens when it is not running."""
-        if self.process is None:
-            return
-        if self.running:
-            self.process.terminate()
-        try:
-            self.process.wait(timeout_s)
-        except subprocess.TimeoutExpired:
-            self.kill()
+        return why_failed(self.paths) or decisive_line(_last_run(self.paths.log))
 
     def kill(self) -> None:
         """SIGKILL, and wait until the process is gone."""
@@ -285,10 +237,6 @@ class ApacheNode:
         if self.running:
             self.process.send_signal(signal.SIGKILL)
         self.process.wait()
-
-    def tail(self, lines: int = 40) -> str:
-        """The last lines the node logged."""
-        return "\n".join(self.log.read_text(errors="replace").splitlines()[-lines:])
 
     def write_files(self) -> None:
         """Write the files that the JVM reads: its settings, and the configuration of its log."""
@@ -343,13 +291,8 @@ def mark_start(log: Path) -> None:
         file.write(_START)
 
 
-def why_ended(paths: NodeFiles) -> str:
-    """The decisive line of the last run: of the JVM's output, else of Kafka's log."""
-    return why_failed(paths) or decisive_line(_last_run(paths.log))
-
-
 def why_failed(paths: NodeFiles) -> str | None:
-    """The same, or None without a failure."""
+    """Return the failure of the last run, from the JVM's output or else from Kafka's log; None without a failure."""
     return failure_line(_last_run(paths.output)) or failure_line(_last_run(paths.log))
 
 

@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from support.clusters.apache import HEAP, QUICK_FLAGS, skip_without
+from support.clusters.standalone_apache import StandaloneApache
 from support.ports import free_port
 
 from logctl.local import apache
@@ -47,11 +48,11 @@ def plugin_settings(store: Path) -> dict[str, str]:
 
 def aiven_node(
     directory: Path, store: Path, settings: Mapping[str, str] | None = None, *, quick: bool = True
-) -> apache.ApacheNode:
+) -> StandaloneApache:
     """A node that is not started yet: use it as a context manager. Without `quick` the JVM has a server's flags."""
     store.mkdir(parents=True, exist_ok=True)
     given = {**plugin_settings(store), **(settings or {})}
-    node = apache.ApacheNode(directory, free_port(), free_port(), given, version=KAFKA_WITH_PLUGIN)
+    node = StandaloneApache(directory, free_port(), free_port(), given, version=KAFKA_WITH_PLUGIN)
     node.dies_with_parent = True
     if quick:
         node.heap, node.jvm_flags = HEAP, QUICK_FLAGS

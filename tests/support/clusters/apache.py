@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 from support.clusters.class_archive import archive_of
 from support.clusters.local_cluster import several_up
+from support.clusters.standalone_apache import StandaloneApache
 from support.ports import free_port
 
 from logctl.common.errors import LogctlError
@@ -81,7 +82,7 @@ def apache_node(
     *,
     heap: str = HEAP,
     voters_in_log: bool = False,
-) -> Iterator[apache.ApacheNode]:
+) -> Iterator[StandaloneApache]:
     """A running Apache Kafka broker in `directory`, stopped at the end and gone even if the test run is killed."""
     node = new_apache_node(directory, settings, heap=heap)
     node.voters_in_log = voters_in_log
@@ -94,7 +95,7 @@ def apache_node(
         node.stop()
 
 
-def _format(node: apache.ApacheNode) -> None:
+def _format(node: StandaloneApache) -> None:
     """Run kafka-storage in the shared JVM, which saves two seconds a node."""
     from support.clients.tools import shared_tools
 
@@ -108,10 +109,10 @@ def _format(node: apache.ApacheNode) -> None:
 
 def new_apache_node(
     directory: Path, settings: Mapping[str, str] | None = None, *, heap: str = HEAP
-) -> apache.ApacheNode:
+) -> StandaloneApache:
     """The same, not started."""
     classpath()
-    return apache.ApacheNode(
+    return StandaloneApache(
         directory,
         free_port(),
         free_port(),
