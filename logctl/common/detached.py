@@ -56,7 +56,7 @@ class Detached:
         self, process: subprocess.Popen[bytes], pipe: int, subject: str, late_hint: str = "", ended_hint: str = ""
     ) -> None:
         self.pid = process.pid
-        self._process = process
+        self.process = process
         self._pipe = pipe
         self._subject = subject
         self._late_hint = late_hint
@@ -80,9 +80,9 @@ class Detached:
 
     def end(self, signal_number: int, timeout_s: float | None = None) -> int:
         """Send the process a signal and wait for its end; answers its exit code. Raises TimeoutExpired."""
-        if self._process.poll() is None:
-            self._process.send_signal(signal_number)
-        return self._process.wait(timeout_s)
+        if self.process.poll() is None:
+            self.process.send_signal(signal_number)
+        return self.process.wait(timeout_s)
 
     def _lines(self, deadline: float) -> list[bytes]:
         wait_s = min(max(0.0, deadline - time.monotonic()), 2_000_000)  # epoll waits for at most 2^31 ms
@@ -93,12 +93,19 @@ class Detached:
             raise DeadlineExceeded(f"{self._subject} did not start before the timeout", self._late_hint)
         chunk = os.read(self._pipe, 65536)
         if not chunk:
-            code = self._process.wait()
+            code = self.process.wait()
             raise OperationFailed(
                 f"{self._subject} ended while it was starting ({describe_exit(code)})", self._ended_hint
             )
         *lines, self._unread = (self._unread + chunk).split(b"\n")
         return lines
+
+
+def reap_in_background(process: subprocess.Popen[bytes]) -> None:
+    """Wait for a child in a thread, so that a long-running caller, such as the dashboard, keeps no zombie."""
+    import threading
+
+    threading.Thread(target=process.wait, name=f"reaper of {process.pid}", daemon=True).start()
 
 
 def describe_exit(code: int) -> str:

@@ -8,6 +8,7 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
+from logctl.common.detached import reap_in_background
 from logctl.common.errors import OperationFailed
 from logctl.common.node_description import LocalNode
 from logctl.common.ports import distinct_ports
@@ -146,7 +147,11 @@ def starting(
     planned = starts[0].apache_layout or _translated(folder, starts, reporter, dies_with_parent=parent_pipe is not None)
     log_event = _log_to_files(folder, [member.node_id for member in planned.members], log_format)
     nodes = ApacheNodes(folder, planned, log_event, logs_to_files=True)
-    yield partial(nodes.bring_up, [member for member in planned.members if member.node_id in ids])
+    try:
+        yield partial(nodes.bring_up, [member for member in planned.members if member.node_id in ids])
+    finally:
+        for process in filter(None, (node.process for node in nodes.started.values())):
+            reap_in_background(process)
 
 
 def _translated(folder: Path, starts: Sequence[NodeStart], reporter: Reporter, *, dies_with_parent: bool) -> NodePlan:

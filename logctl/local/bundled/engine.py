@@ -7,17 +7,14 @@ import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING
 
+from logctl.common.detached import Detached, reap_in_background
 from logctl.common.errors import DeadlineExceeded, OperationFailed
 from logctl.common.node_description import LocalNode
 from logctl.local import local_nodes
 from logctl.local.reporter import Reporter, ShowLine
 from logctl.local.start_flags import StartFlags
 from logctl.local.start_plan import NodeStart, NodeStatus, StartPlan, WaitUntilReady
-
-if TYPE_CHECKING:
-    from logctl.common.detached import Detached
 
 
 def plan(folder: Path, flags: StartFlags, reporter: Reporter) -> StartPlan | None:
@@ -65,6 +62,9 @@ def starting(
             elif not (start.is_alone or may_come_up):
                 process.end(signal.SIGTERM)
         raise
+    finally:
+        for process in processes:
+            reap_in_background(process.process)
 
 
 def _answers(start: NodeStart, timeout_s: float) -> bool:
