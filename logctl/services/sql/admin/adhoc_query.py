@@ -23,13 +23,14 @@ from logctl.common.errors import OperationFailed, UsageError
 from logctl.services.sql.admin.adhoc_reads import AdhocReads
 from logctl.services.sql.admin.answer import SqlAnswer, SqlOptions, SqlRow
 from logctl.services.sql.admin.topic_source import AdhocSource, ColumnsChanged, TopicSource
-from logctl.services.sql.model.adhoc.failures import adhoc_failure, names_unknown_column
+from logctl.services.sql.model.adhoc.failures import adhoc_failure
 from logctl.services.sql.model.adhoc.pushdown import ReadBounds
 from logctl.services.sql.model.adhoc.streamed_query import run_streamed
 from logctl.services.sql.model.adhoc.syntax import AdhocSyntax, TableReference
 from logctl.services.sql.model.adhoc.topic_fields import RECORD_COLUMNS, TopicFields
 from logctl.services.sql.model.continuous.plan import SqlColumn, SqlRelation
 from logctl.services.sql.model.database import open_database, quote_name, quote_text
+from logctl.services.sql.model.duckdb_faults import DuckDbFault
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -72,7 +73,7 @@ def ask(session: Session, text: str, options: SqlOptions, declared: DeclaredRela
                 return SqlAnswer(_columns(database, f"FROM {_RESULT}"), (), notices)
             columns = _columns(database, _result_select(database, _PYTHON_TYPES))
         except duckdb.Error as error:
-            is_unknown = names_unknown_column(error)
+            is_unknown = DuckDbFault.UNKNOWN_COLUMN.found_in(error)
             hints = [source.column_list() for source in sources.values()] if is_unknown else _notices(sources)
             raise adhoc_failure(error, list(dict.fromkeys(hints))) from None
         return SqlAnswer(columns, _batches(database), notices, on_close=resources.pop_all().close)
@@ -142,7 +143,7 @@ def _compute(
             try:
                 return _attempt(reads, database.cursor(), syntax, sources)
             except duckdb.BinderException as error:
-                only_undecided = not names_unknown_column(error)
+                only_undecided = not DuckDbFault.UNKNOWN_COLUMN.found_in(error)
                 if not any(source.search_fields(only_undecided=only_undecided) for source in sources.values()):
                     raise
         except ColumnsChanged:

@@ -13,6 +13,7 @@ from logctl.client.read_errors import LogTruncated, OffsetsGone, TopicCreatedAga
 from logctl.client.transaction_errors import ProducerFenced, TransactionAbortable
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
 from logctl.services.sql.model.definitions import QueryDefinition
+from logctl.services.sql.model.duckdb_faults import DuckDbFault
 from logctl.services.sql.model.status import skip_advice
 
 GRANT_ADVICE: Final = "grant the SQL service's Kafka user the missing ACL with `logctl acl grant`"
@@ -59,8 +60,8 @@ def problem_of(error: Exception, query: QueryDefinition, folder: Path, principal
 
 
 def is_out_of_memory(error: Exception) -> bool:
-    """A commit that runs out of memory is a TransactionException."""
-    is_in_commit = isinstance(error, duckdb.TransactionException) and "failed to pin block" in str(error)
+    """Return whether the query ran out of memory, also in a commit, where the error has another class."""
+    is_in_commit = DuckDbFault.OUT_OF_MEMORY_IN_COMMIT.found_in(error) is not None
     return is_in_commit or isinstance(error, duckdb.OutOfMemoryException | MemoryError)
 
 

@@ -29,6 +29,7 @@ from logctl.common.fsync import fsync
 from logctl.common.process_lock import take_lock
 from logctl.local.local_nodes import write_private
 from logctl.services.sql.model.database import open_database
+from logctl.services.sql.model.duckdb_faults import DuckDbFault
 from logctl.services.sql.server.checkpoint import (
     CommittedOffset,
     NewerCheckpoint,
@@ -43,7 +44,6 @@ from logctl.wire.records import NewRecord
 _OUTBOX_HEADER: Final = struct.Struct(">24sII")
 """Token, number of records, and the CRC-32 of the rest: the timestamps and lengths, then the keys and values."""
 _RECORD_FIELDS: Final = struct.Struct(">qii")
-_PASSING_FAULTS: Final = ("No space left", "quota exceeded", "Permission denied", "Too many open files", "set lock")
 
 
 @contextmanager
@@ -156,7 +156,7 @@ class QueryStore:
         try:
             self._open()
         except (duckdb.IOException, duckdb.SerializationException, duckdb.InternalException) as error:
-            if any(fault in str(error) for fault in _PASSING_FAULTS):
+            if DuckDbFault.FILE_UNAVAILABLE.found_in(error):
                 raise
             self.damage = str(error).partition("\n")[0]
             self._file.replace(folder / "damaged.duckdb")

@@ -9,25 +9,17 @@ from typing import Final
 import duckdb
 
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
+from logctl.services.sql.model.duckdb_faults import DuckDbFault
 
-_UNKNOWN_COLUMN: Final = re.compile(
-    r"Referenced (column|table) .* (was )?not found|Could not find key|does not have a column|"
-    r"does not exist on (left|right) side|in EXCLUDE list not found|No matching columns"
-)
-_UNKNOWN_FUNCTION: Final = re.compile(r"Function with name (\w+) does not exist")
 _MISTAKES: Final = (duckdb.ProgrammingError, duckdb.NotSupportedError)
 _TYPOGRAPHIC_QUOTE: Final = re.compile("[\u2018-\u201f]")
 _LONGEST_MESSAGE: Final = 600
 
 
-def names_unknown_column(error: Exception) -> bool:
-    return isinstance(error, duckdb.BinderException) and _UNKNOWN_COLUMN.search(str(error)) is not None
-
-
 def adhoc_failure(error: Exception, remarks: Sequence[str] = ()) -> LogctlError:
     """`remarks`: about the types of fields, which may explain the error."""
     text = str(error)
-    if isinstance(error, duckdb.OutOfMemoryException) or "Out of Memory Error" in text:
+    if isinstance(error, duckdb.OutOfMemoryException) or DuckDbFault.OUT_OF_MEMORY.found_in(error):
         return OperationFailed(
             "the query needs more memory than its limit, or more temporary disk space than is free",
             "raise the query's memory limit with --memory, or select fewer columns and rows",
@@ -37,7 +29,7 @@ def adhoc_failure(error: Exception, remarks: Sequence[str] = ()) -> LogctlError:
             f"a query may read only files given with --allow-file: {_sentence(text).partition(' - ')[0]}",
             "to let the query read a file, name the file with --allow-file",
         )
-    if (unknown := _UNKNOWN_FUNCTION.search(text)) and _is_ksql_function(name := unknown[1].upper()):
+    if (unknown := DuckDbFault.UNKNOWN_FUNCTION.found_in(error)) and _is_ksql_function(name := unknown["name"].upper()):
         return UsageError(
             f"{name} is a KSQL function, but a SELECT without EMIT runs in DuckDB and accepts only DuckDB's functions",
             f"replace {name} with a DuckDB function, such as strftime(epoch_ms(ROWTIME), '%H:%M') for a time as text; "
