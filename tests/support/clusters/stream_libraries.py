@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import fcntl
 import hashlib
+import os
 import shutil
 import subprocess
 import sys
@@ -22,6 +23,7 @@ from logctl.local.jvm.kafka_jars import LOG4J
 
 QUIXSTREAMS: Final = "quixstreams==3.28.1"
 """It needs an older confluent-kafka than the other tests, so it has an environment of its own."""
+_PINS: Final = Path(__file__).parents[3] / ".ci" / "constraints-quixstreams.txt"
 CONNECT: Final = "4.3.1"
 """The newest release whose file connector Maven resolves; the connector needs a worker of its own release."""
 _HOME: Final = folders.data_home().with_name("logctl-tests")
@@ -48,9 +50,10 @@ def mirror_maker_jars() -> list[Path]:
 def quixstreams_python() -> Path:
     def install(folder: Path) -> None:
         _run(sys.executable, "-m", "venv", str(folder))
-        _run(str(folder / "bin" / "python"), "-m", "pip", "install", "-q", QUIXSTREAMS)
+        _run(str(folder / "bin" / "python"), "-m", "pip", "install", "-q", QUIXSTREAMS, PIP_CONSTRAINT=_PINS.as_uri())
 
-    return _installed("quixstreams", f"{QUIXSTREAMS} {sys.base_prefix} {sys.version}", install) / "bin" / "python"
+    content = f"{QUIXSTREAMS} {_PINS.read_text()} {sys.base_prefix} {sys.version}"
+    return _installed("quixstreams", content, install) / "bin" / "python"
 
 
 def _jars(name: str, *artifacts: str) -> list[Path]:
@@ -85,8 +88,9 @@ def _installed(name: str, content: str, install: Callable[[Path], None]) -> Path
     return folder
 
 
-def _run(*command: str) -> None:
-    done = subprocess.run(command, capture_output=True, text=True, timeout=_TIMEOUT_S, check=False)
+def _run(*command: str, **variables: str) -> None:
+    env = os.environ | variables
+    done = subprocess.run(command, env=env, capture_output=True, text=True, timeout=_TIMEOUT_S, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
 
 

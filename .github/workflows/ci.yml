@@ -1,0 +1,43 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  stage:
+    name: ${{ matrix.stage }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: [lint, quick, integration, interop]
+    container:
+      image: debian:12 # .ci/run names Debian's packages, and the versions are pinned for its Python 3.11
+      options: --init --privileged # tests detach nodes, mount small volumes and create network namespaces
+    steps:
+      - name: Install Git, Python and the system's tools
+        run: |
+          apt-get update -qq
+          apt-get install -qq -y --no-install-recommends \
+            bzip2 ca-certificates curl git iproute2 procps python3 python3-venv
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # tests/released runs earlier releases from the history
+          persist-credentials: false
+      - name: Install micromamba, which installs SeaweedFS
+        if: matrix.stage == 'interop'
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: .ci/run ${{ matrix.stage }}
