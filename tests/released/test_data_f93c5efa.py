@@ -12,8 +12,7 @@ from confluent_kafka import Consumer, TopicPartition
 from released.archives import differences, opened, released_program, unpack
 from released.clients import TIMEOUT_S, ask_registry, begin_with, series, transactional_producer, values
 from support.clusters.ssh_server import SshServer
-from support.eventually import settles
-from support.waiting import wait_until
+from support.waiting import settles, wait_until
 
 from logctl.admin.contexts.inventory import inventory
 from logctl.admin.remote.nodes import RemoteNodes

@@ -19,6 +19,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any
 
+from support.waiting import wait_until
 from textual import events
 from textual.widget import Widget
 
@@ -120,10 +121,14 @@ class Dashboard:
         return self._wait(lambda screen: bool(holds()), what)
 
     def _wait(self, holds: Callable[[str], bool], what: str) -> str:
-        deadline = time.monotonic() + WAIT_TIMEOUT_S
-        while not holds(screen := self.text()):
-            assert time.monotonic() < deadline, f"waited for {what}; the screen is\n{screen}"
-            time.sleep(0.05)
+        screen = ""
+
+        def is_shown() -> bool:
+            nonlocal screen
+            screen = self.text()
+            return holds(screen)
+
+        wait_until(is_shown, lambda: f"{what}; the screen is\n{screen}", WAIT_TIMEOUT_S, max_pause_s=0.15)
         return screen
 
     # -- the thread ----------------------------------------------------------------------------------------------------

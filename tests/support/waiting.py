@@ -1,16 +1,33 @@
-"""Waiting for what must come, with a deadline instead of a fixed sleep."""
+"""Waiting for a condition with a deadline, in place of a fixed sleep."""
 
 from __future__ import annotations
 
 import time
 from collections.abc import Callable
+from typing import TypeVar
+
+Value = TypeVar("Value")
 
 
-def wait_until(condition: Callable[[], object], what: str, timeout_s: float = 60.0) -> None:
-    """Poll until `condition()` is true; fail with `what` was waited for when the deadline passes."""
+def wait_until(
+    condition: Callable[[], object], what: str | Callable[[], str], timeout_s: float = 60.0, max_pause_s: float = 0.1
+) -> None:
+    """Poll until `condition()` is true. After the timeout fail with `what`; a function can describe the last state."""
     deadline = time.monotonic() + timeout_s
-    pause_s = 0.01
+    pause_s = max_pause_s / 10
     while not condition():
-        assert time.monotonic() < deadline, f"waited {timeout_s:.0f} s for {what}"
+        assert time.monotonic() < deadline, f"waited {timeout_s:.0f} s for {what() if callable(what) else what}"
         time.sleep(pause_s)
-        pause_s = min(pause_s * 1.2, 0.1)  # many conditions run a command
+        pause_s = min(pause_s * 1.2, max_pause_s)  # many conditions run a command
+
+
+def settles(look: Callable[[], Value], wanted: Value, timeout_s: float = 20.0) -> None:
+    """Poll until `look()` returns `wanted`. After the timeout fail with the last value."""
+    seen = None
+
+    def is_wanted() -> bool:
+        nonlocal seen
+        seen = look()
+        return seen == wanted
+
+    wait_until(is_wanted, lambda: f"{wanted!r}, and last saw {seen!r}", timeout_s, max_pause_s=0.3)

@@ -28,14 +28,15 @@ PARTITIONS = {("orders", 0), ("orders", 1)}
 def address(tmp_path_factory):
     settings = {"group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "1"}
     with running_node(tmp_path_factory.mktemp("node"), settings) as node:
+        admin = AdminClient({"bootstrap.servers": node.address})
+        admin.create_topics([NewTopic("orders", 2)])["orders"].result(TIMEOUT_S)
+        del admin  # closes its connections
         yield node.address
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def admin(address):
-    client = AdminClient({"bootstrap.servers": address})
-    client.create_topics([NewTopic("orders", 2)])["orders"].result(TIMEOUT_S)
-    return client
+    return AdminClient({"bootstrap.servers": address})
 
 
 class Group:

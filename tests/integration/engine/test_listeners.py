@@ -8,10 +8,10 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from support.eventually import settles
 from support.fakes.live_server import Client as Wire
 from support.fakes.live_server import LiveServer
 from support.shared.engine_listeners import JAAS, MECHANISMS, PASSWORD, QUOTED, Listeners, listeners
+from support.waiting import settles
 
 from logctl.cli.main import main
 from logctl.common.errors import UsageError

@@ -22,8 +22,7 @@ from kafka.admin import (
 from support.clusters.engine_matrix import ReferenceClients, only
 from support.clusters.node import running_node
 from support.command_runner import CommandResult
-from support.eventually import settles
-from support.waiting import wait_until
+from support.waiting import settles, wait_until
 
 Logctl = Callable[..., CommandResult]
 Fresh = Callable[[str], str]

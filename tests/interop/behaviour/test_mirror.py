@@ -10,7 +10,7 @@ from support.clusters.mirrors import MirrorSide
 from support.clusters.node import running_node
 from support.clusters.registry_process import NODE_SETTINGS
 from support.command_runner import CommandResult
-from support.eventually import settles
+from support.waiting import settles
 
 Logctl = Callable[..., CommandResult]
 

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from support.clusters.engine_matrix import APACHE, OURS, ReferenceClients, only
 from support.command_runner import CommandResult
-from support.eventually import settles
+from support.waiting import settles
 
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC
 

@@ -10,7 +10,7 @@ import pytest
 from kafka import KafkaProducer
 from support.clusters.engine_matrix import MatrixCluster, ReferenceClients, only
 from support.command_runner import CommandResult
-from support.eventually import settles
+from support.waiting import settles
 
 Logctl = Callable[..., CommandResult]
 Fresh = Callable[[str], str]

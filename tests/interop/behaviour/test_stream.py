@@ -10,8 +10,7 @@ import pytest
 from confluent_kafka import Consumer
 from kafka import KafkaConsumer, OffsetAndMetadata, TopicPartition
 from support.clusters.engine_matrix import ONE_NODE
-from support.eventually import settles
-from support.waiting import wait_until
+from support.waiting import settles, wait_until
 
 pytestmark = ONE_NODE
 

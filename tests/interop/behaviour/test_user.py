@@ -10,8 +10,7 @@ import pytest
 from kafka.admin import ScramMechanism, UserScramCredentialUpsertion
 from support.clusters.engine_matrix import ReferenceClients, only
 from support.command_runner import CommandResult
-from support.eventually import settles
-from support.waiting import wait_until
+from support.waiting import settles, wait_until
 
 Logctl = Callable[..., CommandResult]
 Fresh = Callable[[str], str]

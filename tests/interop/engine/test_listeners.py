@@ -5,8 +5,8 @@ from __future__ import annotations
 import subprocess
 
 import pytest
-from support.eventually import settles
 from support.shared.engine_listeners import Listeners, listeners
+from support.waiting import settles
 
 __all__ = ["listeners"]
 

@@ -9,12 +9,12 @@ from support.clusters.apache import new_apache_node
 from support.clusters.kdc import REALM, running_kdc
 from support.clusters.node import Node
 from support.command_runner import run_command
-from support.eventually import settles
 from support.fakes.identity_provider import AUDIENCE, CLIENT_SECRET, ISSUER, identity_provider
 from support.fakes.live_server import Client
 from support.generators.certificates import Authority
 from support.java import JavaProgram, compile_java
 from support.ports import free_port
+from support.waiting import settles
 
 from logctl.engine.config.authorizer_settings import STANDARD
 from logctl.wire.messages.sasl_authenticate import SaslAuthenticateRequest

@@ -18,7 +18,7 @@ from confluent_kafka import KafkaError, KafkaException, Producer
 from interop.logins.conftest import MECHANISMS, OAUTH_MODULE, PROTOCOLS, SECURITY
 from kafka.net.sasl.oauth import AbstractTokenProvider
 from support.clients import kafkajs
-from support.eventually import settles
+from support.waiting import settles
 
 pytestmark = [
     pytest.mark.xdist_group("logins"),

@@ -3,8 +3,8 @@
 import pytest
 from interop.logins.conftest import logctl_with, logged_in
 from support.clusters.real_cluster import running_nodes
-from support.eventually import settles
 from support.fakes.identity_provider import CLIENT_SECRET
+from support.waiting import settles
 
 from logctl.common.errors import UsageError
 from logctl.engine.config.config_file import ConfigFileEntry

@@ -5,7 +5,7 @@ from base64 import b64encode
 from pathlib import Path
 
 import pytest
-from support.eventually import settles
+from support.waiting import settles
 
 from logctl.engine.controller.delegation_tokens import hmac_of
 from logctl.local.local_nodes import read_properties

@@ -12,8 +12,7 @@ from support.clients.shop import PATIENCE_S, Shop, ShopJvm, logctl
 from support.clients.tools import shared_tools
 from support.command_runner import hold_to_schema, run_command
 from support.dashboard import dashboard
-from support.eventually import settles
-from support.waiting import wait_until
+from support.waiting import settles, wait_until
 
 pytestmark = pytest.mark.timeout(400)
 

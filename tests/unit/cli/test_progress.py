@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import json
-import time
 from collections.abc import Iterator
 
 import pytest
 from support.fakes import fake_resources
 from support.fakes.scripted import ScriptedCluster
+from support.waiting import wait_until
 
 from logctl.admin.changes.events import GateClosed, ItemDone, PlanBegun, Progressed, StepStarted, Waiting
 from logctl.admin.contexts.session import Session
@@ -31,26 +31,28 @@ def session(monkeypatch: pytest.MonkeyPatch) -> Iterator[Session]:
         yield Session(Cluster(client), Deadline(20), 20)
 
 
+def wait_for_progress(capsys: pytest.CaptureFixture[str], line: str) -> None:
+    printed = ""
+
+    def is_printed() -> bool:
+        nonlocal printed
+        printed += capsys.readouterr().err
+        return line in printed
+
+    wait_until(is_printed, lambda: f"{line!r} in {printed!r}")
+
+
 def test_long_steps_report_their_progress(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
     monkeypatch.setattr(account, "_EVERY_S", 0.001)
     monkeypatch.setattr(account, "_LINES_EVERY", 1)
     plan = fake_resources.painting("a", "b")
-    said = ""
-
-    def until(words: str) -> None:
-        nonlocal said
-        deadline = time.monotonic() + 20
-        while words not in said:
-            assert time.monotonic() < deadline, said
-            said += capsys.readouterr().err
-
     with Account(plan) as events:
         events.add(StepStarted(plan.steps[0], 1, 2))
-        until("step 1 of 2: paint a red (0 s)\n")
+        wait_for_progress(capsys, "step 1 of 2: paint a red (0 s)\n")
         events.add(GateClosed(plan.steps[1], ("2 partitions are under-replicated",)))
-        until("waiting to paint b red: 2 partitions are under-replicated\n")
+        wait_for_progress(capsys, "waiting to paint b red: 2 partitions are under-replicated\n")
         events.add(Waiting(1, 2))
-        until("waiting until the cluster shows the changes: 1 of 2 verified (0 s)\n")
+        wait_for_progress(capsys, "waiting until the cluster shows the changes: 1 of 2 verified (0 s)\n")
 
 
 def test_a_running_reassignment_is_reported_with_its_progress_and_after_an_interrupt(
@@ -70,10 +72,7 @@ def test_a_running_reassignment_is_reported_with_its_progress_and_after_an_inter
     assert f"step 'paint a red' keeps running in the cluster after the interruption: {how_far}\n" in said
     assert "hint: continue the unfinished change with `logctl audit resume p1`" in said
     with events:
-        deadline = time.monotonic() + 20
-        while f"step 1 of 2: {how_far}; paint a red (0 s)\n" not in said:
-            assert time.monotonic() < deadline, said
-            said += capsys.readouterr().err
+        wait_for_progress(capsys, f"step 1 of 2: {how_far}; paint a red (0 s)\n")
     events.add(ItemDone(plan.changes[0].resource))
     events.interrupted()
     assert "keeps running in the cluster" not in capsys.readouterr().err

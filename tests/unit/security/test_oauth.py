@@ -11,9 +11,9 @@ from cryptography.hazmat.primitives.serialization import BestAvailableEncryption
 from cryptography.hazmat.primitives.serialization import pkcs12
 from joserfc import jwt
 from joserfc.jwk import OctKey
-from support.eventually import settles
 from support.fakes.identity_provider import AUDIENCE, CLIENT_SECRET, ISSUER, identity_provider
 from support.generators.certificates import Authority
+from support.waiting import settles
 
 from logctl.admin.contexts.properties import assemble, from_file
 from logctl.common.errors import AccessDenied, Unreachable, UsageError

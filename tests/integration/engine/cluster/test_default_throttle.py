@@ -6,7 +6,7 @@ from functools import partial
 from support.clients.shop import logctl
 from support.clusters.data_folder import data_folder
 from support.command_runner import run_command
-from support.eventually import settles
+from support.waiting import settles
 
 SETTINGS = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",

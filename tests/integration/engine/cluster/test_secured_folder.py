@@ -7,9 +7,9 @@ import stat
 import pytest
 from support.clients.steady_load import steady_load
 from support.command_runner import run_command
-from support.eventually import settles
 from support.generators.certificates import Authority
 from support.shared.cluster_secured_folder import folder
+from support.waiting import settles
 
 from logctl.security.node_principal import NODE_USER
 

@@ -3,7 +3,7 @@
 import pytest
 from support.clusters.data_folder import data_folder
 from support.clusters.tier import TIERED_TOPIC, numbered, tier_settings
-from support.eventually import settles
+from support.waiting import settles
 
 pytestmark = pytest.mark.timeout(300)
 

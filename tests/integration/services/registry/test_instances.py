@@ -17,8 +17,7 @@ from support.clusters.node import running_node
 from support.clusters.registry import avro_record
 from support.clusters.registry_process import NODE_SETTINGS, RegistryProcess
 from support.command_runner import run_command
-from support.eventually import settles
-from support.waiting import wait_until
+from support.waiting import settles, wait_until
 
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.coordinators import Coordinators

@@ -16,9 +16,9 @@ from support.clusters.registry import avro_record
 from support.clusters.registry_process import RegistryProcess
 from support.clusters.sql_service import SQL_NODE_SETTINGS, SqlServiceProcess, SqlTopics
 from support.command_runner import run_command
-from support.eventually import settles
 from support.generators.sql_oracle import CASES, START_MS, OracleEvent, random_events
 from support.ports import free_port
+from support.waiting import settles
 
 from logctl import __version__
 

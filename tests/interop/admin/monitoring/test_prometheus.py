@@ -13,9 +13,8 @@ from integration.tier.test_page import unprinted
 from support.clients.scrape import scrape
 from support.clusters.prometheus import needs_prometheus, promtool, running_prometheus
 from support.command_runner import run_command
-from support.eventually import settles
 from support.ports import free_port, free_ports_in_a_row
-from support.waiting import wait_until
+from support.waiting import settles, wait_until
 
 from logctl.services.exporter.admin.alerts import alert_rules, expanded
 

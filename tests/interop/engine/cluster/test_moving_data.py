@@ -20,9 +20,9 @@ from support.clients.tools import shared_tools
 from support.clusters.apache import quick_environment
 from support.clusters.real_cluster import running_nodes
 from support.command_runner import run_command
-from support.eventually import settles
 from support.killed_commands import Kill, KillableCommands
 from support.ports import free_ports_in_a_row
+from support.waiting import settles
 
 from logctl.local import local_nodes, start_options
 

@@ -4,10 +4,10 @@ from support.clients.tools import shared_tools
 from support.clusters.apache import new_apache_node
 from support.clusters.node import running_node
 from support.clusters.real_cluster import running_nodes
-from support.eventually import settles
 from support.fakes.controller import CLUSTER_ID
 from support.ports import free_port
 from support.shared.cluster_node_trust import ask, logctl, only_voter
+from support.waiting import settles
 
 from logctl.engine.config.authorizer_settings import STANDARD
 from logctl.wire.messages.metadata import MetadataRequest

@@ -17,10 +17,10 @@ from support.clusters.engine_matrix import OUR_SETTINGS
 from support.clusters.flink import RunningFlink, require_flink, running_flink
 from support.clusters.node import running_node
 from support.command_runner import CommandResult, run_command
-from support.eventually import settles
 from support.generators.certificates import Authority
 from support.generators.sql_oracle import CASES, FIELDS, PARTITIONS, OracleEvent, declarations, random_events
 from support.ports import free_port
+from support.waiting import settles
 
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.client.chunk_reader import ChunkReader
