@@ -34,6 +34,18 @@ INTEGRATION = dict.fromkeys(("slow", "process", "cluster"), "PASSED")
 INTEROP = dict.fromkeys(("java", "longest"), "PASSED")
 
 
+def run_pytest(folder, files, *arguments):
+    (folder / "pytest.ini").touch()
+    for name, source in files.items():
+        path = folder / "tests" / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(f"import os, pytest\n{source}")
+    env = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
+    env |= {"PYTHONPATH": str(Path(__file__).parents[1]), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+    command = [sys.executable, "-m", "pytest", "-v", "-p", "xdist.plugin", "-p", "support.selection", *arguments]
+    return subprocess.run(command, cwd=folder, env=env, capture_output=True, text=True, check=False)
+
+
 @pytest.mark.parametrize(
     ("arguments", "outcomes"),
     [
@@ -47,15 +59,27 @@ INTEROP = dict.fromkeys(("java", "longest"), "PASSED")
     ],
 )
 def test_each_test_is_in_exactly_one_set(tmp_path, arguments, outcomes):
-    (tmp_path / "pytest.ini").touch()
-    for name, source in FILES.items():
-        path = tmp_path / "tests" / name
-        path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_text(f"import os, pytest\n{source}")
-    env = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
-    env |= {"PYTHONPATH": str(Path(__file__).parents[1]), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
-    command = [sys.executable, "-m", "pytest", "-v", "-p", "xdist.plugin", "-p", "support.selection", *arguments]
-    done = subprocess.run(command, cwd=tmp_path, env=env, capture_output=True, text=True, check=False)
+    done = run_pytest(tmp_path, FILES, *arguments)
     results = dict(re.findall(r"::test_(\w+) (PASSED|FAILED)", done.stdout))
     assert results == outcomes, done.stdout + done.stderr
     assert "longest" not in list(results)[1:]
+
+
+def test_a_unit_test_with_a_mark_from_another_file_fails_the_quick_set(tmp_path):
+    files = {
+        "unit/marks.py": "later = pytest.mark.slow",
+        "unit/test_hidden.py": "from marks import later\n@later\ndef test_hidden(): pass",
+    }
+    done = run_pytest(tmp_path, files)
+    assert done.returncode == pytest.ExitCode.USAGE_ERROR
+    assert "test_hidden.py" in done.stderr
+
+
+def test_every_second_worker_starts_with_interop(tmp_path):
+    tests = "".join(f"def test_{number}(): pass\n" for number in range(3))
+    files = {f"{stage}/test_{stage}_{number}.py": tests for stage in ("integration", "interop") for number in range(2)}
+    options = "--rest", "-n2", "--dist=loadgroup", "--no-loadscope-reorder", f"--basetemp={tmp_path / 'temp'}"
+    done = run_pytest(tmp_path, files, *options)
+    assert "12 passed" in done.stdout, done.stdout + done.stderr
+    stages = re.findall(r"\[(gw\d)\] .* PASSED tests/(\w+)/", done.stdout)
+    assert dict(reversed(stages)) == {"gw0": "interop", "gw1": "integration"}

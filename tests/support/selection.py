@@ -21,11 +21,15 @@ from pathlib import Path
 from typing import Any, Final
 
 import pytest
+from support.scheduling import HalfForInterop
 
 STAGES: Final = ("quick", "integration", "interop")
 PROCESS_FOLDERS: Final = ("tests/integration/", "tests/interop/")
 """The tests in these folders may start processes."""
-LONGEST_FILES: Final = ("tests/interop/admin/remote/test_site_under_traffic.py",)
+LONGEST_FILES: Final = (
+    "tests/interop/admin/remote/test_site_under_traffic.py",
+    "tests/interop/services/mirror/test_migration.py",
+)
 """These take minutes in one worker. They start first, so that the other workers do not wait for them at the end."""
 MAX_WORKERS: Final = 12
 
@@ -82,15 +86,31 @@ def pytest_xdist_auto_num_workers(config: pytest.Config) -> int:
     return min(cores + 1 if _runs_quick_set(config) else 2 * cores, MAX_WORKERS)
 
 
-def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    """The quick set does not import files without a quick test: every worker would have to compile them."""
-    if _runs_quick_set(config) and collection_path.match("test_*.py"):
-        source = collection_path.read_text(encoding="utf-8")
-        in_folder = collection_path.relative_to(config.rootpath).as_posix().startswith(PROCESS_FOLDERS)
-        is_marked = re.search(r"^pytestmark = .*mark\.(integration|java|slow)", source, re.MULTILINE)
-        if (in_folder or is_marked) and "mark.smoke" not in source:
-            return True
+def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> HalfForInterop | None:
+    if config.option.dist == "loadgroup" and len(_selected_stages(config)) > 1:
+        return HalfForInterop(config, log)
     return None
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """Leave out files whose text shows that they have no selected test: every worker would have to import them."""
+    if not collection_path.match("test_*.py"):
+        return None
+    if _runs_quick_set(config):
+        return _has_no_quick_test(collection_path, config) or None
+    return ("quick" not in _selected_stages(config) and _has_only_quick_tests(collection_path, config)) or None
+
+
+def _has_no_quick_test(path: Path, config: pytest.Config) -> bool:
+    source = path.read_text(encoding="utf-8")
+    in_folder = path.relative_to(config.rootpath).as_posix().startswith(PROCESS_FOLDERS)
+    is_marked = re.search(r"^pytestmark = .*mark\.(integration|java|slow)", source, re.MULTILINE)
+    return bool(in_folder or is_marked) and "mark.smoke" not in source
+
+
+def _has_only_quick_tests(path: Path, config: pytest.Config) -> bool:
+    is_unit = path.is_relative_to(config.rootpath / "tests" / "unit")
+    return is_unit and not re.search(r"mark\.(integration|java|slow)", path.read_text(encoding="utf-8"))
 
 
 @pytest.hookimpl(wrapper=True)
@@ -116,6 +136,9 @@ def pytest_itemcollected(item: pytest.Item) -> None:
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     stages = _selected_stages(config)
+    for path in {item.path for item in items if _stage(item) != "quick"}:
+        if _has_only_quick_tests(path, config):
+            raise pytest.UsageError(f"{path} has a test that no stage would run: write the test's mark in that file")
     config.hook.pytest_deselected(items=[item for item in items if _stage(item) not in stages])
     items[:] = [item for item in items if _stage(item) in stages]
     # All workers must have the same order, at whichever folder they started.
