@@ -17,8 +17,27 @@ from pathlib import Path
 def archive_of(java: Path, classpath: str) -> Path:
     """Where the archive for this JVM and these jars is, or would be."""
     binary = java.resolve()
-    key = f"{binary} {binary.stat().st_mtime_ns} {classpath}"
+    key = f"{binary} {binary.stat().st_mtime_ns} {classpath} {Path(__file__).read_text()}"
     return Path(tempfile.gettempdir()) / f"logctl-classes-{os.getuid()}-{hashlib.sha256(key.encode()).hexdigest()[:16]}"
+
+
+def _send_usual_requests(address: str) -> None:
+    """Make the broker load the classes for topics, records, groups, transactions and settings."""
+    from support.command_runner import run_command
+
+    for command in (
+        "topic create orders --partitions 2",
+        "config set --topic orders retention.ms=600000 -y",
+        "record produce orders",
+        "record produce orders --transactional-id loader",
+        "record consume orders --group billing --max-messages 1",
+        "group reset audit --topic orders --to-latest -y",
+        "group describe audit",
+        "cluster health",
+        "topic delete orders -y",
+    ):
+        done = run_command(*command.split(), "-b", address, stdin=b"record\n")
+        assert done.code == 0 or command == "cluster health", done.err
 
 
 def main() -> None:
@@ -34,6 +53,7 @@ def main() -> None:
         node = new_apache_node(Path(scratch) / "node")
         node.jvm_flags = (*node.jvm_flags, f"-XX:ArchiveClassesAtExit={made}")
         node.start(timeout_s=180)
+        _send_usual_requests(node.address)
         node.stop(timeout_s=180)  # the JVM writes the archive at its end
         made.rename(archive)
 

@@ -10,6 +10,7 @@ import shutil
 from typing import Final
 
 import pytest
+from support.clusters.apache import QUICK_FLAGS
 
 from logctl.common import folders
 from logctl.local.jvm import kafka_jars
@@ -17,7 +18,6 @@ from logctl.services.connect.server import KAFKA_VERSION
 from logctl.services.connect.server.plugins import install_plugin, is_installed, plugin_source
 
 _HOME: Final = folders.data_home().with_name("logctl-tests")
-_QUICK_JVM: Final = "-XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-UsePerfData"
 
 
 def worker_environment(*plugins: str) -> dict[str, str]:
@@ -34,7 +34,7 @@ def worker_environment(*plugins: str) -> dict[str, str]:
                 if shutil.which("mvn") is None:
                     pytest.skip("there is no mvn on PATH")
                 install_plugin(folder, source)
-    return {"LOGCTL_CONNECT_PLUGINS": str(folder), "KAFKA_JVM_PERFORMANCE_OPTS": _QUICK_JVM}
+    return {"LOGCTL_CONNECT_PLUGINS": str(folder), "KAFKA_JVM_PERFORMANCE_OPTS": " ".join(QUICK_FLAGS)}
 
 
 if __name__ == "__main__":

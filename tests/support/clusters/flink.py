@@ -23,6 +23,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 import pytest
+from support.clusters.apache import QUICK_FLAGS
 
 from logctl.client.deadline import Deadline
 from logctl.common.errors import UsageError
@@ -30,7 +31,6 @@ from logctl.local.jvm import flink_jars, jdk
 from logctl.security.http_json import JsonService
 from logctl.services.sql.admin.flink_gateway import FlinkSession
 
-QUICK_JVM = "-XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-UsePerfData"
 _START_S = 180.0
 
 
@@ -75,7 +75,7 @@ def running_flink(
     require_flink()
     state_home = folder / "flink-state"
     env = {**os.environ, "XDG_STATE_HOME": str(state_home)}
-    env["KAFKA_JVM_PERFORMANCE_OPTS"] = QUICK_JVM if is_quick else ""
+    env["KAFKA_JVM_PERFORMANCE_OPTS"] = " ".join(QUICK_FLAGS) if is_quick else ""
     command = [sys.executable, "-m", "logctl", "flink", "run", "-b", bootstrap, "--port", "0", *options]
     folder.mkdir(parents=True, exist_ok=True)
     output = folder / "flink-output.txt"
