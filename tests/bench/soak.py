@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from logctl.engine.simulation.__main__ import new_world
-from logctl.engine.simulation.world import SimulatedNodeWorld
+from logctl.engine.simulation.single_node import SingleNodeSimulation
 
 _COLUMNS = 5
 
@@ -39,7 +39,7 @@ def play(nodes: int, minutes: float, events: int, scenarios: dict[str, bool], se
     world = new_world(seed, nodes, **scenarios)
     problem = ""
     try:
-        world.run(events if isinstance(world, SimulatedNodeWorld) else minutes)
+        world.run(events if isinstance(world, SingleNodeSimulation) else minutes)
     except Exception as broken:
         problem = " | ".join(f"{type(broken).__name__}: {broken}".split("\n"))
     outcome = Outcome(seed, time.process_time() - begun_s, world.time(), len(world.trace.lines), problem)

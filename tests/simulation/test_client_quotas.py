@@ -8,7 +8,7 @@ import pytest
 from support.fakes.in_memory_broker import batch
 
 from logctl.engine.simulation.session import SimulatedSession
-from logctl.engine.simulation.world import SimulatedNodeWorld
+from logctl.engine.simulation.single_node import SingleNodeSimulation
 from logctl.wire import errors
 from logctl.wire.messages.alter_client_quotas import (
     AlterClientQuotasRequest,
@@ -27,7 +27,7 @@ SIZE = 20_000
 class GreedyProducer:
     """Sends the next request when the last one is answered, whatever pause it asks for."""
 
-    def __init__(self, world: SimulatedNodeWorld) -> None:
+    def __init__(self, world: SingleNodeSimulation) -> None:
         self.sent_bytes = 0
         self.pauses_ms: list[int] = []
         self._session = SimulatedSession(world, "greedy", lambda: None)
@@ -50,8 +50,8 @@ class GreedyProducer:
 
 
 def test_a_producer_that_ignores_its_pauses_is_slowed_down_all_the_same() -> None:
-    world = SimulatedNodeWorld(1)
-    world.start()
+    world = SingleNodeSimulation(1)
+    world.machine.start()
     producer = GreedyProducer(world)
     world.loop.call_later(WINDOWS_S, world.loop.stop)
     world.loop.run_forever()

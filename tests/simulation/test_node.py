@@ -18,7 +18,7 @@ from support.simulation_history import history
 
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.simulation.__main__ import main
-from logctl.engine.simulation.world import SimulatedNodeWorld
+from logctl.engine.simulation.single_node import SingleNodeSimulation
 from logctl.wire.errors import WireError
 
 SEEDS = int(os.environ.get("LOGCTL_NODE_SEEDS", "2"))
@@ -28,8 +28,8 @@ TRACE_LINES = 60
 ATTEMPTS = 6
 
 
-def play(seed: int, events: int) -> SimulatedNodeWorld:
-    world = SimulatedNodeWorld(seed)
+def play(seed: int, events: int) -> SingleNodeSimulation:
+    world = SingleNodeSimulation(seed)
     try:
         world.run(events)
     except BaseException as problem:
@@ -63,7 +63,7 @@ def test_a_planted_bug_is_found(plant: Plant, monkeypatch: pytest.MonkeyPatch) -
     first_seed = BUGS[plant]
     plant(monkeypatch)
     for seed in range(first_seed, first_seed + ATTEMPTS):
-        world = SimulatedNodeWorld(seed)
+        world = SingleNodeSimulation(seed)
         try:
             world.run(100)
         except (AssertionError, DiskFault, WireError):

@@ -11,25 +11,23 @@ import traceback
 
 from logctl.engine.simulation.client_ledger import InvariantViolation
 from logctl.engine.simulation.cluster import SimulatedCluster
+from logctl.engine.simulation.single_node import SingleNodeSimulation
 from logctl.engine.simulation.storage import StorageSimulation
 from logctl.engine.simulation.tiering import TieringSimulation
 from logctl.engine.simulation.transactions import TransactionSimulation
-from logctl.engine.simulation.world import SimulatedNodeWorld
 
 EVENTS = 150
 MINUTES = 1.0
 
 
-def new_world(
-    seed: int, nodes: int, *, storage: bool, transactions: bool, tiering: bool
-) -> SimulatedNodeWorld | SimulatedCluster:
+def new_world(seed: int, nodes: int, *, storage: bool, transactions: bool, tiering: bool) -> SimulatedCluster:
     if tiering:
         return TieringSimulation(seed, nodes)
     if transactions:
         return TransactionSimulation(seed, nodes)
     if storage:
         return StorageSimulation(seed, nodes)
-    return SimulatedNodeWorld(seed) if nodes == 1 else SimulatedCluster(seed, nodes)
+    return SingleNodeSimulation(seed) if nodes == 1 else SimulatedCluster(seed, nodes)
 
 
 def main(arguments: list[str] | None = None) -> int:
@@ -69,7 +67,7 @@ def main(arguments: list[str] | None = None) -> int:
         print(*world.trace.lines, sep="\n")
         world.trace.listener = print
     try:
-        world.run(given.events if isinstance(world, SimulatedNodeWorld) else given.minutes)
+        world.run(given.events if isinstance(world, SingleNodeSimulation) else given.minutes)
     except InvariantViolation as violation:
         invariant, _, detail = str(violation).partition(": ")
         outcome = f"simulation seed {given.seed}: the invariant '{invariant}' is violated: {detail}"

@@ -41,16 +41,13 @@ from logctl.engine.simulation.network import ClientEnd, OutgoingEnd, ServerEnd
 from logctl.engine.simulation.node import SimulatedNode
 from logctl.engine.simulation.reassigner import Reassigner
 from logctl.engine.simulation.routes import RoutedSession
+from logctl.engine.simulation.session import ClusterSession
 from logctl.engine.simulation.trace import Trace
 
 if TYPE_CHECKING:
     from logctl.engine.controller.image import Image
 
-_TURN_S: Final = (0.02, 0.3)
-_EVENT_S: Final = (0.05, 2.5)
-_RECOVERY_S: Final = 40.0
 _AT_ELECTIONS: Final = 0.1
-_RESTARTS_OF_FAILED: Final = 0.3
 SHORT_TIMEOUTS: Final = {
     "broker.session.timeout.ms": "1500",
     "broker.heartbeat.interval.ms": "200",
@@ -72,6 +69,13 @@ class SimulatedCluster:
     """Otherwise only every fourth seed has them."""
     down_s = (0.01, 3.0)
     """The shortest and the longest time between the end of a process and the next start."""
+    turn_s = (0.02, 0.3)
+    event_s = (0.05, 2.5)
+    start_s = 2.0
+    """The time before the first event; the nodes start within its first quarter."""
+    recovery_s = 40.0
+    restarts_of_failed = 0.3
+    """The probability that an event restarts a node with a closed log directory."""
 
     def __init__(
         self, seed: int, nodes: int = 3, settings: Mapping[str, str] = {}, features: Mapping[str, int] = {}
@@ -130,7 +134,7 @@ class SimulatedCluster:
         self._values += 1
         return self._values
 
-    def new_session(self, name: str, on_close: Callable[[], None]) -> RoutedSession:
+    def new_session(self, name: str, on_close: Callable[[], None]) -> ClusterSession:
         return RoutedSession(self, name, on_close)
 
     def connect(self, received: Callable[[bytes], None], ended: Callable[[], None]) -> ClientEnd | None:
@@ -149,6 +153,14 @@ class SimulatedCluster:
         self.reassigner = Reassigner(self, "reassign1", self.node_ids)
         return [
             ClusterAdministrator(self, "admin"),
+            *self._record_clients(),
+            self.reassigner,
+            SimulatedMember(self, "member-1"),
+            SimulatedMember(self, "member-2"),
+        ]
+
+    def _record_clients(self) -> list[SimulatedClient]:
+        return [
             SimulatedProducer(self, "plain", -1),
             SimulatedProducer(self, "acks1", 1),
             IdempotentProducer(self, "idempot-1"),
@@ -156,9 +168,6 @@ class SimulatedCluster:
             SimulatedConsumer(self, "reader-1"),
             SimulatedConsumer(self, "reader-2"),
             Committer(self, "committer"),
-            self.reassigner,
-            SimulatedMember(self, "member-1"),
-            SimulatedMember(self, "member-2"),
         ]
 
     # What machines use.
@@ -225,12 +234,12 @@ class SimulatedCluster:
     def run(self, minutes: float) -> None:
         """Inject faults for that much virtual time, recover, compare. Raises InvariantViolation, or any other
         failure."""
-        self._faults_end_s = minutes * 60
+        self._length = minutes
         for machine in self.machines.values():
-            self.loop.call_later(self.random.uniform(0, 0.5), self._start, machine)
+            self.loop.call_later(self.random.uniform(0, self.start_s / 4), self._start, machine)
         for client in self.clients:
             self._take_turns(client)
-        self.loop.call_later(2.0, self._next_event)
+        self.loop.call_later(self.start_s, self._next_event)
         try:
             self.loop.run_forever()
         finally:
@@ -249,7 +258,7 @@ class SimulatedCluster:
             self.fail(error or InvariantViolation(f"fault: {context}"))
 
     def _take_turns(self, client: SimulatedClient) -> None:
-        self.loop.call_later(client.random.uniform(*_TURN_S), self._take_turns, client)
+        self.loop.call_later(client.random.uniform(*self.turn_s), self._take_turns, client)
         try:
             client.turn()
         except ProcessEnds:
@@ -257,14 +266,17 @@ class SimulatedCluster:
         except Exception as problem:
             self.fail(problem)
 
+    def _are_faults_over(self) -> bool:
+        return self.time() > self._length * 60
+
     def _next_event(self) -> None:
-        if self.time() > self._faults_end_s:
+        if self._are_faults_over():
             self._begin_recovery()
             return
-        self.loop.call_later(self.random.uniform(*_EVENT_S), self._next_event)
+        self.loop.call_later(self.random.uniform(*self.event_s), self._next_event)
         self.invariants.check_acknowledged()
         failed = [machine for machine in self.machines.values() if machine.is_idle and machine.has_failed_dir]
-        if failed and not self.faults.is_paused and self.random.random() < _RESTARTS_OF_FAILED:
+        if failed and not self.faults.is_paused and self.random.random() < self.restarts_of_failed:
             self.random.choice(failed).end(self.random.choice(("kill", "power", "stop")))
             return
         self.faults.inject()
@@ -282,7 +294,7 @@ class SimulatedCluster:
             if machine.is_idle and not machine.has_failed_dir and self.random.random() < 0.5:
                 machine.end("power")
         self._goal = {client: client.progress + 3 for client in self.clients}
-        self._deadline_s = self.time() + _RECOVERY_S
+        self._deadline_s = self.time() + self.recovery_s
         self.loop.call_later(0.5, self._watch_recovery)
 
     def _watch_recovery(self) -> None:
@@ -290,7 +302,7 @@ class SimulatedCluster:
         if not late:
             self._last_comparison()
         elif self.time() > self._deadline_s:
-            stuck = f"the simulated cluster has not recovered {_RECOVERY_S:.0f} s after the last injected fault"
+            stuck = f"the simulated cluster has not recovered {self.recovery_s:.0f} s after the last injected fault"
             self.fail(InvariantViolation(f"liveness: {stuck}: {late}"))
         else:
             self.loop.call_later(0.1, self._watch_recovery)
@@ -313,13 +325,17 @@ class SimulatedCluster:
             headless = [number for number, one in topic.partitions.items() if one.leader < 0]
             if headless:
                 return f"partitions {headless} of {topic.name} have no leader"
+        return self._late_clients() or self._uneven(image)
+
+    def _late_clients(self) -> str:
+        """Which clients have not finished; empty when all have."""
         late = [client.name for client, goal in self._goal.items() if client.progress < goal]
         for client in self.clients:
             client.finishing = not late
         if late:
             return f"clients {late} made no progress"
         busy = [one.name for one in self.clients if isinstance(one, IdempotentProducer) and not one.idle]
-        return f"producers {busy} still wait for acknowledgements" if busy else self._uneven(image)
+        return f"producers {busy} still wait for acknowledgements" if busy else ""
 
     def _uneven(self, image: Image) -> str:
         """Which reassignment or replica is not finished; empty when all are."""

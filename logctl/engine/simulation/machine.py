@@ -1,7 +1,8 @@
 """One machine of a simulated cluster: a disk, a clock with some drift, and the node that runs there.
 
 A node starts with what its disk has kept. What it must recover from there (`ClientLedger.check_log`, sequence numbers,
-committed offsets) is compared once its logs are open, after its registration with the controller.
+committed offsets) is compared once its logs are open, after its registration with the controller. A node
+that runs alone opens its logs as it starts, and its topics and settings are compared too.
 """
 
 from __future__ import annotations
@@ -175,6 +176,8 @@ class Machine:
                 reopenings=self._reopenings,
             )
             self.node.server.after_tick = self._ticked
+            if not self.node.parts.is_clustered:
+                self._compare(self.node)
         except ProcessEnds:
             self.process_ended()
         except (LogctlError, DiskFault) as refusal:
@@ -203,7 +206,6 @@ class Machine:
             return
         try:
             if not self._compared and node.broker.lifecycle.stage not in (Stage.REGISTERING, Stage.CATCHING_UP):
-                self._compared = True
                 self._compare(node)
             with self.disk.inspected():
                 self._world.node_ticked(self)
@@ -214,6 +216,7 @@ class Machine:
 
     def _compare(self, node: SimulatedNode) -> None:
         """Compare the open logs with the ledger."""
+        self._compared = True
         if node.has_failed_dir:
             ensure(self.faulty, f"start: a log directory of {self.name} is offline on a healthy simulated disk")
             return
@@ -222,7 +225,7 @@ class Machine:
         self.check_logs(node)
         live, self._live = self._live, {}
         for what, before in live.items():
-            after = node.state(groups=False)[what]
+            after = node.state(groups="groups" in live)[what]
             for where in sorted(before.keys() & after.keys(), key=str):
                 was, now = before[where], after[where]
                 ensure(was == now, f"replay: a restart of {self.name} changed {describe_change(what, where, was, now)}")
@@ -232,6 +235,9 @@ class Machine:
     def check_logs(self, node: SimulatedNode) -> None:
         """Compare the partitions that only this node has, or that it leads."""
         ledger = self._world.ledger
+        if not node.parts.is_clustered:
+            ledger.check(node.broker)
+            return
         for topic in ledger.topics.values():
             for number in range(topic.partitions):
                 replica = node.broker.replicas.get(topic.name, number)
@@ -270,7 +276,7 @@ class Machine:
             node.stopping = True
             self._world.loop.create_task(self._stop(node, reopens=how == "reopen")).add_done_callback(self._stopped)
             return
-        self._live = self._state(node) if how == "kill" else {}
+        self._live = self._state(node, groups=False) if how == "kill" else {}
         self.disk = self.disk.kill() if how == "kill" else self.disk.crash()
         self._end(power=how == "power")
 
@@ -285,16 +291,16 @@ class Machine:
         self._live = {}
         self._note("loses", " ".join(folders))
 
-    def _state(self, node: SimulatedNode) -> dict[str, Any]:
+    def _state(self, node: SimulatedNode, *, groups: bool) -> dict[str, Any]:
         """What the next start must recover, where that is known."""
         with self.disk.inspected():
-            return node.state(groups=False) if node.is_written else {}
+            return node.state(groups=groups) if node.is_written else {}
 
     async def _stop(self, node: SimulatedNode, *, reopens: bool) -> None:
         await node.finish()
         if node is not self.node:
             return
-        live = self._state(node)
+        live = self._state(node, groups=not node.parts.is_clustered)
         node.close()
         self._live = {} if node.has_failed_dir else live
         self._note("stopped")

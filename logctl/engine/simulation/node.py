@@ -38,7 +38,7 @@ from logctl.engine.simulation.simulated_peers import Dial, SimulatedPeers, endpo
 from logctl.engine.storage.flusher import Flushed, Flusher
 from logctl.engine.storage.meta_properties import open_directories
 
-ADDRESS = ListenerAddress("PLAINTEXT", "PLAINTEXT", "10.0.0.1", 9092)
+FOR_CLIENTS = "PLAINTEXT"
 BETWEEN_NODES = "CONTROLLER"
 _SWEEP_S = 1.0
 _LEAVE_S = 5.0
@@ -47,10 +47,6 @@ _OFFSETS_SEGMENT_BYTES = 2000
 """Small enough for compaction to be needed."""
 _MOVE_PAUSE_MS = 100
 """Long enough for the move of a small log to outlast a round of compaction."""
-
-
-def _no_other_node(node_id: int, lane: str) -> OutgoingEnd:
-    raise AssertionError(f"there is no node {node_id}")
 
 
 def describe_change(what: str, where: object, was: object, now: object) -> str:
@@ -190,7 +186,7 @@ class SimulatedServer(Server):
         self._sweeper = loop.call_later(_SWEEP_S, self._sweep_again)
         self.tick_soon()
 
-    def admit(self, end: ServerEnd, port: int, host: str = "10.0.0.2", listener: str = ADDRESS.name) -> None:
+    def admit(self, end: ServerEnd, port: int, host: str = "10.0.0.2", listener: str = FOR_CLIENTS) -> None:
         self.now_ms = self.clock()
         self._admit(cast(Any, end), host, port, listener)
 
@@ -232,12 +228,12 @@ class SimulatedNode:
         new_uuid: Callable[[], bytes],
         clock: MachineClock,
         log_event: Callable[[str, str], None],
-        pace: float = 1.0,
-        dial: Dial = _no_other_node,
-        address: ListenerAddress = ADDRESS,
-        bucket: SimulatedBucket | None = None,
-        on_reopen: Callable[[], None] = lambda: None,
-        reopenings: Reopenings | None = None,
+        pace: float,
+        dial: Dial,
+        address: ListenerAddress,
+        bucket: SimulatedBucket | None,
+        on_reopen: Callable[[], None],
+        reopenings: Reopenings,
     ) -> None:
         """Starts. Raises LogctlError, DiskFault, and ProcessEnds."""
         self.stopping = False
@@ -318,7 +314,7 @@ class SimulatedNode:
         self,
         received: Callable[[bytes], None],
         ended: Callable[[], None],
-        cables: tuple[Cable | None, Cable | None] = (None, None),
+        cables: tuple[Cable, Cable],
     ) -> ClientEnd:
         end = ServerEnd(self._loop, self._random)
         client = ClientEnd(self._loop, self._random, end, received, ended, cables)
@@ -330,7 +326,7 @@ class SimulatedNode:
         """Another node connects."""
         end = ServerEnd(self._loop, self._random)
         self._ends.append(end)
-        listener = ADDRESS.name if lane in (REPLICATION, *BROKER_LANES) else BETWEEN_NODES
+        listener = FOR_CLIENTS if lane in (REPLICATION, *BROKER_LANES) else BETWEEN_NODES
         self._process.call_soon(self.server.admit, end, 50_000 + len(self._ends), f"10.0.1.{caller}", listener)
         return end
 
