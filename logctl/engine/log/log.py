@@ -11,7 +11,7 @@ synced for everything written to be durable; the owner runs that in another thre
 leader epoch reaches its checkpoint file as part of the same flush, so that file always covers what lies below the
 recovery point. A log counts its truncations, and a flush that was begun before one of them is ignored.
 
-`segments.py` reads, `retained_log.py` removes old segments, `checked_log.py` rebuilds derived files, `recovery.py`
+`segments.py` reads, `segment_retention.py` removes old segments, `checks.py` rebuilds derived files, `recovery.py`
 opens a log after a stop or a crash, and `compaction/` decides what a compacted log loses; the owner of the log then
 calls `replace_segments`.
 """
@@ -23,7 +23,7 @@ from typing import Final
 
 from logctl.engine.log import transaction_index as aborted_transactions
 from logctl.engine.log.appender import NO_PATHS, Appended
-from logctl.engine.log.checked_log import CheckedLog
+from logctl.engine.log.checks import CheckedLog
 from logctl.engine.log.config import LogConfig
 from logctl.engine.log.directory import METADATA_FILE, prepare, retire_directory
 from logctl.engine.log.disk import Disk, DiskFault

@@ -2,7 +2,7 @@
 
 Recovery does not read what was flushed before. A `Scrub` reads every batch and computes its checksum, in steps that any
 thread may take while the log is in use; what is written after its start is not read. It changes nothing. Its findings
-are suspicions only, because the log may have changed meanwhile: `checked_log.py` confirms them, and repairs.
+are suspicions only, because the log may have changed meanwhile: `checks.py` confirms them, and repairs.
 """
 
 from __future__ import annotations

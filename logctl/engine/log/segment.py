@@ -112,7 +112,7 @@ class Segment:
         self.interval_bytes = interval_bytes
         self.growing: index.GrowingIndex | None = None
         self.aborted: LoadedIndex | None = None
-        """The entries of the abort index that are known to be right (`checked_log.py`), if there are any."""
+        """The entries of the abort index that are known to be right (`checks.py`), if there are any."""
         self.since_index = 0
         self.max_timestamp = self.first_timestamp = UNKNOWN if size else -1
         self.max_timestamp_offset = base

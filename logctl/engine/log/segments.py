@@ -52,7 +52,7 @@ class LogSegments:
         self.segments = segments
         self.bases = [segment.base for segment in segments]
         self.checked_from = 0
-        """The aborted transactions whose marker is at this offset or behind it are in memory (`checked_log.py`)."""
+        """The aborted transactions whose marker is at this offset or behind it are in memory (`checks.py`)."""
         self.had_abort_index = False
         self._notes = notes
         self._hints: dict[int, tuple[Segment, int]] = {}

@@ -20,10 +20,10 @@ from logctl.engine.log.epochs import FILE_NAME as EPOCHS_FILE
 from logctl.engine.log.epochs import EpochRange, LeaderEpochs
 from logctl.engine.log.gaps import Gaps
 from logctl.engine.log.index import GrowingIndex
-from logctl.engine.log.retained_log import RetainedLog
 from logctl.engine.log.scan import Scanner, next_sound_batch
 from logctl.engine.log.scrub import Scrub, ScrubPlan, SegmentFindings, Suspicion
 from logctl.engine.log.segment import Segment
+from logctl.engine.log.segment_retention import RetainedLog
 from logctl.engine.log.transaction_index import AbortedTransaction, LoadedIndex
 
 
