@@ -136,9 +136,9 @@ class World:
         header = read_header(view)
         before = self.log.end_offset
         appended = (
-            self.log.stage(view, self.epoch, self.now_ms, origin)
+            self.log.appender.stage(view, self.epoch, self.now_ms, origin)
             if origin != "client"
-            else self.log.stage(view, self.epoch, self.now_ms)
+            else self.log.appender.stage(view, self.epoch, self.now_ms)
         )
         assert not appended.duplicate
         assert appended.base_offset == before
@@ -149,7 +149,7 @@ class World:
     def write(self) -> None:
         before = dict(self.sequences)
         try:
-            self.log.write()
+            self.log.appender.write()
         except DiskFault:
             assert self.log.end_offset == self.log.written_end == self.ledger.end
             self.learn_producers()
@@ -179,12 +179,12 @@ class World:
             copy[:8] = bytes(8)
             last = self.log.producers.get(original.producer_id)
             if last is not None and last.batches and last.batches[-1].last_offset == original.last_offset:
-                appended = self.log.stage(memoryview(copy), self.epoch, self.now_ms)
+                appended = self.log.appender.stage(memoryview(copy), self.epoch, self.now_ms)
                 assert (appended.duplicate, appended.base_offset) == (True, original.base_offset)
 
     def discard(self) -> None:
         self.stage(self.a_batch())
-        self.log.discard_staged()
+        self.log.appender.discard_staged()
         self.staged = []
         self.learn_producers()
         assert self.log.end_offset == self.ledger.end
@@ -212,7 +212,7 @@ class World:
 
     def roll(self) -> None:
         try:
-            self.log.roll(self.now_ms)
+            self.log.appender.roll(self.now_ms)
         except DiskFault:
             pass
 
@@ -227,7 +227,7 @@ class World:
         bases = [read_header(data).base_offset for data in self.ledger.batches]
         target = max((base for base in bases if base <= target), default=target)
         self.disk.heal()
-        self.log.truncate_to(target)
+        self.log.truncation.truncate_to(target)
         self.ledger.cut(min(target, self.log.end_offset))
         if target < self.compacted_end:
             self.note_compacted(target)
@@ -237,7 +237,7 @@ class World:
 
     def retain(self) -> None:
         try:
-            self.log.apply_retention(self.now_ms)
+            self.log.retention.apply(self.now_ms)
         except DiskFault:
             self.restart(True)
 

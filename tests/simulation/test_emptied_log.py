@@ -17,6 +17,6 @@ def test_an_emptied_log_has_no_leader_epoch_of_its_former_records() -> None:
     log = open_log(disk, PATH)
     append(log, batch(3), epoch=7)
     log.flush()
-    log.truncate_fully_at(100)
+    log.truncation.truncate_fully_at(100)
     recovered = open_log(disk.crash(), PATH, clean=False)
     assert (recovered.end_offset, recovered.leader_epoch) == (100, -1)

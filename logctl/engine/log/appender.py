@@ -20,19 +20,15 @@ rebuilt by recovery.
 from __future__ import annotations
 
 import struct
-from collections.abc import Callable
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.engine.log import transaction_index as aborted_transactions
 from logctl.engine.log.config import FOREVER_MS, LogConfig
 from logctl.engine.log.disk import DiskFault, File
-from logctl.engine.log.epochs import LeaderEpochs
 from logctl.engine.log.producer_snapshot import encode as encode_producers
-from logctl.engine.log.producers import ProducerStates
 from logctl.engine.log.recompression import recompressed, target_codec
-from logctl.engine.log.recovery import RecoveredLog
 from logctl.engine.log.replay import aborted_entry, apply_marker
-from logctl.engine.log.segment import MAX_RELATIVE_OFFSET, OpenFiles, Segment
+from logctl.engine.log.segment import MAX_RELATIVE_OFFSET, Segment
 from logctl.engine.log.transaction_index import AbortedTransaction
 from logctl.engine.log.validation import (
     CLIENT,
@@ -48,11 +44,12 @@ from logctl.wire.checksum import crc32c
 from logctl.wire.errors import KAFKA_STORAGE_ERROR, WireError
 from logctl.wire.records import BatchHeader
 
+if TYPE_CHECKING:
+    from logctl.engine.log.log import Log
+
 _RARE: Final = records.CONTROL | records.LOG_APPEND_TIME
 _NEVER_MS: Final = 1 << 63
 _AT_ONCE: Final = -1
-NO_PATHS: Final = frozenset[str]()
-"""Shared by all logs: an empty set takes 216 bytes."""
 _STAMP: Final = struct.Struct(">qii")
 """Base offset, length, leader epoch: `records.stamp` in one call, for a batch whose length is known."""
 
@@ -93,100 +90,39 @@ class _Sealed(NamedTuple):
 
 
 class Appender:
-    """The appending half of `Log`. Use `Log.open`."""
+    """`Log.appender`. Has the batches of the present round, and the limits at which the active segment rolls."""
 
     __slots__ = (
-        "__dict__",  # made only where a test replaces a method
         "_aborted_now",
-        "_active",
         "_after_max_ms",
         "_codec",
         "_config",
-        "_disk",
         "_epochs_before",
-        "_files",
-        "_grown",
-        "_has_closed_files",
         "_header_suffices",
-        "_history",
         "_last_epoch",
         "_mark",
         "_max_message_bytes",
-        "_new_names",
         "_own_time",
         "_roll_ms",
         "_roll_size",
         "_sealed",
-        "_snapshots",
         "_staged",
-        "_unflushed",
-        "_unflushed_paths",
-        "_unsealed",
-        "end_offset",
-        "epochs",
-        "failed",
-        "notes",
-        "on_fenced",
-        "partition",
-        "path",
-        "producers",
-        "start_offset",
-        "topic",
-        "written_end",
+        "log",
     )
 
-    def __init__(
-        self,
-        files: OpenFiles,
-        path: str,
-        found: RecoveredLog,
-        config: LogConfig,
-        notes: list[str],
-        topic: str,
-        partition: int,
-    ) -> None:
-        self.topic = topic
-        self.partition = partition
-        self.path = path
-        self.notes = notes
-        """Sentences for the node's log. The owner may read and clear them."""
-        self.failed: DiskFault | None = None
-        """The fault that has fenced the log, if it is."""
-        self.on_fenced: Callable[[Any], object] | None = None
-        self.producers: ProducerStates = found.producers
-        self.epochs: LeaderEpochs = found.epochs
-        self.start_offset = found.start_offset
-        self.end_offset = found.end_offset
-        """The next offset to be assigned."""
-        self.written_end = found.end_offset
-        """Behind the last batch in the file."""
-        self._files = files
-        self._disk = files.disk
-        self._history = found.history
-        self._snapshots = found.snapshots
-        self._active = found.history.active
+    def __init__(self, log: Log) -> None:
+        self.log = log
         self._staged: list[memoryview] = []
         self._sealed: list[_Sealed] = []
         self._mark: _Mark | None = None
         self._aborted_now: dict[Segment, list[AbortedTransaction]] = {}
         self._epochs_before: tuple[list[tuple[int, int]], bool] | None = None
-        self._last_epoch = self.epochs.latest
-        self._unsealed: list[Segment] = []
-        self._unflushed: dict[str, File] = {}
-        self._unflushed_paths = NO_PATHS
-        self._has_closed_files = False
-        self._new_names = False
-        self._grown = False
+        self._last_epoch = log.epochs.latest
         self._roll_size = _AT_ONCE
         self._roll_ms = _NEVER_MS
-        self.config = config
 
-    @property
-    def config(self) -> LogConfig:
-        return self._config
-
-    @config.setter
-    def config(self, config: LogConfig) -> None:
+    def configure(self, config: LogConfig) -> None:
+        """Derive the limits of `stage` from a new configuration of the log."""
         self._config = config
         self._max_message_bytes = min(config.max_message_bytes, config.segment_bytes)
         self._after_max_ms = config.message_timestamp_after_max_ms
@@ -198,12 +134,16 @@ class Appender:
             or config.message_timestamp_before_max_ms < FOREVER_MS
             or self._codec is not None
         )
-        self._active.interval_bytes = config.index_interval_bytes
-        self._set_roll_limits()
+        self.log.active.interval_bytes = config.index_interval_bytes
+        self.set_roll_limits()
 
     @property
-    def name(self) -> str:
-        return f"{self.topic}-{self.partition}"
+    def is_staging(self) -> bool:
+        return self._mark is not None
+
+    def take_latest_epoch(self) -> None:
+        """Call after a change of the leader epochs that no append has made."""
+        self._last_epoch = self.log.epochs.latest
 
     # ---- appending ----
 
@@ -213,9 +153,10 @@ class Appender:
         The common cases, one valid batch of a producer or of a coordinator, are decided here; everything else in
         `_stage_checked`. Raises WireError with the code that Apache Kafka answers; nothing is changed then.
         """
+        log = self.log
         size = len(batches)
         suffices = self._header_suffices if origin is CLIENT else origin is COORDINATOR and not self._own_time
-        if size >= 61 and suffices and self.failed is None:
+        if size >= 61 and suffices and log.failed is None:
             base, length, _, magic, crc, attributes, delta, first_ms, timestamp, producer_id, epoch, sequence, count = (
                 records.HEADER.unpack_from(batches)
             )
@@ -233,25 +174,26 @@ class Appender:
             ):
                 transactional = attributes & 16 != 0
                 if producer_id >= 0:
-                    known = self.producers.admit(producer_id, epoch, sequence, delta, transactional)
+                    known = log.producers.admit(producer_id, epoch, sequence, delta, transactional)
                     if known is not None:
-                        return Appended(known.base_offset, known.last_offset, -1, self.start_offset, True)
-                base = self.end_offset
+                        return Appended(known.base_offset, known.last_offset, -1, log.start_offset, True)
+                base = log.end_offset
                 last = base + delta
                 self._place(batches, base, last, leader_epoch, timestamp, now_ms)
                 if producer_id >= 0:
-                    self.producers.record(producer_id, epoch, sequence, delta, last, timestamp, transactional)
-                return Appended(base, last, -1, self.start_offset, False)
+                    log.producers.record(producer_id, epoch, sequence, delta, last, timestamp, transactional)
+                return Appended(base, last, -1, log.start_offset, False)
         return self._stage_checked(batches, leader_epoch, now_ms, origin)
 
     def _stage_checked(self, view: memoryview, leader_epoch: int, now_ms: int, origin: str) -> Appended:
-        if self.failed is not None:
-            raise WireError(KAFKA_STORAGE_ERROR, f"Partition {self.name} accepts no more writes: {self.failed.message}")
+        log = self.log
+        if log.failed is not None:
+            raise WireError(KAFKA_STORAGE_ERROR, f"Partition {log.name} accepts no more writes: {log.failed.message}")
         headers = split(view)
         if origin == CLIENT:
             headers = [(0, admit_from_client(view, headers, self._config, now_ms))]
         if origin == REPLICATION:
-            check_sequence_of(headers, self.end_offset)
+            check_sequence_of(headers, log.end_offset)
         else:
             for _, header in headers:
                 if not header.is_control:  # no setting may keep a transaction from ending
@@ -262,11 +204,11 @@ class Appender:
         if origin == CLIENT and self._codec not in (None, headers[0][1].compression):
             view = self._recompressed(view, headers[0][1])
             headers = split(view)
-        base_offset = headers[0][1].base_offset if origin == REPLICATION else self.end_offset
+        base_offset = headers[0][1].base_offset if origin == REPLICATION else log.end_offset
         for position, header in headers:
             self._append(view[position : position + header.length], header, leader_epoch, now_ms, origin)
         time_ms = now_ms if self._own_time and origin != REPLICATION else -1
-        return Appended(base_offset, self.end_offset - 1, time_ms, self.start_offset, False)
+        return Appended(base_offset, log.end_offset - 1, time_ms, log.start_offset, False)
 
     def _recompressed(self, view: memoryview, header: BatchHeader) -> memoryview:
         """A producer's batch in the topic's codec, which may make it too large."""
@@ -277,27 +219,29 @@ class Appender:
 
     def _check_producer(self, view: memoryview, header: BatchHeader, origin: str) -> Appended | None:
         """The result for a duplicate; None if the batch may be written."""
+        log = self.log
         if header.producer_id < 0:
             return None
         if header.is_control:
             kind, value = records.control_type(view[: header.length])
             if kind in (records.CONTROL_ABORT, records.CONTROL_COMMIT):
                 coordinator_epoch = records.end_txn_coordinator_epoch(value)
-                self.producers.check_marker(header.producer_id, header.producer_epoch, coordinator_epoch)
+                log.producers.check_marker(header.producer_id, header.producer_epoch, coordinator_epoch)
             return None
         if origin != CLIENT:
-            self.producers.check_epoch(header.producer_id, header.producer_epoch)
+            log.producers.check_epoch(header.producer_id, header.producer_epoch)
             return None
         numbers = (header.producer_id, header.producer_epoch, header.base_sequence)
-        known = self.producers.admit(*numbers, header.last_offset_delta, header.is_transactional)
+        known = log.producers.admit(*numbers, header.last_offset_delta, header.is_transactional)
         if known is None:
             return None
         time_ms = known.timestamp if self._own_time else -1
-        return Appended(known.base_offset, known.last_offset, time_ms, self.start_offset, True)
+        return Appended(known.base_offset, known.last_offset, time_ms, log.start_offset, True)
 
     def _append(self, batch: memoryview, header: BatchHeader, leader_epoch: int, now_ms: int, origin: str) -> None:
+        log = self.log
         timestamp = header.max_timestamp
-        base = self.end_offset
+        base = log.end_offset
         if origin == REPLICATION:
             base, leader_epoch = header.base_offset, header.leader_epoch
         elif self._own_time:
@@ -306,20 +250,21 @@ class Appender:
         last = base + header.last_offset_delta
         self._place(batch, base, last, leader_epoch, timestamp, now_ms)
         if origin == REPLICATION and records.lacks_max_timestamp(header.attributes, header.base_timestamp, timestamp):
-            self._active.note_unstamped()
+            log.active.note_unstamped()
         if header.producer_id < 0:
             return
         if header.is_control:
-            completed = apply_marker(self.producers, batch, last)
+            completed = apply_marker(log.producers, batch, last)
             if completed is not None and completed.aborted:
-                self._aborted_now.setdefault(self._active, []).append(aborted_entry(self.producers, completed))
+                self._aborted_now.setdefault(log.active, []).append(aborted_entry(log.producers, completed))
             return
         numbers = (header.producer_id, header.producer_epoch, header.base_sequence, header.last_offset_delta)
-        self.producers.record(*numbers, last, timestamp, header.is_transactional)
+        log.producers.record(*numbers, last, timestamp, header.is_transactional)
 
     def _place(self, batch: memoryview, base: int, last: int, leader_epoch: int, timestamp: int, now_ms: int) -> None:
         """Stamp a checked batch, and put it behind the others of this round."""
-        segment = self._active
+        log = self.log
+        segment = log.active
         position = segment.staged_size
         size = len(batch)
         if self._mark is None:
@@ -327,9 +272,9 @@ class Appender:
         if position + size > self._roll_size or timestamp > self._roll_ms or last - segment.base > MAX_RELATIVE_OFFSET:
             if position or last - segment.base > MAX_RELATIVE_OFFSET:
                 # Compaction may have left a gap in front of a copied batch: it is to lie within the new segment.
-                end = self.end_offset
+                end = log.end_offset
                 self._roll_to(end if last - end <= MAX_RELATIVE_OFFSET else base, now_ms)
-                segment = self._active
+                segment = log.active
                 position = 0
             if position == 0:
                 self._begin_segment(segment, timestamp, now_ms)
@@ -341,12 +286,13 @@ class Appender:
         segment.note(last, position, size, timestamp)
         if segment.since_index == size and segment.index_is_full(self._config.segment_index_bytes):
             self._roll_size = _AT_ONCE
-        self.end_offset = last + 1
+        log.end_offset = last + 1
 
     def _assign_epoch(self, leader_epoch: int, base: int) -> None:
+        log = self.log
         if self._epochs_before is None:
-            self._epochs_before = (self.epochs.entries.copy(), self.epochs.dirty)
-        self.epochs.assign(leader_epoch, base)
+            self._epochs_before = (log.epochs.entries.copy(), log.epochs.dirty)
+        log.epochs.assign(leader_epoch, base)
         self._last_epoch = leader_epoch
 
     # ---- rounds: mark, write, discard ----
@@ -365,14 +311,15 @@ class Appender:
             segment.first_timestamp,
             self._roll_size,
             self._roll_ms,
-            self.end_offset,
+            self.log.end_offset,
         )
 
     def write(self) -> None:
         """Put what is staged into the file. On DiskFault nothing of it was appended, and nothing of it is staged."""
+        log = self.log
         if self._mark is None:
             return
-        segment = self._active
+        segment = log.active
         try:
             for sealed in self._sealed:
                 self._write_to(sealed.segment, sealed.staged)
@@ -383,35 +330,36 @@ class Appender:
         except DiskFault:
             self._take_back()
             raise
-        self.producers.commit()
-        self.written_end = self.end_offset
+        log.producers.commit()
+        log.written_end = log.end_offset
         self._staged = []
         self._mark = self._epochs_before = None
-        self._history.hint(self.written_end, segment, segment.size)
+        log.history.hint(log.written_end, segment, segment.size)
         if self._sealed:
             self._write_side_files()
 
     def _write_to(self, segment: Segment, staged: list[memoryview]) -> None:
+        log = self.log
         if not segment.exists:
-            self._new_names = True
+            log.unflushed.has_new_names = True
         file = segment.file()
         file.pwritev(staged, segment.size)
         segment.size += sum(map(len, staged))
-        self._grown = True
-        if self._unflushed.get(file.path) is file or self._files.may_hold(file):
-            self._unflushed[file.path] = file
+        log.has_grown = True
+        if log.unflushed.files.get(file.path) is file or log.open_files.may_hold(file):
+            log.unflushed.files[file.path] = file
         else:
-            self._unflushed_paths |= {file.path}
-            self._has_closed_files = True
+            log.unflushed.paths |= {file.path}
+            log.unflushed.has_closed_files = True
 
     def _write_aborted(self) -> None:
         """Append this round's entries to the transaction indexes: all of them, or none. Raises DiskFault."""
         sizes: list[tuple[File, int]] = []
         try:
             for segment, entries in self._aborted_now.items():
-                file = self._disk.open(segment.path(".txnindex"), create=True)
+                file = self.log.disk.open(segment.path(".txnindex"), create=True)
                 sizes.append((file, file.size()))
-                self._flush_too(file.path)
+                self.log.unflushed.add(file.path)
                 aborted_transactions.append(file, entries)
         except DiskFault:
             self._undo_aborted(sizes)
@@ -424,11 +372,11 @@ class Appender:
         try:
             for file, size in sizes:
                 if not size:
-                    self._disk.remove(file.path)
+                    self.log.disk.remove(file.path)
                 elif file.size() != size:
                     file.truncate(size)
         except DiskFault as fault:
-            self.fence(fault)
+            self.log.fence(fault)
 
     def discard_staged(self) -> None:
         """Forget what was staged and not written, as if it had never been offered."""
@@ -436,29 +384,32 @@ class Appender:
             self._take_back()
 
     def _take_back(self) -> None:
+        log = self.log
         mark = self._mark
         assert mark is not None
-        segment = self._active = mark.segment
-        begun = self._history.cut(self._history.segments.index(segment) + 1)
+        segment = log.active = mark.segment
+        begun = log.history.cut(log.history.segments.index(segment) + 1)
         segment.size = segment.staged_size = mark.size
         self._restore(mark)
         try:
             self._undo_writes(segment, begun)
         except DiskFault as fault:
-            self.fence(fault)
+            log.fence(fault)
 
     def _undo_writes(self, segment: Segment, begun: list[Segment]) -> None:
         """Durably, lest batches that were refused come back after a crash."""
+        log = self.log
         if segment.exists and segment.file().size() != segment.size:
             segment.truncate_file()
             segment.file().sync()
         for each in begun:
-            self._unflushed.pop(each.path(".log"), None)
+            log.unflushed.files.pop(each.path(".log"), None)
             each.discard_file()
         if any(each.exists for each in begun):
-            self._disk.sync_dir(self.path)
+            log.disk.sync_dir(log.path)
 
     def _restore(self, mark: _Mark) -> None:
+        log = self.log
         segment = mark.segment
         assert segment.growing is not None
         segment.growing.cut(mark.offset_entries, mark.time_entries)
@@ -467,30 +418,23 @@ class Appender:
         segment.max_timestamp_offset = mark.max_timestamp_offset
         segment.first_timestamp = mark.first_timestamp
         self._roll_size, self._roll_ms = mark.roll_size, mark.roll_ms
-        self.end_offset = mark.end_offset
+        log.end_offset = mark.end_offset
         if self._epochs_before is not None:
-            self.epochs.entries, self.epochs.dirty = self._epochs_before
+            log.epochs.entries, log.epochs.dirty = self._epochs_before
             self._epochs_before = None
-            self._last_epoch = self.epochs.latest
-        self.producers.rollback()
+            self.take_latest_epoch()
+        log.producers.rollback()
         self._staged, self._sealed, self._aborted_now = [], [], {}
         self._mark = None
 
-    def fence(self, fault: DiskFault) -> None:
-        """The disk cannot be trusted with this log any more (a flush failed): appends answer KAFKA_STORAGE_ERROR."""
-        if self.failed is None:
-            self.failed = fault
-            if self.on_fenced is not None:
-                self.on_fenced(self)
-
     # ---- rolling ----
 
-    def _set_roll_limits(self) -> None:
+    def set_roll_limits(self) -> None:
         """When the next batch begins a new segment: by size, and by age counted from its first batch's timestamp.
 
         For an empty segment the limits are such that the first batch comes by and sets them.
         """
-        segment, config = self._active, self._config
+        segment, config = self.log.active, self._config
         self._roll_ms = _NEVER_MS
         if segment.staged_size == 0 or segment.index_is_full(config.segment_index_bytes):
             self._roll_size = _AT_ONCE
@@ -513,60 +457,42 @@ class Appender:
         limit = min(self._config.segment_jitter_ms, self._config.longest_segment_ms)
         if limit <= 0:
             return 0
-        jitter: int = crc32c(f"{self.name}-{self._active.base}".encode()) % limit
+        jitter: int = crc32c(f"{self.log.name}-{self.log.active.base}".encode()) % limit
         return jitter
-
-    def _new_segment(self, base: int, now_ms: int) -> Segment:
-        segment = Segment(self._files, self.path, base, now_ms, interval_bytes=self._config.index_interval_bytes)
-        segment.begin()
-        return segment
 
     def _roll_to(self, base: int, now_ms: int) -> None:
         """Later batches go into a segment of their own, which begins with offset `base`."""
-        self._sealed.append(_Sealed(self._active, self._staged, base, encode_producers(self.producers)))
+        log = self.log
+        self._sealed.append(_Sealed(log.active, self._staged, base, encode_producers(log.producers)))
         self._staged = []
-        self._active = self._new_segment(base, now_ms)
-        self._history.add(self._active)
+        log.active = log.new_segment(base, now_ms)
+        log.history.add(log.active)
 
     def roll(self, now_ms: int) -> None:
         """Begin a new segment now, unless the present one is empty. Writes what is staged. Raises DiskFault."""
+        log = self.log
         self.write()
-        if self._active.size:
-            self._set_mark(self._active)
-            self._roll_to(self.end_offset, now_ms)
-            self._set_roll_limits()
+        if log.active.size:
+            self._set_mark(log.active)
+            self._roll_to(log.end_offset, now_ms)
+            self.set_roll_limits()
             self.write()
 
     def roll_if_due(self, now_ms: int) -> None:
         """Roll a segment whose batches carry no timestamps once it is older than segment.ms."""
-        segment = self._active
+        segment = self.log.active
         limit_ms = self._config.longest_segment_ms - self._jitter_ms()
         if segment.size and segment.earliest_timestamp() < 0 and now_ms - segment.created_ms > limit_ms:
             self.roll(now_ms)
 
     def _write_side_files(self) -> None:
         """Write the small files of this round. On a full disk they are postponed; the log does not depend on them."""
+        log = self.log
         rolled, self._sealed = self._sealed, []
-        self._unsealed += [sealed.segment for sealed in rolled]
-        self._seal()
+        log.unflushed.unsealed += [sealed.segment for sealed in rolled]
+        log.unflushed.seal(log.notes)
         for sealed in rolled:
             try:
-                self._snapshots.write(sealed.end_offset, sealed.producers, durable=False)
+                log.snapshots.write(sealed.end_offset, sealed.producers, durable=False)
             except DiskFault as fault:
-                self.notes.append(f"{fault.message}; without this producer snapshot, log recovery will take longer")
-
-    def _flush_too(self, *paths: str) -> None:
-        """Small files that may be new: the next flush makes them durable, and their names."""
-        self._unflushed_paths = self._unflushed_paths.union(paths)
-        self._new_names = True
-
-    def _seal(self) -> None:
-        while self._unsealed:
-            segment = self._unsealed[0]
-            try:
-                segment.seal()
-            except DiskFault as fault:
-                self.notes.append(f"{fault.message}; the segment index stays in memory until it can be written")
-                return
-            self._flush_too(*segment.index_paths())
-            self._unsealed.pop(0)
+                log.notes.append(f"{fault.message}; without this producer snapshot, log recovery will take longer")

@@ -7,8 +7,51 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
+from typing import TYPE_CHECKING, Final
 
 from logctl.engine.log.disk import Disk, DiskFault, File
+
+if TYPE_CHECKING:
+    from logctl.engine.log.segment import Segment
+
+NO_PATHS: Final = frozenset[str]()
+"""Shared by all logs: an empty set takes 216 bytes."""
+
+
+class Unflushed:
+    """What the next `Flush` of a log must cover. `unsealed`: rolled segments whose indexes are not written yet."""
+
+    __slots__ = ("files", "has_closed_files", "has_new_names", "paths", "unsealed")
+
+    def __init__(self) -> None:
+        self.files: dict[str, File] = {}
+        self.paths = NO_PATHS
+        self.unsealed: list[Segment] = []
+        self.has_closed_files = self.has_new_names = False
+
+    def add(self, *paths: str) -> None:
+        """Add small files that may be new: the next flush makes them durable, and their names."""
+        self.paths = self.paths.union(paths)
+        self.has_new_names = True
+
+    def seal(self, notes: list[str]) -> None:
+        """Write the indexes of rolled segments, as far as the disk takes them."""
+        while self.unsealed:
+            segment = self.unsealed[0]
+            try:
+                segment.seal()
+            except DiskFault as fault:
+                notes.append(f"{fault.message}; the segment index stays in memory until it can be written")
+                return
+            self.add(*segment.index_paths())
+            self.unsealed.pop(0)
+
+    def forget(self, segment: Segment) -> None:
+        """A segment goes: nothing remains to be flushed or sealed of it."""
+        self.files.pop(segment.path(".log"), None)
+        self.paths -= {*segment.index_paths(), segment.path(".txnindex")}
+        if segment in self.unsealed:
+            self.unsealed.remove(segment)
 
 
 @dataclass(slots=True)
@@ -16,7 +59,8 @@ class Flush:
     """`end_offset` is durable once `run` has returned. It holds its files open, whatever happens to the log meanwhile.
 
     `paths`: further files to sync, which may have been renamed since. `replacement`: a file to replace as a whole.
-    `recovery_point`: up to where the index files are durable then, too. `secured_base`: see `Log.prepare_removal`.
+    `recovery_point`: up to where the index files are durable then, too.
+    `secured_base`: see `LogTiering.prepare_removal`.
     `has_closed_files`: `paths` includes segments that were closed after a write, for lack of descriptors. The kernel
     may not remember their write errors, which `Volume.sync` reports.
     `is_replacement_postponed`: set by `run` when the disk has refused the replacement, for example because it is full.

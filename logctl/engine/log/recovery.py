@@ -304,7 +304,7 @@ class Recovery:
         epochs = self._load_epochs(found, verified_from)
         epochs_from = verified_from if epochs is not None else first_offset
         found.epochs = epochs or LeaderEpochs()
-        # The checkpoint of an empty log may be older than `Log.truncate_fully_at`.
+        # The checkpoint of an empty log may be older than `truncate_fully_at`.
         is_empty = found.end_offset == min(first_offset, found.start_offset)
         found.epochs.truncate_from_end(0 if is_empty else found.end_offset)
         newest = found.snapshots.newest(verified_from)

@@ -1,6 +1,6 @@
 """The rules for appends: Apache Kafka's, in Apache's order, with its errors.
 
-`Log.stage` accepts the common case with one expression. Every other batch is checked here, and refused with a reason or
+`Appender.stage` accepts the common case at once. Every other batch is checked here, and refused with a reason or
 accepted.
 """
 

@@ -166,7 +166,7 @@ def _is_due(broker: Any, replica: Replica, now_ms: int) -> bool:
     if not replica.awake or replica in broker.cleaner.failures or broker.replicas.moves.of(replica) is not None:
         return False
     found = broker.cleaner.measure(replica, now_ms)
-    if found is None or not replica.log.is_checked:
+    if found is None or not replica.log.checks.is_checked:
         return False
     active, config = replica.log.segments[-1], replica.log.config
     overdue_ms = broker.wall.at(now_ms) - config.max_compaction_lag_ms

@@ -158,7 +158,7 @@ class TieringLedger(TransactionLedger):
         self._check_continued(replica, known, written)
         self._check_kept(log, known, max(written.start_offset, written.forfeited_end))
         state = log.local_start_offset, log.cut_count, known.removals, self.bucket.deletions
-        if log.has_remote_mark and self._checked.get(log) != state:
+        if log.tiering.has_remote_mark and self._checked.get(log) != state:
             self._checked[log] = state
             self._check_copies(log, known, max(written.start_offset, written.forfeited_end))
 

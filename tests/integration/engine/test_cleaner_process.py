@@ -45,7 +45,7 @@ def begun(process: CleanerProcess, log: Log) -> Round:
 def finish(cleaning: Round, log: Log) -> None:
     while (step := cleaning.advance()) is not None:
         if isinstance(step, CleanedGroup):
-            assert log.replace_segments(step.replaced, step.cleaned, NOW)
+            assert log.retention.replace_segments(step.replaced, step.cleaned, NOW)
 
 
 def test_the_log_is_cleaned(process: CleanerProcess, log: Log) -> None:

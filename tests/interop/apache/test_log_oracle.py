@@ -65,10 +65,10 @@ class Both:
 
     def _append_ours(self, view: memoryview, epoch: int, now: int, origin: str) -> Verdict:
         try:
-            appended = self.log.stage(view, epoch, now, origin)
+            appended = self.log.appender.stage(view, epoch, now, origin)
         except WireError as refusal:
             return describe(refusal.code).name
-        self.log.write()
+        self.log.appender.write()
         return appended.base_offset, appended.last_offset
 
     def compare_state(self) -> None:

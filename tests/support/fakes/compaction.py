@@ -33,7 +33,7 @@ def clean(
     cleaning = Cleaning(plan)
     while (step := cleaning.advance()) is not None:
         if isinstance(step, CleanedGroup):
-            assert log.replace_segments(step.replaced, step.cleaned, now_ms)
+            assert log.retention.replace_segments(step.replaced, step.cleaned, now_ms)
     return Cleaned(cleaning.end_offset, cleaning.stats)
 
 

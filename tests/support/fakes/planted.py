@@ -64,7 +64,8 @@ def serves_unflushed_records(patch: pytest.MonkeyPatch) -> None:
 
     def written(self: Replica, now_ms: int) -> None:
         genuine(self, now_ms)
-        self._see(self.log.written_end)
+        self.high_watermark = self.log.written_end
+        self._waiting.mark(self)
 
     patch.setattr(Replica, "written", written)
 
@@ -95,7 +96,7 @@ def truncates_to_the_checkpointed_high_watermark(patch: pytest.MonkeyPatch) -> N
         noted = checkpoints.read_offsets(disk, f"{path.rpartition('/')[0]}/{checkpoints.HIGH_WATERMARKS}", [])
         end = noted.get((given["topic"], given["partition"]))
         if end is not None and log.start_offset <= end < log.end_offset:
-            log.truncate_to(end)
+            log.truncation.truncate_to(end)
         return log
 
     patch.setattr(Log, "open", classmethod(open_))
@@ -161,17 +162,17 @@ def does_not_sync_snapshots(patch: pytest.MonkeyPatch) -> None:
 
 BUGS: dict[Plant, int] = {
     answers_before_the_flush: 0,
-    answers_before_the_metadata_is_committed: 2,
-    checkpoints_ahead_of_the_flush: 34,
+    answers_before_the_metadata_is_committed: 1,
+    checkpoints_ahead_of_the_flush: 3,
     truncates_to_the_checkpointed_high_watermark: 0,
     does_not_record_producer_ids: 0,
     does_not_sync_names: 0,
-    does_not_sync_snapshots: 1,
+    does_not_sync_snapshots: 3,
     drops_producers_at_recovery: 0,
     keeps_the_clean_shutdown_mark: 1,
     keeps_one_batch_of_five: 0,
     serves_unflushed_records: 0,
-    ignores_a_failed_flush: 0,
+    ignores_a_failed_flush: 8,
     recovers_without_checksums: 44,
     reverts_a_corrected_response: 5,
 }

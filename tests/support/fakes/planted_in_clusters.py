@@ -45,9 +45,9 @@ def truncates_below_the_commit(patch: pytest.MonkeyPatch) -> None:
 
     def start(self: MetadataLog) -> None:
         if self.log.end_offset > self.applied_offset > self.log.start_offset:
-            self.log.truncate_to(self.applied_offset)
+            self.log.truncation.truncate_to(self.applied_offset)
         elif self.log.end_offset > self.applied_offset:
-            self.log.truncate_to(self.log.start_offset)
+            self.log.truncation.truncate_to(self.log.start_offset)
         genuine(self)
 
     patch.setattr(MetadataLog, "start", start)

@@ -23,6 +23,7 @@ from logctl.engine.controller.election_rules import ElectionRules
 from logctl.engine.log import producer_snapshot
 from logctl.engine.log.log import Log
 from logctl.engine.log.producers import ProducerStates
+from logctl.engine.log.truncation import LogTruncation
 from logctl.wire.messages.fetch import EpochEndOffset
 
 # Promises of followers.
@@ -253,14 +254,14 @@ def keeps_one_batch_of_five(patch: pytest.MonkeyPatch) -> None:
 
 def keeps_producers_of_truncated_batches(patch: pytest.MonkeyPatch) -> None:
     """A batch that was cut off counts as a duplicate when it is sent again."""
-    genuine = Log.truncate_to
+    genuine = LogTruncation.truncate_to
 
-    def truncate_to(self: Log, offset: int) -> None:
-        known = self.producers
+    def truncate_to(self: LogTruncation, offset: int) -> None:
+        known = self.log.producers
         genuine(self, offset)
-        self.producers = known
+        self.log.producers = known
 
-    patch.setattr(Log, "truncate_to", truncate_to)
+    patch.setattr(LogTruncation, "truncate_to", truncate_to)
 
 
 def does_not_load_groups(patch: pytest.MonkeyPatch) -> None:

@@ -16,6 +16,7 @@ from logctl.engine.broker.partitions.log_dirs import LogDir
 from logctl.engine.broker.partitions.replica import Replica
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.log.log import Log
+from logctl.engine.log.segment_retention import SegmentRetention
 from logctl.wire import records
 from logctl.wire.errors import KAFKA_STORAGE_ERROR
 
@@ -41,19 +42,19 @@ def finishes_a_round_of_a_log_that_moves(patch: pytest.MonkeyPatch) -> None:
 
 def removes_the_last_segment_file(patch: pytest.MonkeyPatch) -> None:
     """The successor gets a file only where retention itself has rolled the log."""
-    genuine = Log._drop
+    genuine = SegmentRetention._drop
 
-    def keep_only_the_producers(self: Log, segment: object) -> None:
-        self._snapshots.sync_from(segment.base)
-        self._disk.sync_dir(self.path)
+    def keep_only_the_producers(self: SegmentRetention, segment: object) -> None:
+        self.log.snapshots.sync_from(segment.base)
+        self.log.disk.sync_dir(self.log.path)
 
-    def drop(self: Log, count: int, reason: str, now_ms: int) -> str:
+    def drop(self: SegmentRetention, count: int, reason: str, now_ms: int) -> str:
         with patch.context() as meanwhile:
-            if count < len(self.segments):
-                meanwhile.setattr(Log, "_secure_successor", keep_only_the_producers)
+            if count < len(self.log.segments):
+                meanwhile.setattr(SegmentRetention, "_secure_successor", keep_only_the_producers)
             return genuine(self, count, reason, now_ms)
 
-    patch.setattr(Log, "_drop", drop)
+    patch.setattr(SegmentRetention, "_drop", drop)
 
 
 def surveys_only_triggered_logs(patch: pytest.MonkeyPatch) -> None:

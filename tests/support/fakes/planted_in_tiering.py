@@ -10,12 +10,14 @@ from logctl.engine.broker.tiering.deletion import SegmentDeletion
 from logctl.engine.broker.tiering.remote_reader import RemoteReader
 from logctl.engine.broker.tiering.segment_check import SegmentCheck
 from logctl.engine.broker.tiering.tiered_storage import TieredStorage
-from logctl.engine.log.log import Log
+from logctl.engine.log.tiering import LogTiering
 
 
 def removes_local_segments_before_their_upload(patch: pytest.MonkeyPatch) -> None:
-    genuine = Log.remove_uploaded
-    patch.setattr(Log, "remove_uploaded", lambda self, end_offset, now_ms: genuine(self, self.end_offset, now_ms))
+    genuine = LogTiering.remove_uploaded
+    patch.setattr(
+        LogTiering, "remove_uploaded", lambda self, end_offset, now_ms: genuine(self, self.log.end_offset, now_ms)
+    )
 
 
 def lists_no_remote_aborted_transactions(patch: pytest.MonkeyPatch) -> None:

@@ -145,7 +145,7 @@ def fences_a_log_silently_when_its_abort_index_is_refused(patch: pytest.MonkeyPa
         try:
             genuine(self)
         except DiskFault as fault:
-            self.failed, self._aborted_now = fault, {}
+            self.log.failed, self._aborted_now = fault, {}
 
     patch.setattr(Appender, "_write_aborted", write_aborted)
 

@@ -39,11 +39,11 @@ class TransactionNode(GroupNode):
     def lose_staged(self, monkeypatch):
         """The disk is full for the next write."""
 
-        def refuse(log):
-            raise DiskFault("Writing to", log.path, 28)
+        def refuse(appender):
+            raise DiskFault("Writing to", appender.log.path, 28)
 
         with monkeypatch.context() as full:
-            full.setattr("logctl.engine.log.log.Log.write", refuse)
+            full.setattr("logctl.engine.log.appender.Appender.write", refuse)
             assert self.broker.appends.write(self.now_ms)
         self.settle()
 

@@ -82,14 +82,14 @@ def real_log(path: Path, **options: Any) -> Log:
 
 def append(log: Log, *batches: memoryview, epoch: int = 0, now_ms: int = NOW) -> list[Appended]:
     """Stage each as a client's, and write them in one round."""
-    appended = [log.stage(view, epoch, now_ms) for view in batches]
-    log.write()
+    appended = [log.appender.stage(view, epoch, now_ms) for view in batches]
+    log.appender.write()
     return appended
 
 
 def end_transaction(log: Log, producer_id: int, *, commit: bool, epoch: int = 0, **options: Any) -> Appended:
-    appended = log.stage(marker(producer_id, commit=commit, **options), epoch, NOW, COORDINATOR)
-    log.write()
+    appended = log.appender.stage(marker(producer_id, commit=commit, **options), epoch, NOW, COORDINATOR)
+    log.appender.write()
     return appended
 
 

@@ -152,6 +152,6 @@ def _add_remote(state: TieredPartitionState, partition: TieredPartition) -> None
     state.tiered_end_offset, state.remote_only_bytes = remote.end_offset, remote.size_below(log.local_start_offset)
     state.remote_bytes, state.remote_segments = known.size_bytes, len(known.finished)
     state.backlog_bytes, state.backlog_segments = sum(backlog), len(backlog)
-    pending = [one for one, _ in log.segments_between(remote.end_offset, log.end_offset)]
+    pending = [one for one, _ in log.tiering.segments_between(remote.end_offset, log.end_offset)]
     state.local_only_bytes = sum(one.size for one in pending)
     state.local_only_since_ms = max(pending[0].earliest_timestamp(), -1) if pending else -1

@@ -495,13 +495,13 @@ def _aborted(
 ) -> list[AbortedTransaction] | None:
     """The aborted transactions with records among those returned; None until the scrub has found them."""
     log = replica.log
-    if log.is_checked_from(first):
+    if log.checks.is_checked_from(first):
         found = log.aborted_transactions(first, up_to, length_bytes)
         return [AbortedTransaction(one.producer_id, one.first_offset) for one in found]
-    if not log.had_abort_index and TRANSACTION_TOPIC not in broker.image.topics:
+    if not log.checks.had_abort_index and TRANSACTION_TOPIC not in broker.image.topics:
         return []
     broker.scrubber.request(replica)
-    marked = log.aborted_by_markers(first, length_bytes)
+    marked = log.checks.aborted_by_markers(first, length_bytes)
     if marked is not None:
         return [AbortedTransaction(*entry) for entry in marked]
     return _aborted(broker, replica, first, up_to, length_bytes) if broker.scrubber.ensure_checked(replica) else None

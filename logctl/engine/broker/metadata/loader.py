@@ -102,7 +102,7 @@ def load(
             f"{path} ends at offset {log.end_offset}, but its snapshot ends at offset {replay.start}: "
             "the metadata log is emptied and continues at the snapshot's end offset"
         )
-        log.truncate_fully_at(replay.start, now_ms)
+        log.truncation.truncate_fully_at(replay.start, now_ms)
     if log.end_offset != replay.end:
         raise OperationFailed(
             f"the metadata log {path} is inconsistent: it ends at offset {log.end_offset}, but its records were "

@@ -181,8 +181,8 @@ class MetadataFetcher:
         elif reply.records:
             self._last_reply = (source, reply.epoch, reply.high_watermark)
             first = self._log.end_offset
-            self._log.stage(memoryview(bytearray(reply.records)), reply.epoch, now_ms, REPLICATION)
-            self._log.write()
+            self._log.appender.stage(memoryview(bytearray(reply.records)), reply.epoch, now_ms, REPLICATION)
+            self._log.appender.write()
             self._note_voters(reply.records, first, now_ms)
             return True
         elif reply.snapshot is None:
@@ -203,7 +203,7 @@ class MetadataFetcher:
                 f"the leader's metadata log diverges from this node's at offset {offset}, "
                 f"below the committed offset {committed}"
             )
-        self._log.truncate_to(offset)
+        self._log.truncation.truncate_to(offset)
         if self._voters.truncate(offset):
             self._raft.voters_changed(self._voters.voters, now_ms)
 

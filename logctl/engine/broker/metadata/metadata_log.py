@@ -332,7 +332,7 @@ class MetadataLog:
         if not self._understands(found.records, found.controls):
             return
         self._disk.write_file(f"{self._path}/{snapshot.file_name}", data)
-        self.log.truncate_fully_at(snapshot.end_offset, self.clock())
+        self.log.truncation.truncate_fully_at(snapshot.end_offset, self.clock())
         self._view.base_epoch = snapshot.epoch
         before, self.image = self.image, apply(Image(), found.records)
         self._working = self.image
@@ -425,11 +425,11 @@ class MetadataLog:
     def _write(self, batches: list[bytearray]) -> None:
         try:
             for batch in batches:
-                self.log.stage(memoryview(batch), self.epoch, self.clock(), COORDINATOR)
+                self.log.appender.stage(memoryview(batch), self.epoch, self.clock(), COORDINATOR)
         except WireError:
-            self.log.discard_staged()
+            self.log.appender.discard_staged()
             raise
-        self.log.write()
+        self.log.appender.write()
         self.snapshots.appended(sum(map(len, batches)))
         self._mark_dirty(self.log)
 

@@ -139,10 +139,10 @@ class SnapshotKeeper:
 
     def _forget_older(self, now_ms: int) -> None:
         snapshots = list_snapshots(self._disk, self._path)
-        self._log.roll(now_ms)
+        self._log.appender.roll(now_ms)
         for snapshot in snapshots[2:]:
             self._disk.remove(f"{self._path}/{snapshot.file_name}")
         if len(snapshots) > 1:
             self._log.delete_before(snapshots[1].end_offset)
-            self._notes += self._log.apply_retention(now_ms)
-            self._log.purge_deleted(now_ms)
+            self._notes += self._log.retention.apply(now_ms)
+            self._log.retention.purge_deleted(now_ms)

@@ -53,7 +53,7 @@ class Damage(NamedTuple):
     def is_in(self, log: Log) -> bool:
         """False once these records are deleted or truncated."""
         is_in_range = log.start_offset < self.end_offset and self.offset < log.end_offset
-        return is_in_range and log.segment_at(self.segment.base) is self.segment
+        return is_in_range and log.checks.segment_at(self.segment.base) is self.segment
 
 
 class DamageReport(NamedTuple):
@@ -100,13 +100,13 @@ class DamagedReplicas:
             return
         try:
             log = replica.log
-            description, segment = log.damage_at(*suspicion), log.segment_at(suspicion.base)
+            description, segment = log.checks.damage_at(*suspicion), log.checks.segment_at(suspicion.base)
         except (DiskFault, WireError):
             return  # the replica manager reports and handles a failing directory
         if not description or segment is None:
             return
         offset = max(suspicion.offset, suspicion.base)
-        end_offset = log.offset_behind_damage(segment, suspicion.position)
+        end_offset = log.checks.offset_behind_damage(segment, suspicion.position)
         damage = Damage(offset, end_offset, description, segment, suspicion.position >= segment.size)
         if damage.is_in(log) and not self._is_known(replica, offset):
             self._waiting.setdefault(replica, {})[offset] = damage
@@ -124,7 +124,7 @@ class DamagedReplicas:
 
     def check_sent(self, replica: Replica, offset: int, length_bytes: int) -> None:
         """Check batches that a follower fetches again and again. Raises DiskFault, WireError."""
-        if (suspicion := replica.log.suspicion_in(offset, length_bytes)) is not None:
+        if (suspicion := replica.log.checks.suspicion_in(offset, length_bytes)) is not None:
             self.found(DamagedReplica(replica, suspicion))
 
     def reports(self) -> list[DamageReport]:

@@ -194,7 +194,7 @@ class LogCleaner:
     def trigger(self, replica: Replica, now_ms: int) -> None:
         """Clean the log soon, up to where it ends now. Raises DiskFault, WireError."""
         log = replica.log
-        log.roll(self._wall.at(now_ms))
+        log.appender.roll(self._wall.at(now_ms))
         self.failures.pop(replica, None)
         self._triggered[replica] = log.end_offset
         self._due_ms = now_ms
@@ -275,7 +275,7 @@ class LogCleaner:
                 if self._triggered.get(replica, 0) > replica.log.end_offset:
                     del self._triggered[replica]
                 if self._needs_segment(replica, self._wall.at(now_ms)):
-                    replica.log.roll(self._wall.at(now_ms))
+                    replica.log.appender.roll(self._wall.at(now_ms))
                 found = self.measure(replica, now_ms)
         if found is None:
             self._triggered.pop(replica, None)
@@ -327,7 +327,7 @@ class LogCleaner:
             self._triggered.pop(replica, None)
             return
         plan = plan._replace(replicated_offset=self._replicated_offset(replica))
-        log.is_being_cleaned = True
+        log.retention.is_being_cleaned = True
         self.task = CleaningTask(replica, log, directory, self.new_round(plan), plan.end_offset, now_ms, log.cut_count)
         self.run(self.task)
 
@@ -361,7 +361,7 @@ class LogCleaner:
 
     def _replace(self, task: CleaningTask, group: CleanedGroup, now_ms: int) -> None:
         try:
-            replaced = task.log.replace_segments(group.replaced, group.cleaned, self._wall.at(now_ms))
+            replaced = task.log.retention.replace_segments(group.replaced, group.cleaned, self._wall.at(now_ms))
         except DiskFault as fault:
             self._fail(task, fault, now_ms)
             if task.log.failed is not None:
@@ -415,7 +415,7 @@ class LogCleaner:
 
     def _end(self, task: CleaningTask) -> None:
         self.task = None
-        task.log.is_being_cleaned = False
+        task.log.retention.is_being_cleaned = False
 
     def close(self) -> None:
         """The node stops, and no round is running any more."""

@@ -145,7 +145,7 @@ class LogDirMoves:
         source, copy = replica.log, move.log
         try:
             if copy.end_offset > source.written_end:
-                copy.truncate_to(source.written_end)
+                copy.truncation.truncate_to(source.written_end)
         except DiskFault as fault:
             self._log_event("move", f"Cannot move {move.place.folder} to {move.target.path}: {fault.message}")
             self.cancel(replica)
@@ -219,21 +219,21 @@ class LogDirMoves:
         source = move.replica.log
         move.unflushed = move.marked_end = 0
         if source.has_remote_part:
-            move.log.restart_behind(source.remote_part(), self._appends.wall.at(now_ms))
+            move.log.truncation.restart_behind(source.tiering.remote_part(), self._appends.wall.at(now_ms))
             return
         first = source.read(source.start_offset, 1, source.written_end)
         offset = source.start_offset
         if first.file is not None:
             offset = min(offset, read_header(first.file.pread(HEADER_BYTES, first.position)).base_offset)
-        move.log.truncate_fully_at(offset, self._appends.wall.at(now_ms))
+        move.log.truncation.truncate_fully_at(offset, self._appends.wall.at(now_ms))
 
     def _copy_piece(self, move: LogDirMove, source: Log, now_ms: int) -> None:
         part = source.read(max(move.log.end_offset, source.start_offset), _PIECE_BYTES, source.written_end)
         if part.file is None:
             return
         piece = bytearray(part.file.pread(part.length, part.position))
-        move.log.stage(memoryview(piece), -1, self._appends.wall.at(now_ms), REPLICATION)
-        move.log.write()
+        move.log.appender.stage(memoryview(piece), -1, self._appends.wall.at(now_ms), REPLICATION)
+        move.log.appender.write()
         self._credit_bytes -= len(piece)
         move.unflushed += len(piece)
         if move.unflushed >= _UNFLUSHED_BYTES and not move.flushing:
@@ -246,7 +246,7 @@ class LogDirMoves:
         self._appends.dirty.discard(future)
         future.take_producers(replica.log)
         future.take_epochs(replica.log)
-        future.take_remote_mark(replica.log)
+        future.tiering.take_remote_mark(replica.log)
         future.mark_first_copy(replica.log.first_copy)
         future.close(clean=True)
         path = move.target.path_of(move.place)

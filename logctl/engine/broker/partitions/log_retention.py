@@ -51,7 +51,7 @@ class LogRetention:
 
     def purge_later(self, log: Log) -> None:
         """Remove the log's `*.deleted` files once `file.delete.delay.ms` has passed."""
-        if log.purge_due_ms is not None:
+        if log.retention.purge_due_ms is not None:
             self._with_deleted_files[log] = None
 
     def forget(self, log: Log) -> None:
@@ -61,7 +61,7 @@ class LogRetention:
     def deadlines_ms(self) -> list[int]:
         if self._unchecked:
             return [0]
-        return [self._wall.to_monotonic(log.purge_due_ms or 0) for log in self._with_deleted_files]
+        return [self._wall.to_monotonic(log.retention.purge_due_ms or 0) for log in self._with_deleted_files]
 
     def tick(self, now_ms: int) -> None:
         used, wall_ms = 0, self._wall.at(now_ms)
@@ -84,7 +84,7 @@ class LogRetention:
             return True
         if replica.awake:
             log = replica.log
-            return not log.notes and not log.has_restored_segments and not log.is_retention_due(wall_ms)
+            return not log.notes and not log.truncation.has_restored_segments and not log.retention.is_due(wall_ms)
         if replica.summary is None:
             return not self.may_have_records(replica)
         return not replica.summary.may_expire(self._loader.config(replica.topic), wall_ms)
@@ -121,12 +121,12 @@ class LogRetention:
             return True  # the failure to open the log is in the node's log already
         start_offset = log.start_offset
         try:
-            log.roll_if_due(wall_ms)
-            log.note_committed(replica.high_watermark)
-            for message in log.apply_retention(wall_ms, replica.high_watermark):
+            log.appender.roll_if_due(wall_ms)
+            log.truncation.note_committed(replica.high_watermark)
+            for message in log.retention.apply(wall_ms, replica.high_watermark):
                 self._log_event("retention", message)
             log.expire_producers(wall_ms)
-            is_done = not log.is_reading_timestamps
+            is_done = not log.retention.is_reading_timestamps
         except DiskFault as fault:
             self._log_event("disk", f"{fault.message}. {fault.hint}")
             is_done = True
@@ -140,7 +140,7 @@ class LogRetention:
         logs, self._with_deleted_files = self._with_deleted_files, {}
         for log in logs:
             try:
-                log.purge_deleted(wall_ms)
+                log.retention.purge_deleted(wall_ms)
             except DiskFault as fault:
                 self._log_event("disk", f"{fault.message}. {fault.hint}")
             else:

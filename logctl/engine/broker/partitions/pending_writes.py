@@ -68,7 +68,7 @@ class Appends:
         staged, self.staged = self.staged, []
         for replica in staged:
             try:
-                replica.log.write()
+                replica.log.appender.write()
             except DiskFault as fault:
                 replica.discarded()
                 failures.append((replica, fault))

@@ -326,7 +326,7 @@ class Replica(WatchKey):
                 errors.NOT_ENOUGH_REPLICAS,
                 f"The partition has {len(self.isr)} replica(s) in sync, but min.insync.replicas is {wanted}",
             )
-        appended = self.log.stage(batches, self.leader_epoch, now_ms + self._appends.wall.ahead_ms, CLIENT)
+        appended = self.log.appender.stage(batches, self.leader_epoch, now_ms + self._appends.wall.ahead_ms, CLIENT)
         if appended.duplicate:
             if self.durable and self.log.flushed_end <= appended.last_offset:
                 self._appends.dirty.add(self.log)
@@ -346,7 +346,7 @@ class Replica(WatchKey):
             raise WireError(errors.NOT_ENOUGH_REPLICAS)
         if self.arrivals is not None:
             self.arrivals.note(self.log.end_offset, now_ms)
-        appended = self.log.stage(batch, self.leader_epoch, now_ms + self._appends.wall.ahead_ms, COORDINATOR)
+        appended = self.log.appender.stage(batch, self.leader_epoch, now_ms + self._appends.wall.ahead_ms, COORDINATOR)
         if self._appends.traffic is not None:
             self._appends.traffic[self.topic_id].appended(len(batch), appended)
         if not self._staged:
@@ -357,7 +357,7 @@ class Replica(WatchKey):
         """Stage what the leader sent. Raises WireError when it does not go on where the log ends."""
         if self.arrivals is not None:
             self.arrivals.note(self.log.end_offset, now_ms)
-        self.log.stage(batches, self.leader_epoch, now_ms + self._appends.wall.ahead_ms, REPLICATION)
+        self.log.appender.stage(batches, self.leader_epoch, now_ms + self._appends.wall.ahead_ms, REPLICATION)
         self.log.producers.forget_stable(self.high_watermark)
         if not self._staged:
             self._staged = True
@@ -390,7 +390,7 @@ class Replica(WatchKey):
     def discarded(self) -> None:
         """The staged batches did not reach the file and are forgotten."""
         self._staged = False
-        self.log.discard_staged()
+        self.log.appender.discard_staged()
         if self._pending_batches is not None:
             lost = WireError(errors.KAFKA_STORAGE_ERROR, "The batch could not be written to disk")
             self._pending_batches.fail_from(self.log.end_offset, lost)
@@ -514,19 +514,19 @@ class Replica(WatchKey):
     def cut(self, offset: int) -> None:
         """This log and the leader's part at `offset`. Durable on return. Raises DiskFault."""
         self._drop_staged()
-        self.log.truncate_to(offset)
+        self.log.truncation.truncate_to(offset)
         self.high_watermark = min(self.high_watermark, self.log.end_offset)
 
     def begin_anew(self, offset: int, now_ms: int) -> None:
         """The leader has nothing below `offset` any more. Durable on return. Raises DiskFault."""
         self._drop_staged()
-        self.log.truncate_fully_at(offset, self._appends.wall.at(now_ms))
+        self.log.truncation.truncate_fully_at(offset, self._appends.wall.at(now_ms))
         self.high_watermark = offset
 
     def restart_behind(self, part: RemotePart, now_ms: int) -> None:
         """The log continues behind these records in remote storage. Durable on return. Raises DiskFault."""
         self._drop_staged()
-        self.log.restart_behind(part, self._appends.wall.at(now_ms))
+        self.log.truncation.restart_behind(part, self._appends.wall.at(now_ms))
         self.high_watermark = self.epoch_start = part.end_offset
         if self.followers is not None:
             self.log.begin_epoch(self.leader_epoch)

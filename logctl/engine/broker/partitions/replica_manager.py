@@ -458,7 +458,7 @@ class ReplicaManager:
             del self._unmade[replica]
             return
         if replica.awake:
-            replica.log.discard_staged()
+            replica.log.appender.discard_staged()
             replica.log.close(clean=False)
         self._removals.retire(location.place, directory, now_ms + self.config_of(replica.topic).file_delete_delay_ms)
 
@@ -586,7 +586,7 @@ class ReplicaManager:
 
 def _take_back(replica: Replica) -> None:
     """Segments that were set aside may fit now that the replica leads: its log is opened anew. Raises DiskFault."""
-    if replica.log.may_take_back():
+    if replica.log.truncation.may_take_back():
         replica.rest()
 
 

@@ -107,10 +107,10 @@ class Scrubber:
     def ensure_checked(self, replica: Replica) -> bool:
         """Whether the log's abort index is checked; if not, it soon is. Raises DiskFault, WireError."""
         if self._pool is None:
-            replica.log.check()
-        if not replica.log.is_checked:
+            replica.log.checks.check()
+        if not replica.log.checks.is_checked:
             self._urgent[replica] = None
-        return replica.log.is_checked
+        return replica.log.checks.is_checked
 
     def ensure_scrubbed_since(self, replica: Replica, since_ms: int) -> bool:
         """Whether a scrub of the log that began at or after this time has ended; if not, one soon has."""
@@ -168,7 +168,7 @@ class Scrubber:
 
     def _new_task(self, replica: Replica) -> _Task:
         if replica.awake:
-            return _Task(replica, replica.log.scrub_plan(), replica.log.start_offset, self._broker.clock())
+            return _Task(replica, replica.log.checks.scrub_plan(), replica.log.start_offset, self._broker.clock())
         directory, place = self._replicas.log_dir_of(replica), LogPosition(replica.topic, replica.partition)
         config, path = self._replicas.config_of(replica.topic), directory.path_of(place)
         end_offset = directory.recovery_point(place)
@@ -214,8 +214,8 @@ class Scrubber:
     def _repair(self, task: _Task, log: Log) -> None:
         for found in task.findings:
             segment = task.segments[found.base]
-            if log.segment_at(found.base) is segment:
-                log.repair(segment, found)
+            if log.checks.segment_at(found.base) is segment:
+                log.checks.repair(segment, found)
                 for suspicion in found.suspicions:
                     self._replicas.damages.found(DamagedReplica(task.replica, suspicion))
         if task.is_complete:
@@ -229,7 +229,9 @@ class Scrubber:
     def _judge_epochs(self, task: _Task, log: Log) -> None:
         replica = task.replica
         try:
-            suspicion = log.end_scrub(task.scrub.epoch_ranges, replica.leader_epoch, is_replicated=replica.size > 1)
+            suspicion = log.checks.end_scrub(
+                task.scrub.epoch_ranges, replica.leader_epoch, is_replicated=replica.size > 1
+            )
         except (DiskFault, WireError) as error:
             self._broker.log_event("disk", f"The leader epochs of {log.name} cannot be checked: {error.message}")
             return

@@ -203,7 +203,11 @@ class LogContinuation:
         if not replica.is_leader or not replica.awake or replica.short_of_isr:
             return
         log, first = replica.log, replica.log.producers.first_unstable_offset
-        if first is None or first >= log.local_start_offset or not (log.has_remote_mark and log.has_remote_part):
+        if (
+            first is None
+            or first >= log.local_start_offset
+            or not (log.tiering.has_remote_mark and log.has_remote_part)
+        ):
             return
         for producer_id, state in log.producers.items():
             if NO_OFFSET < state.transaction_start < log.local_start_offset:

@@ -99,13 +99,15 @@ class LocalCopy:
     def __init__(self, log: Log, segment: RemoteSegment) -> None:
         self.segment = segment
         self.is_whole = log.segments[0].base <= segment.start_offset and segment.end_offset <= log.written_end
-        offset, producers = log.producers_before(segment.start_offset) if self.is_whole else (segment.start_offset, b"")
+        offset, producers = (
+            log.tiering.producers_before(segment.start_offset) if self.is_whole else (segment.start_offset, b"")
+        )
         self._snapshot = offset, producers
         self.knows_producers = not log.has_remote_part or offset >= log.segments[0].base
         self._history: list[tuple[File, int]] = []
         self._bounds: list[tuple[File, int, int | None, int | None]] = []
         """Of each file its size, and where to look for the segment's first and last batch if these lie within it."""
-        for local, end_offset in log.segments_between(offset, segment.end_offset):
+        for local, end_offset in log.tiering.segments_between(offset, segment.end_offset):
             if _is_missing(local):
                 self.knows_producers = False
                 continue

@@ -93,7 +93,7 @@ class TieredPartition:
     def _deleted_end(self, known: PartitionSegments) -> int:
         """The end of the holes that only show that this replica's start offset is outdated; 0 without such holes."""
         first, log = self.remote.holes[0], self.replica.log
-        if not log.has_remote_mark and first.start_offset <= log.start_offset:
+        if not log.tiering.has_remote_mark and first.start_offset <= log.start_offset:
             return first.end_offset
         return max([hole.end_offset for hole in self.remote.holes if hole.end_offset <= known.deleted_end], default=0)
 
@@ -156,13 +156,13 @@ class TieredPartition:
         up_to = min(self.replica.high_watermark, remote.end_offset)
         end_offset = self._damaged_end(up_to)
         if not end_offset and self.uploads:
-            end_offset = log.locally_expired_end(self._wall.at(now_ms), up_to)
-        if end_offset <= log.local_start_offset or (remote.holes and not log.has_remote_mark):
+            end_offset = log.tiering.locally_expired_end(self._wall.at(now_ms), up_to)
+        if end_offset <= log.local_start_offset or (remote.holes and not log.tiering.has_remote_mark):
             self.removal_fault.forget()
             return
         generation, checked_end = self._checked
         checked_end = max(checked_end if generation == remote.generation else 0, log.local_start_offset)
-        first = log.closed_segment_at(log.local_start_offset)
+        first = log.tiering.closed_segment_at(log.local_start_offset)
         if first is not None and first[1] <= checked_end:
             self._remove_checked(min(end_offset, checked_end), now_ms)
         elif not self._is_checking and not self.wait_for(self.removal_fault, now_ms):
@@ -173,7 +173,7 @@ class TieredPartition:
         """The end of the damaged local segments below `up_to` whose records the store has; 0 without such segments."""
         end_offset = 0
         for damage in self.tier.broker.replicas.damages.in_use(self.replica):
-            closed = self.replica.log.closed_segment_at(damage.segment.base)
+            closed = self.replica.log.tiering.closed_segment_at(damage.segment.base)
             if closed is None or closed[1] > up_to or self._has_same_gap(damage):
                 break
             end_offset = closed[1]
@@ -187,9 +187,9 @@ class TieredPartition:
 
     def _remove_checked(self, end_offset: int, now_ms: int) -> None:
         broker, log = self.tier.broker, self.replica.log
-        if not log.prepare_removal(end_offset):
+        if not log.tiering.prepare_removal(end_offset):
             self.tier.flush_and_wake(self.replica)
-        elif removed := log.remove_uploaded(end_offset, self._wall.at(now_ms)):
+        elif removed := log.tiering.remove_uploaded(end_offset, self._wall.at(now_ms)):
             self._checked = 0, 0
             self.removal_fault.succeeded()
             broker.log_event("retention", removed)

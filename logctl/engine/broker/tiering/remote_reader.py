@@ -162,8 +162,8 @@ class RemoteReader:
                     return found
         if hole is not None:
             self.segment_of(partition, hole)
-        if not log.is_checked:
-            if end_offset <= log.local_start_offset and not log.may_abort_remote_records():
+        if not log.checks.is_checked:
+            if end_offset <= log.local_start_offset and not log.checks.may_abort_remote_records():
                 return found
             if not self._tier.broker.scrubber.ensure_checked(partition.replica):
                 raise ReadPending

@@ -180,7 +180,7 @@ class TieredStorage:
         self._flushing[replica] = replica.log
 
     def _flushed(self) -> list[Replica]:
-        return [replica for replica, log in self._flushing.items() if not log.is_preparing_removal]
+        return [replica for replica, log in self._flushing.items() if not log.tiering.is_preparing_removal]
 
     def stir(self) -> None:
         self.broker.waiting.stir(self.progress)

@@ -87,7 +87,7 @@ class Uploader:
             self.fault.failed(conflict, now_ms)
         else:
             log = self._partition.replica.log
-            export, self._source = log.export(*due), (log, log.cut_count)
+            export, self._source = log.tiering.export(*due), (log, log.cut_count)
             self.waiting_since_ms = now_ms if self.waiting_since_ms < 0 else self.waiting_since_ms
             self._job = self._tier.uploads.submit(export.inspect, partial(self._inspected, export), self._failed)
 
@@ -129,7 +129,7 @@ class Uploader:
 
     def _next_segment(self, now_ms: int) -> tuple[Segment, int] | None:
         replica = self._partition.replica
-        found = replica.log.closed_segment_at(self._partition.remote.end_offset)
+        found = replica.log.tiering.closed_segment_at(self._partition.remote.end_offset)
         if found is None or found[1] > replica.last_stable_offset or not replica.is_established:
             return None
         if not self._tier.broker.scrubber.ensure_checked(replica):

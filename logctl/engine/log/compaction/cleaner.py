@@ -11,7 +11,7 @@ a clean part in front of it. Three steps:
 3. Each group is read again and written to one new segment, with what stays (`_Filter`). In the dirty part the offset
    alone decides that, and batches of which nothing stays are not unpacked. The new files end in `.cleaned` and are
    flushed. `advance` then answers the group: its owner puts the new segment in place of the old ones
-   (`Log.replace_segments`), and calls `advance` again.
+   (`SegmentRetention.replace_segments`), and calls `advance` again.
 
 What stays, as in Apache Kafka's cleaner: records that no later one with the same key replaces; tombstones and markers
 of transactions whose delete horizon has not passed; the last batch of each active producer and of the round, if need be

@@ -78,6 +78,6 @@ def test_a_log_that_begins_within_a_batch_moves_with_its_producers(node: Assembl
 
 
 def test_offsets_go_on_after_retention_has_emptied_a_log_that_the_cleaner_rolled(node: Assembled) -> None:
-    replica(node).log.roll(node.now_ms)
-    replica(node).log.apply_retention(2 * node.now_ms)
+    replica(node).log.appender.roll(node.now_ms)
+    replica(node).log.retention.apply(2 * node.now_ms)
     assert offsets_after_a_crash(node) == (30, 30)

@@ -101,8 +101,8 @@ def dirty_logs(directory: Path, count: int) -> set[Log]:
             now_ms=0,
             clean=True,
         )
-        log.stage(memoryview(build_batch([NewRecord(None, b"value")])), 0, 0, CLIENT)
-        log.write()
+        log.appender.stage(memoryview(build_batch([NewRecord(None, b"value")])), 0, 0, CLIENT)
+        log.appender.write()
         made.add(log)
     return made
 

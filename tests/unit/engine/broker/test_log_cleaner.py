@@ -165,7 +165,7 @@ def test_what_changes_while_a_log_is_cleaned(node: Assembled) -> None:
     alter(node, 2, "table", "retention.ms", "1")
     node.pass_time(BACKOFF_MS)
     [task] = tasks
-    assert replica.log.apply_retention(node.now_ms + 10_000) == []
+    assert replica.log.retention.apply(node.now_ms + 10_000) == []
     outcome = task.advance(lambda size: None)
     replica.cut(replica.log.end_offset - 1)
     before = committed(replica.log)
@@ -173,7 +173,7 @@ def test_what_changes_while_a_log_is_cleaned(node: Assembled) -> None:
     assert committed(replica.log) == before
     assert node.broker.cleaner.task is None
     assert not list(Path(replica.log.path).glob("*.cleaned"))
-    assert replica.log.apply_retention(node.now_ms + 10_000) != []
+    assert replica.log.retention.apply(node.now_ms + 10_000) != []
 
 
 def test_a_log_that_moves_to_another_directory_is_cleaned_afterwards(tmp_path: Path) -> None:
@@ -247,7 +247,7 @@ def test_a_fault_of_the_cleaner_ends_the_round_and_is_named(node: Assembled, mon
     replica = update(node, 5)
     node.pass_time(BACKOFF_MS)
     assert "this is an internal fault of the node: error('planted')" in node.said("compaction")[0]
-    assert not replica.log.is_being_cleaned
+    assert not replica.log.retention.is_being_cleaned
 
 
 def test_a_triggered_log_that_must_wait_does_not_hold_up_other_logs(node: Assembled) -> None:

@@ -12,6 +12,7 @@ from support.fakes.in_memory_broker import values
 from support.generators.logs import batch, numbered
 
 from logctl.engine.broker.partitions.replica import Replica
+from logctl.engine.log.appender import Appender
 from logctl.engine.log.disk import DiskFault
 from logctl.wire import errors
 from logctl.wire.messages.alter_replica_log_dirs import (
@@ -301,7 +302,8 @@ def test_a_disk_that_fails_under_the_copy_ends_the_move_alone(
     def fail() -> None:
         raise DiskFault("Writing to", future.path, 28)
 
-    monkeypatch.setattr(future, "write", fail)
+    genuine = Appender.write
+    monkeypatch.setattr(Appender, "write", lambda self: fail() if self.log is future else genuine(self))
     arrive(node)
     assert "Cannot move" in node.said("move")[-1]
     assert len(records(node)) == 3

@@ -86,7 +86,7 @@ def test_retention_opens_a_log_only_when_its_first_batch_has_expired(tmp_path: P
 def test_a_summary_shows_every_reason_for_retention(tmp_path: Path) -> None:
     log = real_log(tmp_path)
     append(log, batch())
-    log.roll(NOW)
+    log.appender.roll(NOW)
     append(log, batch())
     log.close(clean=True)
 

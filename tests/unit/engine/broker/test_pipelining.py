@@ -212,11 +212,11 @@ def test_a_batch_that_did_not_reach_the_file_takes_nobody_along(
     log = live.room.replica("orders").log
 
     def refuse() -> None:
-        log.discard_staged()
+        log.appender.discard_staged()
         raise DiskFault("Writing to", log.path, 28, "")
 
     with monkeypatch.context() as patch:
-        patch.setattr(type(log), "write", lambda self: refuse())
+        patch.setattr(type(log.appender), "write", lambda self: refuse())
         client.send(produce(0), 9)
         wait_until(lambda: live.said("Writing records to"), "the disk to refuse")
     assert nothing_comes(client)

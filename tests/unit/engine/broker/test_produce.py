@@ -241,7 +241,7 @@ def test_a_full_disk_turns_the_answer_into_a_storage_error_and_the_next_one_is_f
     room.answer(produce((0, batch(b"kept"))), BY_NAME)
     answer = room.ask(produce((0, batch(b"lost")), (1, batch(b"kept too"))), BY_NAME)
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(type(replica.log), "write", refuse_to_write(replica.log))
+        patch.setattr(type(replica.log.appender), "write", refuse_to_write(replica.log.appender))
         [(loser, fault)] = room.end_tick()
     assert (loser, fault.is_full) == (replica, True)
 
@@ -257,10 +257,10 @@ def test_a_full_disk_turns_the_answer_into_a_storage_error_and_the_next_one_is_f
 def refuse_to_write(victim: Any) -> Any:
     genuine = type(victim).write
 
-    def write(log: Any) -> None:
-        if log is victim:
-            raise DiskFault("Writing to", log.path, 28)
-        genuine(log)
+    def write(appender: Any) -> None:
+        if appender is victim:
+            raise DiskFault("Writing to", appender.log.path, 28)
+        genuine(appender)
 
     return write
 

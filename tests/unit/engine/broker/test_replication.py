@@ -190,7 +190,7 @@ def test_a_follower_that_was_away_too_long_begins_anew() -> None:
     for _ in range(5):
         room.produce(1)
     settle(room, 1_000)
-    room.nodes[1].replica.log.truncate_fully_at(5)
+    room.nodes[1].replica.log.truncation.truncate_fully_at(5)
     room.acknowledged = {}
     room.heal()
     assert room.nodes[3].replica.log.start_offset == room.nodes[3].replica.log.end_offset == 5

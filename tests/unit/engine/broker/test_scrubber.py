@@ -73,7 +73,7 @@ def flip(path: Path, position: int) -> None:
 def test_no_aborted_record_is_served_before_or_after_the_scrub(without_abort_index: ScrubbedNode) -> None:
     node = without_abort_index
     assert node.producer.committed(0) == [b"committed"]
-    assert not node.replica.log.is_checked
+    assert not node.replica.log.checks.is_checked
     node.scrub()
     assert node.producer.committed(0) == [b"committed"]
     [rebuilt] = node.files("*.txnindex")

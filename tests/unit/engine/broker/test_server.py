@@ -290,15 +290,15 @@ def test_a_full_disk_is_told_and_the_next_try_succeeds(live: LiveServer, monkeyp
     client = live.connect()
     client.ask(produce(b"0"), 9)
     log = live.room.replica("orders").log
-    genuine = type(log).write
+    genuine = type(log.appender).write
     failures = iter([True])
 
     def write(this: Any) -> None:
-        if this is log and next(failures, False):
+        if this is log.appender and next(failures, False):
             raise DiskFault("Writing to", log.path, 28)
         genuine(this)
 
-    monkeypatch.setattr(type(log), "write", write)
+    monkeypatch.setattr(type(log.appender), "write", write)
     frames = client.frame(produce(b"lost"), 9) + client.frame(produce(b"elsewhere", partition=1), 9)
     client.sock.sendall(frames)
     assert produce_result(client.receive()[1]).error_code == errors.KAFKA_STORAGE_ERROR
@@ -366,7 +366,7 @@ def test_a_write_that_breaks_in_an_unexpected_way_is_not_acknowledged(
     client = live.connect()
     log = live.room.replica("orders").log
     with monkeypatch.context() as patch:
-        patch.setattr(type(log), "write", lambda this: 1 // 0)
+        patch.setattr(type(log.appender), "write", lambda this: 1 // 0)
         assert produce_result(client.ask(produce(b"a"), 9)).error_code == errors.KAFKA_STORAGE_ERROR
     assert live.said("ZeroDivisionError")
 

@@ -25,7 +25,7 @@ def after_the_accident(holders: tuple[int, ...]) -> tuple[InMemoryReplicas, Reco
             room.produce(1)
         room.heal()
         for node in room.nodes.values():
-            node.replica.log.roll(room.now_ms)
+            node.replica.log.appender.roll(room.now_ms)
             node.flush()
     room.produce(1)
     room.heal()

@@ -133,7 +133,7 @@ def test_indexes_are_not_built_without_the_producers_before_the_local_log(node):
     node.configure(local_retention_bytes=str(6 * BATCH_BYTES))
     number = [one.has_aborted for one in segments(node)].index(True)
     assert 0 < node.log().local_start_offset <= segments(node)[number].start_offset
-    node.log()._snapshots.remove(list(node.log()._snapshots.offsets))
+    node.log().snapshots.remove(list(node.log().snapshots.offsets))
     harm(node, node.store.named(INDEXES)[number], "lost")
     assert repair(node, number) == errors.KAFKA_STORAGE_ERROR
 
@@ -215,13 +215,13 @@ def test_a_requested_repair_takes_batches_from_segments_with_other_boundaries(no
     node.write(7)
     sound, log = dict(node.store.content), node.log()
     batches = b"".join(one.file().pread(one.size, 0) for one in log.segments)
-    log.truncate_fully_at(0, node.now_ms)
+    log.truncation.truncate_fully_at(0, node.now_ms)
     for number in range(7):
         batch = bytearray(batches[number * BATCH_BYTES :][:BATCH_BYTES])
-        log.stage(memoryview(batch), 0, node.now_ms, REPLICATION)
-        log.write()
+        log.appender.stage(memoryview(batch), 0, node.now_ms, REPLICATION)
+        log.appender.write()
         if number % 2:
-            log.roll(node.now_ms)
+            log.appender.roll(node.now_ms)
     assert [one.base for one in log.segments] == [0, 2, 4, 6]
     node.store.content.clear()
     for number in (0, 1):

@@ -123,7 +123,7 @@ def test_a_move_to_another_disk_keeps_a_transaction_across_the_local_start_abort
     values = node.write(7)
     producer.end(identity, commit=False)
     if not has_snapshots:  # they are written without a flush, and not at all on a full disk
-        node.log()._snapshots.remove(list(node.log()._snapshots.offsets))
+        node.log().snapshots.remove(list(node.log().snapshots.offsets))
     node.configure(local_retention_bytes="1")
     target = "/data/b" if node.log().path.startswith("/data/a") else "/data/a"
     node.say(AlterReplicaLogDirsRequest([AlterReplicaLogDir(target, [AlterReplicaLogDirTopic(TOPIC, [0])])]), 2)

@@ -42,7 +42,7 @@ def refusal(log: Log, view: memoryview, origin: str = CLIENT) -> WireError:
     """The error a batch gets; nothing of the log may have changed."""
     before = (log.end_offset, log.producers.items(), log.leader_epoch, log.size_bytes)
     with pytest.raises(WireError) as caught:
-        log.stage(view, 9, NOW, origin)
+        log.appender.stage(view, 9, NOW, origin)
     assert (log.end_offset, log.producers.items(), log.leader_epoch, log.size_bytes) == before
     return caught.value
 
@@ -51,7 +51,7 @@ class TestTwoPhases:
     def test_staging_stamps_in_place_and_touches_no_file(self, tmp_path: Path) -> None:
         log = real_log(tmp_path)
         view = batch(3)
-        assert log.stage(view, 4, NOW) == Appended(0, 2, -1, 0, False)
+        assert log.appender.stage(view, 4, NOW) == Appended(0, 2, -1, 0, False)
         assert (read_header(view).base_offset, read_header(view).leader_epoch) == (0, 4)
         assert (log.end_offset, log.written_end, log.flushed_end) == (3, 0, 0)
         assert not list(Path(log.path).glob("*.log"))
@@ -59,8 +59,8 @@ class TestTwoPhases:
     def test_one_write_for_all_that_was_staged(self, tmp_path: Path) -> None:
         log = real_log(tmp_path)
         for count in (3, 1, 2):
-            log.stage(batch(count), 0, NOW)
-        log.write()
+            log.appender.stage(batch(count), 0, NOW)
+        log.appender.write()
         assert (log.end_offset, log.written_end, log.flushed_end) == (6, 6, 0)
         assert [header.base_offset for header in headers(log)] == [0, 3, 4]
         assert offsets(stored(log)) == list(range(6))
@@ -93,9 +93,9 @@ class TestTwoPhases:
         append(log, numbered(1, 0, 2), epoch=1)
         before = (log.end_offset, log.producers.items(), log.epochs.entries.copy(), len(log.segments), log.size_bytes)
         for sequence in (2, 4, 6):
-            log.stage(numbered(1, sequence, 2), 5, NOW)
+            log.appender.stage(numbered(1, sequence, 2), 5, NOW)
         assert len(log.segments) > before[3]
-        log.discard_staged()
+        log.appender.discard_staged()
         assert (log.end_offset, log.producers.items(), log.epochs.entries, len(log.segments), log.size_bytes) == before
         assert append(log, numbered(1, 2, 2), epoch=1)[0].base_offset == 2
 
@@ -105,9 +105,9 @@ class TestTwoPhases:
         disk, log = simulated()
         append(log, batch(1))
         disk.fail("write", errno.ENOSPC)
-        log.stage(numbered(7, 0, 2), 0, NOW)
+        log.appender.stage(numbered(7, 0, 2), 0, NOW)
         with pytest.raises(DiskFault):
-            log.write()
+            log.appender.write()
         assert refusal(log, numbered(7, 2, 2)).code == errors.OUT_OF_ORDER_SEQUENCE_NUMBER
         assert append(log, numbered(7, 0, 2), numbered(7, 2, 2))[1].base_offset == 3
 
@@ -115,15 +115,15 @@ class TestTwoPhases:
         disk, log = simulated()
         append(log, batch(1))
         disk.fail("write", errno.ENOSPC)
-        log.stage(numbered(7, 40, 2), 0, NOW)
+        log.appender.stage(numbered(7, 40, 2), 0, NOW)
         with pytest.raises(DiskFault):
-            log.write()
+            log.appender.write()
         assert append(log, numbered(7, 40, 2))[0].base_offset == 1
 
     def test_discarding_nothing_is_harmless(self, tmp_path: Path) -> None:
         log = real_log(tmp_path)
-        log.discard_staged()
-        log.write()
+        log.appender.discard_staged()
+        log.appender.write()
         assert log.end_offset == 0
 
 
@@ -191,7 +191,7 @@ class TestProducers:
         log = real_log(tmp_path)
         append(log, *[numbered(1, sequence) for sequence in range(7)])
         for sequence in range(2, 7):
-            assert log.stage(numbered(1, sequence), 0, NOW).base_offset == sequence
+            assert log.appender.stage(numbered(1, sequence), 0, NOW).base_offset == sequence
         assert refusal(log, numbered(1, 1)).code == errors.OUT_OF_ORDER_SEQUENCE_NUMBER
 
     def test_gaps_and_old_epochs(self, tmp_path: Path) -> None:
@@ -206,7 +206,7 @@ class TestProducers:
         log = real_log(tmp_path)
         top = (1 << 31) - 1
         append(log, numbered(1, top - 1, 4), numbered(1, 2), numbered(2, top), numbered(2, 0))
-        assert log.stage(numbered(1, top - 1, 4), 0, NOW).duplicate
+        assert log.appender.stage(numbered(1, top - 1, 4), 0, NOW).duplicate
 
     def test_idle_producers_expire(self, tmp_path: Path) -> None:
         log = real_log(tmp_path, config=LogConfig(producer_id_expiration_ms=1000))
@@ -257,9 +257,9 @@ class TestTransactions:
         end, listed = log.end_offset, log.aborted_transactions(0, log.end_offset)
         disk.fail(operation, code, path_part=".txnindex")
         for producer_id in (1, 2):
-            log.stage(marker(producer_id, commit=False), 0, NOW, COORDINATOR)
+            log.appender.stage(marker(producer_id, commit=False), 0, NOW, COORDINATOR)
         with pytest.raises(DiskFault):
-            log.write()
+            log.appender.write()
         assert (log.failed, log.end_offset, log.producers.first_unstable_offset) == (None, end, end - 2)
         assert transaction_index.load(disk, f"{PATH}/{0:020d}.txnindex") == listed
         end_transaction(log, 1, commit=False)
@@ -268,8 +268,8 @@ class TestTransactions:
     def test_a_discarded_marker_ends_nothing(self, tmp_path: Path) -> None:
         log = real_log(tmp_path)
         append(log, numbered(1, 0, transactional=True))
-        log.stage(marker(1, commit=False), 0, NOW, COORDINATOR)
-        log.discard_staged()
+        log.appender.stage(marker(1, commit=False), 0, NOW, COORDINATOR)
+        log.appender.discard_staged()
         assert log.producers.first_unstable_offset == 0
         assert log.aborted_transactions(0, 10) == []
 
@@ -285,8 +285,8 @@ class TestReplication:
 
     def test_offsets_and_epochs_are_the_leaders(self, tmp_path: Path) -> None:
         log = real_log(tmp_path)
-        appended = log.stage(self.copies(), 99, NOW, REPLICATION)
-        log.write()
+        appended = log.appender.stage(self.copies(), 99, NOW, REPLICATION)
+        log.appender.write()
         assert (appended.base_offset, appended.last_offset, log.end_offset) == (10, 21, 22)
         assert log.epochs.entries == [(1, 10), (3, 20)]
         assert [header.base_offset for header in headers(log, 10)] == [10, 12, 20]
@@ -294,19 +294,19 @@ class TestReplication:
     def test_a_gap_lies_within_a_segment_not_before_it(self, tmp_path: Path) -> None:
         """So a gap between two segments of a copy is always a loss."""
         log = real_log(tmp_path, config=LogConfig(segment_bytes=150))
-        log.stage(self.copies(), 0, NOW, REPLICATION)
-        log.write()
+        log.appender.stage(self.copies(), 0, NOW, REPLICATION)
+        log.appender.write()
         assert [segment.base for segment in log.segments] == [0, 12, 14]
         assert [header.base_offset for header in headers(log, 10)] == [10, 12, 20]
 
     def test_a_batch_cut_off_at_the_end_is_left_out(self, tmp_path: Path) -> None:
         log = real_log(tmp_path)
-        log.stage(self.copies()[:-5], 0, NOW, REPLICATION)
+        log.appender.stage(self.copies()[:-5], 0, NOW, REPLICATION)
         assert log.end_offset == 14
 
     def test_nothing_is_copied_twice(self, tmp_path: Path) -> None:
         log = real_log(tmp_path)
-        log.stage(self.copies(), 0, NOW, REPLICATION)
+        log.appender.stage(self.copies(), 0, NOW, REPLICATION)
         assert refusal(log, self.copies(), REPLICATION).code == errors.CORRUPT_MESSAGE
 
 
@@ -325,9 +325,9 @@ class TestRolling:
     def test_by_the_clock_where_batches_carry_no_time(self, tmp_path: Path) -> None:
         log = real_log(tmp_path, config=LogConfig(segment_ms=1000))
         append(log, batch(1, timestamp=-1))
-        log.roll_if_due(NOW + 1000)
+        log.appender.roll_if_due(NOW + 1000)
         assert len(log.segments) == 1
-        log.roll_if_due(NOW + 1001)
+        log.appender.roll_if_due(NOW + 1001)
         assert [segment.base for segment in log.segments] == [0, 1]
 
     def test_jitter_is_the_same_on_every_run(self, tmp_path: Path) -> None:
@@ -350,15 +350,15 @@ class TestRolling:
         for base in (0, (1 << 31) - 1, 1 << 31, 1 << 40):
             part = batch(1)
             stamp(part, 0, base, 0)
-            log.stage(part, 0, NOW, REPLICATION)
-        log.write()
+            log.appender.stage(part, 0, NOW, REPLICATION)
+        log.appender.write()
         assert [segment.base for segment in log.segments] == [0, 1 << 31, 1 << 40]
 
     def test_a_sealed_segment_leaves_indexes_and_a_snapshot(self, tmp_path: Path) -> None:
         log = real_log(tmp_path)
         append(log, numbered(1, 0, 3))
-        log.roll(NOW)
-        log.roll(NOW)
+        log.appender.roll(NOW)
+        log.appender.roll(NOW)
         names = {path.name for path in Path(log.path).iterdir()}
         assert {f"{0:020d}.index", f"{0:020d}.timeindex", f"{3:020d}.snapshot"} <= names
         assert [segment.base for segment in log.segments] == [0, 3]
@@ -370,10 +370,10 @@ class TestWhenTheDiskRefuses:
         append(log, numbered(1, 0, 2))
         log.flush()
         disk.capacity_bytes = disk.file_size(f"{PATH}/{0:020d}.log") + 300
-        log.stage(numbered(1, 2, 2), 1, NOW)
-        log.stage(batch(1, size=1000), 1, NOW)
+        log.appender.stage(numbered(1, 2, 2), 1, NOW)
+        log.appender.stage(batch(1, size=1000), 1, NOW)
         with pytest.raises(DiskFault) as caught:
-            log.write()
+            log.appender.write()
         assert caught.value.is_full
         assert caught.value.path == f"{PATH}/{0:020d}.log"
         assert "Free up space" in caught.value.hint
@@ -388,9 +388,9 @@ class TestWhenTheDiskRefuses:
         append(log, batch(1, size=100))
         disk.fail("write", errno.EIO, after=1)
         for _ in range(4):
-            log.stage(batch(1, size=150), 0, NOW)
+            log.appender.stage(batch(1, size=150), 0, NOW)
         with pytest.raises(DiskFault):
-            log.write()
+            log.appender.write()
         assert [segment.base for segment in log.segments] == [0]
         assert disk.listdir(PATH).count(f"{1:020d}.log") == 0
         append(log, *[batch(1, size=150) for _ in range(4)])
@@ -401,9 +401,9 @@ class TestWhenTheDiskRefuses:
         append(log, batch(2))
         disk.fail("write")
         disk.fail("truncate")
-        log.stage(batch(2, size=3000), 0, NOW)
+        log.appender.stage(batch(2, size=3000), 0, NOW)
         with pytest.raises(DiskFault):
-            log.write()
+            log.appender.write()
         assert log.failed is not None
         assert refusal(log, batch(1)).code == errors.KAFKA_STORAGE_ERROR
         assert offsets(stored(log)) == [0, 1]
@@ -424,8 +424,8 @@ class TestWhenTheDiskRefuses:
 
     def test_leader_epochs_that_find_no_room_hold_back_only_the_recovery_point(self) -> None:
         disk, log = simulated()
-        log.stage(batch(2), 7, NOW)
-        log.write()
+        log.appender.stage(batch(2), 7, NOW)
+        log.appender.write()
         log.checkpoint()
         disk.fail("write", errno.ENOSPC, path_part="leader-epoch")
         log.flush()
@@ -438,8 +438,8 @@ class TestWhenTheDiskRefuses:
         disk, log = simulated()
         append(log, batch(2))
         disk.fail("write", errno.ENOSPC, path_part="index")
-        log.stage(batch(2), 0, NOW)
-        log.roll(NOW)
+        log.appender.stage(batch(2), 0, NOW)
+        log.appender.roll(NOW)
         assert disk.file_size(f"{PATH}/{0:020d}.timeindex") < 12
         assert "stays in memory" in log.notes[-1]
         assert log.offset_for_timestamp(NOW + 1, 10) is not None

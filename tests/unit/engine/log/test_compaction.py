@@ -153,7 +153,7 @@ def test_a_batch_with_more_keys_than_the_map_takes_is_named(tmp_path: Path) -> N
 def test_a_tombstone_stays_until_its_horizon(tmp_path: Path) -> None:
     log = filled(tmp_path)
     append(log, memoryview(build_batch([NewRecord(b"3", None, (), NOW)])))
-    log.roll(NOW)
+    log.appender.roll(NOW)
     append(log, batch(key=b"later"))
     cleaned_to = clean(RealDisk(), log).end_offset
 
@@ -177,7 +177,7 @@ def test_markers_stay_until_nothing_is_left_of_their_transaction(tmp_path: Path)
     append(log, numbered(7, 3, transactional=True), numbered(8, 3, transactional=True))
     end_transaction(log, 7, commit=True)
     end_transaction(log, 8, commit=True)
-    log.roll(NOW)
+    log.appender.roll(NOW)
     append(log, batch())
     found = [list(markers(log))]
     for day in range(4):
@@ -223,7 +223,7 @@ def test_records_without_a_key_go(tmp_path: Path) -> None:
 
 def test_the_end_of_the_log_stays_known(tmp_path: Path) -> None:
     log = filled(tmp_path)
-    log.roll(NOW)
+    log.appender.roll(NOW)
     end = log.end_offset
     for now_ms in (NOW, NOW + 2 * DAY):
         clean(RealDisk(), log, now_ms=now_ms)
@@ -292,9 +292,9 @@ def test_segments_that_went_meanwhile_are_not_replaced(tmp_path: Path) -> None:
     while not isinstance(step := cleaning.advance(), CleanedGroup):
         pass
     log.delete_before(log.segments[1].base)
-    log.apply_retention(NOW)
+    log.retention.apply(NOW)
     before = stored(log)
-    assert not log.replace_segments(step.replaced, step.cleaned, NOW)
+    assert not log.retention.replace_segments(step.replaced, step.cleaned, NOW)
     cleaning.abandon()
     assert stored(log) == before
     assert not list(Path(log.path).glob("*.cleaned"))
@@ -360,7 +360,7 @@ def test_a_full_disk_leaves_the_log_as_it_is() -> None:
 def test_the_longest_delete_retention_keeps_a_tombstone_and_its_timestamp(tmp_path: Path, timestamp: int) -> None:
     log = real_log(tmp_path, config=replace(CONFIG, delete_retention_ms=2**63 - 1))
     append(log, batch(3), memoryview(build_batch([NewRecord(b"k", None, (), timestamp)])))
-    log.roll(NOW)
+    log.appender.roll(NOW)
     for now_ms in (NOW, 1000 * NOW):
         clean(RealDisk(), log, now_ms=now_ms)
         assert committed(log) == [Record(3, timestamp, b"k", None, ())]
@@ -370,7 +370,7 @@ def test_a_restart_remembers_the_batches_of_a_producer_that_compaction_has_remov
     disk = SimulatedDisk(Random(0))
     log = open_log(disk, "/orders-0", config=CONFIG)
     append(log, *(numbered(7, sequence) for sequence in range(3)))
-    log.roll(NOW)
+    log.appender.roll(NOW)
     clean(disk, log)
     for _ in range(10):
         [again] = append(open_log(disk.crash(), "/orders-0", config=CONFIG, clean=False), numbered(7, 0))
@@ -380,7 +380,7 @@ def test_a_restart_remembers_the_batches_of_a_producer_that_compaction_has_remov
 def test_a_crash_while_a_segment_is_replaced_by_an_empty_one(tmp_path: Path) -> None:
     log = real_log(tmp_path, config=CONFIG)
     append(log, batch())
-    log.roll(NOW)
+    log.appender.roll(NOW)
     append(log, batch())
     Path(log.segments[0].path(".log.swap")).touch()
     log = real_log(tmp_path, config=CONFIG, clean=False)

@@ -22,8 +22,8 @@ EPOCHS = "leader-epoch-checkpoint"
 
 
 def append(log: Log, view: memoryview, origin: str = CLIENT, epoch: int = 0) -> None:
-    log.stage(view, epoch, NOW, origin)
-    log.write()
+    log.appender.stage(view, epoch, NOW, origin)
+    log.appender.write()
 
 
 def transaction(log: Log, sequence: int, *, commit: bool) -> None:
@@ -50,11 +50,11 @@ def reopened(folder: Path, config: LogConfig = CONFIG) -> Log:
 
 
 def scrub(log: Log) -> list[SegmentFindings]:
-    running = Scrub(log.scrub_plan())
+    running = Scrub(log.checks.scrub_plan())
     findings = [step for step in running.steps() if isinstance(step, SegmentFindings)]
     for segment, found in zip(log.segments, findings, strict=True):
-        log.repair(segment, found)
-    assert log.end_scrub(running.epoch_ranges, 7, is_replicated=False) is None
+        log.checks.repair(segment, found)
+    assert log.checks.end_scrub(running.epoch_ranges, 7, is_replicated=False) is None
     return findings
 
 
@@ -77,9 +77,9 @@ HARMS: dict[str, Callable[[Path], None]] = {
 
 def test_a_sound_log_is_left_as_it_is(folder: Path) -> None:
     before, log = files(folder), reopened(folder)
-    assert not log.is_checked
+    assert not log.checks.is_checked
     assert all(found.is_sound for found in scrub(log))
-    assert (log.is_checked, log.notes, files(folder)) == (True, [], before)
+    assert (log.checks.is_checked, log.notes, files(folder)) == (True, [], before)
 
 
 @pytest.mark.parametrize("harm", HARMS)
@@ -116,9 +116,9 @@ def test_the_index_of_the_active_segment_is_rebuilt_with_later_appends(tmp_path:
     log.close(clean=True)
     flip(next(Path(log.path).glob("*.timeindex")), 20 + 32)
     log = real_log(tmp_path, config=config)
-    [found] = [step for step in Scrub(log.scrub_plan()).steps() if isinstance(step, SegmentFindings)]
+    [found] = [step for step in Scrub(log.checks.scrub_plan()).steps() if isinstance(step, SegmentFindings)]
     append(log, batch(timestamp=NOW + 100))
-    log.repair(log.segments[0], found)
+    log.checks.repair(log.segments[0], found)
     assert log.max_timestamp() == (4, NOW + 100, 0)
 
 
@@ -134,26 +134,26 @@ def test_an_old_leader_epoch_is_corrected_by_the_scrub(folder: Path) -> None:
 def test_retention_does_not_trust_a_time_index_that_is_too_early(folder: Path) -> None:
     min(folder.glob("*.timeindex")).write_bytes((1).to_bytes(8) + bytes(4))
     log = reopened(folder, LogConfig(retention_ms=60_000))
-    log.apply_retention(NOW)
+    log.retention.apply(NOW)
     assert log.start_offset == 0
 
 
 def test_an_unchecked_log_lists_aborted_transactions_by_their_markers(folder: Path) -> None:
     intact = reopened(folder)
-    intact.check()
+    intact.checks.check()
     for path in folder.glob("*.txnindex"):
         path.unlink()
     log = reopened(folder)
     for offset in range(log.end_offset):
         expected = [entry[:2] for entry in intact.aborted_transactions(0, 99) if entry.first_offset == offset]
-        assert log.aborted_by_markers(offset, log.read(offset, 1, 99).length) == expected
-    assert not log.is_checked
+        assert log.checks.aborted_by_markers(offset, log.read(offset, 1, 99).length) == expected
+    assert not log.checks.is_checked
 
 
 def test_the_search_for_a_marker_is_bounded(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(abort_replay, "_MARKER_SEARCH_BYTES", 10)
     log = reopened(folder)
-    assert log.aborted_by_markers(0, log.read(0, 1, 99).length) is None
+    assert log.checks.aborted_by_markers(0, log.read(0, 1, 99).length) is None
 
 
 def test_a_damaged_marker_keeps_its_entry(folder: Path) -> None:
@@ -171,14 +171,14 @@ def test_an_upload_has_the_rebuilt_abort_index(folder: Path) -> None:
     content = path.read_bytes()
     path.unlink()
     log = reopened(folder)
-    assert log.export(*log.closed_segment_at(0)).inspect(lambda size_bytes: None).aborted == content
+    assert log.tiering.export(*log.tiering.closed_segment_at(0)).inspect(lambda size_bytes: None).aborted == content
 
 
 def test_compaction_keeps_the_committed_value_without_the_abort_index(tmp_path: Path) -> None:
     log = real_log(tmp_path, config=COMPACTED)
     transaction(log, 0, commit=True)
     transaction(log, 1, commit=False)
-    log.roll(NOW)
+    log.appender.roll(NOW)
     append(log, batch(key=b"other"))
     log.close(clean=True)
     next(Path(log.path).glob("*.txnindex")).unlink()
@@ -205,7 +205,7 @@ def test_an_older_snapshot_does_not_reopen_a_transaction_that_compaction_removed
     log = real_log(tmp_path, config=config)
     transaction(log, 0, commit=False)
     append(log, batch(size=40))
-    log.roll(NOW)
+    log.appender.roll(NOW)
     older = (Path(log.path) / f"{1:020}.snapshot").read_bytes()
     log.expire_producers(NOW * 2)
     for _ in range(3):
@@ -236,7 +236,7 @@ def test_no_offset_index_returns_without_its_abort_index(folder: Path, use: str,
         path.unlink()
     log = opened_before or real_log(folder.parent, config=CONFIG, clean=use != "crash", recovery_point=40)
     if use == "truncate":
-        log.truncate_to(log.segments[1].base - 1)
+        log.truncation.truncate_to(log.segments[1].base - 1)
     for segment in log.segments if "read" in use else ():
         segment.position_for(segment.base)
     log.close(clean=True)
@@ -252,7 +252,7 @@ def test_a_small_log_gets_its_abort_index_back(tmp_path: Path) -> None:
     transaction(log, 0, commit=False)
     log.close(clean=True)
     before = remove_indexes(Path(log.path))
-    assert real_log(tmp_path).had_abort_index
+    assert real_log(tmp_path).checks.had_abort_index
     assert remove_indexes(Path(log.path)) == before
 
 
@@ -265,8 +265,8 @@ def test_the_scrub_writes_no_offset_index_after_a_failed_abort_index(
     log = reopened(folder)
     remove_indexes(folder)
     monkeypatch.setattr(transaction_index, "rewrite", fail)
-    found = next(step for step in Scrub(log.scrub_plan()).steps() if isinstance(step, SegmentFindings))
-    log.repair(log.segments[0], found)
+    found = next(step for step in Scrub(log.checks.scrub_plan()).steps() if isinstance(step, SegmentFindings))
+    log.checks.repair(log.segments[0], found)
     assert not list(folder.glob("*index"))
 
 

@@ -32,10 +32,10 @@ def stamp(checkpoint: Path, offset: int, epoch: int) -> None:
 
 
 def damaged_offset(log: Log, *, is_replicated: bool = True) -> int | None:
-    scrub = Scrub(log.scrub_plan())
+    scrub = Scrub(log.checks.scrub_plan())
     list(scrub.steps())
-    suspicion = log.end_scrub(scrub.epoch_ranges, CURRENT, is_replicated=is_replicated)
-    assert suspicion is None or "leader epoch" in log.damage_at(*suspicion)
+    suspicion = log.checks.end_scrub(scrub.epoch_ranges, CURRENT, is_replicated=is_replicated)
+    assert suspicion is None or "leader epoch" in log.checks.damage_at(*suspicion)
     return None if suspicion is None else suspicion.offset
 
 

@@ -20,15 +20,15 @@ def test_epochs_that_recovery_has_rebuilt_are_saved_before_their_segments_are_re
     log = recovered(disk)
     for epoch in (1, 2, 3):
         append(log, batch(), epoch=epoch)
-        log.roll(NOW)
+        log.appender.roll(NOW)
         if epoch == 1:
             log.flush()
     epochs = list(log.epochs.entries)
 
     log = recovered(disk.kill())
-    if not log.prepare_removal(log.end_offset):
+    if not log.tiering.prepare_removal(log.end_offset):
         log.flush()
-    assert log.prepare_removal(log.end_offset)
-    assert log.remove_uploaded(epochs[2][1], NOW)
+    assert log.tiering.prepare_removal(log.end_offset)
+    assert log.tiering.remove_uploaded(epochs[2][1], NOW)
 
     assert recovered(disk.kill()).epochs.entries == epochs

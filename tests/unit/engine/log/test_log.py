@@ -96,7 +96,7 @@ class TestReading:
     def test_staged_batches_are_not_to_be_read(self, tmp_path: Path) -> None:
         log = filled(tmp_path)
         end = log.end_offset
-        log.stage(batch(1), 0, NOW)
+        log.appender.stage(batch(1), 0, NOW)
         assert log.read(end, 1000, end + 1).length == 0
 
     def test_a_slice_outlives_its_segment(self, tmp_path: Path) -> None:
@@ -105,8 +105,8 @@ class TestReading:
         part = log.read(0, 200, log.end_offset)
         assert part.file is not None
         before = part.file.pread(part.length, part.position)
-        log.apply_retention(NOW)
-        log.purge_deleted(NOW)
+        log.retention.apply(NOW)
+        log.retention.purge_deleted(NOW)
         assert log.start_offset > 0
         assert part.file.pread(part.length, part.position) == before
         assert os.pread(part.file.fileno(), part.length, part.position) == before
@@ -189,7 +189,7 @@ class TestTruncation:
         before = stored(log)
         log.flush()
         target = max(header.base_offset for header in headers(log) if header.base_offset <= target)
-        log.truncate_to(target)
+        log.truncation.truncate_to(target)
         assert (log.end_offset, log.written_end, log.flushed_end) == (target, target, target)
         assert log.recovery_point <= target
         assert log.leader_epoch == (log.epoch_at(target - 1) if target else -1)
@@ -204,17 +204,17 @@ class TestTruncation:
     def test_inside_a_batch_the_batch_goes_too(self, tmp_path: Path) -> None:
         log = real_log(tmp_path)
         append(log, batch(2), batch(5), batch(1))
-        log.truncate_to(4)
+        log.truncation.truncate_to(4)
         assert log.end_offset == 2
 
     def test_producers_are_as_they_were_then(self, tmp_path: Path) -> None:
         log = real_log(tmp_path)
         append(log, numbered(1, 0), numbered(1, 1), numbered(2, 0, transactional=True))
         end_transaction(log, 2, commit=False)
-        log.truncate_to(3)
+        log.truncation.truncate_to(3)
         assert log.producers.first_unstable_offset == 2
         assert log.aborted_transactions(0, 10) == []
-        log.truncate_to(1)
+        log.truncation.truncate_to(1)
         assert [producer for producer, _ in log.producers.items()] == [1]
         assert append(log, numbered(1, 1))[0].base_offset == 1
 
@@ -222,7 +222,7 @@ class TestTruncation:
         log = real_log(tmp_path)
         append(log, batch(5), batch(5))
         flush = log.flush_targets()
-        log.truncate_to(5)
+        log.truncation.truncate_to(5)
         append(log, batch(3))
         flush.run()
         log.flushed(flush)
@@ -230,7 +230,7 @@ class TestTruncation:
 
     def test_everything(self, tmp_path: Path) -> None:
         log = filled(tmp_path)
-        log.truncate_fully_at(500, NOW)
+        log.truncation.truncate_fully_at(500, NOW)
         assert (log.start_offset, log.end_offset, log.flushed_end, log.leader_epoch) == (500, 500, 500, -1)
         append(log, batch(2))
         assert offsets(stored(log)) == [500, 501]
@@ -242,7 +242,7 @@ class TestRetention:
     def test_by_age(self, tmp_path: Path) -> None:
         log = filled(tmp_path, replace(SMALL, retention_ms=500))
         log.flush()
-        said = log.apply_retention(NOW + 1000)
+        said = log.retention.apply(NOW + 1000)
         ends = [segment.largest_timestamp() for segment in log.segments]
         assert ends[0] >= NOW + 500
         assert log.start_offset == log.segments[0].base > 0
@@ -253,7 +253,7 @@ class TestRetention:
         log = filled(tmp_path, replace(SMALL, retention_ms=500))
         log.flush()
         end = log.end_offset
-        log.apply_retention(NOW + 100_000)
+        log.retention.apply(NOW + 100_000)
         assert (log.start_offset, log.end_offset, log.size_bytes) == (end, end, 0)
         log.close(clean=True)
         again = real_log(tmp_path, config=SMALL, clean=False)
@@ -263,30 +263,30 @@ class TestRetention:
     def test_by_size(self, tmp_path: Path) -> None:
         log = filled(tmp_path, replace(SMALL, retention_bytes=4000))
         log.flush()
-        log.apply_retention(NOW)
+        log.retention.apply(NOW)
         assert 4000 <= log.size_bytes < 6000
 
     def test_nothing_above_the_high_watermark(self, tmp_path: Path) -> None:
         log = filled(tmp_path, replace(SMALL, retention_bytes=0))
         log.flush()
         second = log.segments[1].base
-        log.apply_retention(NOW, up_to=second)
+        log.retention.apply(NOW, up_to=second)
         assert log.start_offset == second
 
     def test_a_compacted_topic_keeps_everything(self, tmp_path: Path) -> None:
         log = filled(tmp_path, replace(SMALL, retention_ms=1, cleanup_policy=frozenset({"compact"})))
         log.flush()
-        assert log.apply_retention(NOW + 100_000) == []
+        assert log.retention.apply(NOW + 100_000) == []
 
     def test_files_go_after_a_delay(self, tmp_path: Path) -> None:
         log = filled(tmp_path, replace(SMALL, retention_bytes=0, file_delete_delay_ms=1000))
         log.flush()
-        log.apply_retention(NOW)
+        log.retention.apply(NOW)
         deleted = list(Path(log.path).glob("*.deleted"))
         assert deleted
-        log.purge_deleted(NOW + 999)
+        log.retention.purge_deleted(NOW + 999)
         assert list(Path(log.path).glob("*.deleted")) == deleted
-        log.apply_retention(NOW + 1000)
+        log.retention.apply(NOW + 1000)
         assert not list(Path(log.path).glob("*.deleted"))
 
     def test_delete_records(self, tmp_path: Path) -> None:
@@ -297,7 +297,7 @@ class TestRetention:
         assert log.start_offset == target
         log.delete_before(3)
         assert log.start_offset == target
-        said = log.apply_retention(NOW)
+        said = log.retention.apply(NOW)
         assert "2 segments removed, below the start offset" in said[0]
         assert log.start_offset == target
         again = real_log(tmp_path, config=SMALL, clean=False, log_start_offset=target)

@@ -133,9 +133,9 @@ def test_restored_segments_that_the_next_leader_lacks_are_set_aside_again(disk: 
     end = opened(disk, takes_back=False).end_offset
     log = opened(disk)
     end = log.segments[1 + returned].base if returned else end
-    assert not log.may_take_back()
-    log.truncate_to(end)
-    assert log.may_take_back()
+    assert not log.truncation.may_take_back()
+    log.truncation.truncate_to(end)
+    assert log.truncation.may_take_back()
     assert not [name for name in disk.listdir(PATH) if name.endswith(".deleted")]
     log.close(clean=True)
     assert offsets(stored(opened(disk, takes_back=False))) == [offset for offset in kept if offset < end]
@@ -152,7 +152,7 @@ def test_segments_are_restored_without_those_before_them(disk: SimulatedDisk) ->
     log = opened(disk)
     begin = log.segments[0].base
     assert offsets(stored(log)) == [offset for offset in kept if offset >= begin]
-    log.truncate_to(begin)
+    log.truncation.truncate_to(begin)
     assert (log.end_offset, append(log, batch(), epoch=5)[0].base_offset) == (begin, begin)
 
 
@@ -160,7 +160,7 @@ def test_a_truncation_within_restored_segments_keeps_the_rest(disk: SimulatedDis
     kept = set_aside(disk)
     log = opened(disk)
     middle = next(header for header in kept if header > log.segments[1].base + 4)
-    log.truncate_to(middle)
+    log.truncation.truncate_to(middle)
     [copy] = [name for name in disk.listdir(PATH) if ".log." in name and name[-9:-8].isdigit()]
     rest = [record.offset for view in iter_batches(disk.read_file(f"{PATH}/{copy}")) for record in iter_records(view)]
     assert offsets(stored(log)) + rest == [offset for offset in kept if offset <= rest[-1]]
@@ -169,9 +169,9 @@ def test_a_truncation_within_restored_segments_keeps_the_rest(disk: SimulatedDis
 def test_restored_segments_on_all_replicas_are_truncated_like_others(disk: SimulatedDisk) -> None:
     set_aside(disk)
     log = opened(disk)
-    log.note_committed(log.end_offset - 1)
+    log.truncation.note_committed(log.end_offset - 1)
     assert disk.exists(f"{PATH}/{MARK}")
-    log.note_committed(log.end_offset)
+    log.truncation.note_committed(log.end_offset)
     assert not disk.exists(f"{PATH}/{MARK}")
-    log.truncate_to(0)
+    log.truncation.truncate_to(0)
     assert not set_aside_bases(disk.listdir(PATH))

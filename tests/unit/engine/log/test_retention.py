@@ -72,10 +72,10 @@ def test_a_segment_that_cannot_be_renamed_stays_in_the_log() -> None:
     disk = SimulatedDisk(Random(0))
     log = open_log(disk, "/data/orders-0", config=LogConfig(segment_bytes=100, retention_ms=1))
     for _ in range(3):
-        log.stage(batch(timestamp=NOW), 0, NOW)
-        log.write()
+        log.appender.stage(batch(timestamp=NOW), 0, NOW)
+        log.appender.write()
     log.flush()
     disk.fail("rename", path_part=f"{1:020}.log")
     with pytest.raises(DiskFault):
-        log.apply_retention(NOW + 10)
+        log.retention.apply(NOW + 10)
     assert log.start_offset == min(segment_bases(disk.listdir(log.path))) == 1

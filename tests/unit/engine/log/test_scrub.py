@@ -28,8 +28,8 @@ def folder(tmp_path: Path) -> Path:
     """Five segments of two records each."""
     log = opened(tmp_path / "orders-0")
     for _ in range(10):
-        log.stage(memoryview(bytearray(build_batch([NewRecord(None, b"x" * 1_000, (), 1)]))), 0, 1, CLIENT)
-        log.write()
+        log.appender.stage(memoryview(bytearray(build_batch([NewRecord(None, b"x" * 1_000, (), 1)]))), 0, 1, CLIENT)
+        log.appender.write()
     log.flush()
     log.close(clean=True)
     return tmp_path / "orders-0"
@@ -67,13 +67,13 @@ def test_a_finding_is_confirmed_by_the_log(folder: Path, harm: Callable[[Path], 
     harm(segment(folder, 4))
     [found] = suspicions(folder)
     assert found.base == 4
-    assert says in opened(folder).damage_at(*found)
+    assert says in opened(folder).checks.damage_at(*found)
 
 
 def test_a_missing_segment_is_found(folder: Path) -> None:
     segment(folder, 4).unlink()
     [found] = suspicions(folder)
-    assert "the records between offset 4 and 6 are missing" in opened(folder).damage_at(*found)
+    assert "the records between offset 4 and 6 are missing" in opened(folder).checks.damage_at(*found)
     for path in folder.glob(f"{4:020}.*"):
         path.unlink()
     assert suspicions(folder), "compaction has not come so far"
@@ -93,8 +93,8 @@ def test_a_truncation_during_the_scrub_is_no_damage(folder: Path) -> None:
     rot(segment(folder, 4))
     [found] = suspicions(folder)
     log = opened(folder)
-    log.truncate_to(4)
-    assert log.damage_at(*found) == ""
+    log.truncation.truncate_to(4)
+    assert log.checks.damage_at(*found) == ""
 
 
 def test_a_log_without_segments_gives_no_finding(tmp_path: Path) -> None:

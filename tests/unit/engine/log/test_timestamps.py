@@ -29,8 +29,8 @@ def log(request: pytest.FixtureRequest, tmp_path: Path) -> Log:
     """A sealed segment with 3 MB of old records, and behind them a new record in an unstamped batch."""
     log = real_log(tmp_path, config=KEPT_FOR_AN_HOUR)
     append(log, *(batch(size=100_000, timestamp=NOW - 2 * HOUR_MS) for _ in range(30)))
-    log.stage(unstamped(batch(base_offset=30, leader_epoch=0)), 0, NOW, REPLICATION)
-    log.roll(NOW)
+    log.appender.stage(unstamped(batch(base_offset=30, leader_epoch=0)), 0, NOW, REPLICATION)
+    log.appender.roll(NOW)
     append(log, batch(timestamp=NOW + HOUR_MS))
     log.flush()
     if request.param == "copied from a leader":
@@ -40,11 +40,11 @@ def log(request: pytest.FixtureRequest, tmp_path: Path) -> Log:
 
 
 def test_a_stored_unstamped_batch_expires_by_the_age_of_its_records(log: Log) -> None:
-    log.apply_retention(NOW + HOUR_MS)
-    while log.is_reading_timestamps:
-        log.apply_retention(NOW + HOUR_MS)
+    log.retention.apply(NOW + HOUR_MS)
+    while log.retention.is_reading_timestamps:
+        log.retention.apply(NOW + HOUR_MS)
     assert log.start_offset == 0
-    log.apply_retention(NOW + HOUR_MS + 1)
+    log.retention.apply(NOW + HOUR_MS + 1)
     assert log.start_offset == 31
 
 

@@ -25,7 +25,7 @@ class FullDisk(GroupNode):
 
     def write_in_vain(self, monkeypatch: pytest.MonkeyPatch) -> None:
         with monkeypatch.context() as full:
-            full.setattr("logctl.engine.log.log.Log.write", refuse)
+            full.setattr("logctl.engine.log.appender.Appender.write", refuse)
             assert self.broker.appends.write(self.now_ms)
         self.settle()
 
@@ -34,8 +34,8 @@ class FullDisk(GroupNode):
         return self.broker.groups._coordinators[partition_for("g", 3)]
 
 
-def refuse(log: Any) -> None:
-    raise DiskFault("Writing to", log.path, 28)
+def refuse(appender: Any) -> None:
+    raise DiskFault("Writing to", appender.log.path, 28)
 
 
 def told(asked: Asked) -> int:

@@ -20,7 +20,7 @@ def node(tmp_path: Path) -> GroupNode:
 def test_the_header_of_an_expired_marker(node: GroupNode) -> None:
     commit(node, {0: 7})
     log = node.broker.replicas.get("__consumer_offsets", 0).log
-    log.stage(memoryview(expired_marker(1000, log.end_offset)), 0, node.now_ms, REPLICATION)
+    log.appender.stage(memoryview(expired_marker(1000, log.end_offset)), 0, node.now_ms, REPLICATION)
     node.restart()
     node.load()
     assert committed(node) == {0: 7}
