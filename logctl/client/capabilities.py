@@ -14,11 +14,13 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
+from logctl import __version__
 from logctl.client.connections import Gathered
 from logctl.client.deadline import Deadline
 from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster, NeedsKRaft, refusal
 from logctl.wire.api import API, BY_NAME, OWN_KEYS
+from logctl.wire.schema import Message
 
 _PATIENCE_S: Final = 5.0
 
@@ -282,17 +284,19 @@ def _common(ranges: Iterable[tuple[int, int]]) -> tuple[int, int] | None:
     return (lowest, highest) if lowest <= highest else None
 
 
+def versions_request() -> Message:
+    from logctl.wire.messages.api_versions import ApiVersionsRequest
+
+    return ApiVersionsRequest(client_software_name="logctl", client_software_version=__version__)
+
+
 def ask_each(cluster: Cluster, deadline: Deadline) -> Gathered:
     """The ApiVersions answer of every broker that the cluster lists, by its id; a broker that refuses is missing.
 
     A silent broker costs a few seconds, and never more than half of the time there is.
     """
-    from logctl import __version__
-    from logctl.wire.messages.api_versions import ApiVersionsRequest
-
-    request = ApiVersionsRequest(client_software_name="logctl", client_software_version=__version__)
     patience = deadline.at_most(min(_PATIENCE_S, deadline.left_s / 2))
-    gathered = cluster.scatter(dict.fromkeys(cluster.brokers, request), patience)
+    gathered = cluster.scatter(dict.fromkeys(cluster.brokers, versions_request()), patience)
     refused = {
         node: refusal(f"cannot read the API versions of broker {node}", answer.error_code)
         for node, answer in gathered.answers.items()

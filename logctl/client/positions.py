@@ -19,6 +19,7 @@ from logctl.client.routing import Cluster, leaderless
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import UsageError
 from logctl.wire import errors
+from logctl.wire.schema import Message
 from logctl.wire.special_timestamps import EARLIEST, LATEST
 
 TopicPartition = tuple[str, int]
@@ -189,18 +190,25 @@ def list_offsets(
 def offsets_request(
     partitions: list[TopicPartition], timestamps: Mapping[TopicPartition, int], committed: bool, deadline: Deadline
 ) -> Any:
-    from logctl.wire.messages.list_offsets import ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic
+    from logctl.wire.messages.list_offsets import ListOffsetsPartition
 
     topics: dict[str, list[Any]] = {}
     for partition in partitions:
         topic, number = partition
         entry = ListOffsetsPartition(partition_index=number, timestamp=timestamps[partition])
         topics.setdefault(topic, []).append(entry)
+    return entries_request(topics, committed, deadline.left_ms)
+
+
+def entries_request(topics: Mapping[str, list[Any]], committed: bool, timeout_ms: int) -> Message:
+    """The ListOffsets request with these ListOffsetsPartition entries, which topics may share."""
+    from logctl.wire.messages.list_offsets import ListOffsetsRequest, ListOffsetsTopic
+
     return ListOffsetsRequest(
         replica_id=-1,
         isolation_level=int(committed),
         topics=[ListOffsetsTopic(name=name, partitions=entries) for name, entries in topics.items()],
-        timeout_ms=deadline.left_ms,
+        timeout_ms=timeout_ms,
     )
 
 

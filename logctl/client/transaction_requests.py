@@ -13,8 +13,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
-from logctl import __version__
-from logctl.client.coordinators import GroupMetadata, newest
+from logctl.client.capabilities import versions_request
+from logctl.client.coordinators import GROUP, TRANSACTION, GroupMetadata, find_request, newest
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.link import Address, NotOffered
 from logctl.client.positions import TopicPartition, by_topic
@@ -23,9 +23,7 @@ from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable
 from logctl.wire import errors
 from logctl.wire.messages.add_offsets_to_txn import AddOffsetsToTxnRequest
 from logctl.wire.messages.add_partitions_to_txn import AddPartitionsToTxnRequest, AddPartitionsToTxnTopic
-from logctl.wire.messages.api_versions import ApiVersionsRequest
 from logctl.wire.messages.end_txn import EndTxnRequest
-from logctl.wire.messages.find_coordinator import FindCoordinatorRequest
 from logctl.wire.messages.init_producer_id import InitProducerIdRequest
 from logctl.wire.messages.txn_offset_commit import (
     TxnOffsetCommitRequest,
@@ -38,7 +36,6 @@ Identity = tuple[int, int]
 """Producer id and epoch."""
 NO_IDENTITY: Final = (-1, -1)
 
-_GROUP, _TRANSACTION = 0, 1
 _FIRST_INIT_WITH_EPOCH: Final = 3
 _LAST_ADD_PARTITIONS_OF_CLIENTS: Final = 3
 _FIRST_BACKOFF_S: Final = 0.005
@@ -74,7 +71,7 @@ def protocol_of(cluster: Cluster, deadline: Deadline) -> MaxVersions:
     """The transaction protocol that the cluster has finalized. Raises NotOffered."""
     if newest(cluster, "EndTxn", deadline) < 0 or newest(cluster, "InitProducerId", deadline) < _FIRST_INIT_WITH_EPOCH:
         raise NotOffered("this cluster does not offer transactions with epoch bumps (added in Apache Kafka 2.5)")
-    response = cluster.ask(ApiVersionsRequest("logctl", __version__), deadline)
+    response = cluster.ask(versions_request(), deadline)
     levels = {feature.name: feature.max_version_level for feature in response.finalized_features}
     return VERSION_2 if levels.get("transaction.version", 0) >= 2 else VERSION_1
 
@@ -142,7 +139,7 @@ class TransactionRequests:
         request = TxnOffsetCommitRequest(
             self._id, group.group_id, *identity, group.generation, group.member_id, group.instance_id, topics
         )
-        subject, key = f"offsets of group {group.group_id}", (_GROUP, group.group_id)
+        subject, key = f"offsets of group {group.group_id}", (GROUP, group.group_id)
         self._ask(request, self.protocol.txn_offset_commit, deadline, _offset_commit_codes, subject, key)
 
     def end(self, identity: Identity, commit: bool, deadline: Deadline) -> Identity:
@@ -160,7 +157,7 @@ class TransactionRequests:
         key: tuple[int, str] | None = None,
     ) -> Any:
         """`key`: type and key of the coordinator, by default that of the transactional id."""
-        key = key or (_TRANSACTION, self._id)
+        key = key or (TRANSACTION, self._id)
         subject = f"transactional id {self._id}{', ' if subject else ''}{subject}"
         backoff = Backoff(_FIRST_BACKOFF_S)
         while True:
@@ -206,10 +203,9 @@ class TransactionRequests:
         return code, response
 
     def _find(self, key: tuple[int, str], deadline: Deadline) -> int:
-        """Look up a coordinator; returns the error code. The request has the fields of all versions."""
+        """Look up a coordinator; returns the error code."""
         key_type, name = key
-        request = FindCoordinatorRequest(key=name, key_type=key_type, coordinator_keys=[name])
-        response = self._cluster.ask(request, deadline, lambda response: ())
+        response = self._cluster.ask(find_request(key_type, [name]), deadline, lambda response: ())
         found = response.coordinators[0] if response.coordinators else response
         if not found.error_code:
             self._coordinators[key] = Address(found.host, found.port)

@@ -22,6 +22,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.client.deadline import Deadline
 from logctl.client.link import Address
+from logctl.client.positions import entries_request
 from logctl.client.routing import Cluster, leaderless, refusal
 from logctl.common.errors import LogctlError
 from logctl.wire import errors
@@ -181,7 +182,7 @@ def _requests(cluster: Cluster, partitions: Mapping[str, list[int]]) -> _EdgeReq
 
 
 def _request(topics: Mapping[str, list[int]], what: str) -> Message:
-    from logctl.wire.messages.list_offsets import ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic
+    from logctl.wire.messages.list_offsets import ListOffsetsPartition
 
     timestamp, committed = _ASKED[what]
     # The same question is put to partition N of every topic, so its entry is made once.
@@ -189,15 +190,8 @@ def _request(topics: Mapping[str, list[int]], what: str) -> Message:
         number: ListOffsetsPartition(partition_index=number, timestamp=timestamp)
         for number in set().union(*topics.values())
     }
-    return ListOffsetsRequest(
-        replica_id=-1,
-        isolation_level=int(committed),
-        topics=[
-            ListOffsetsTopic(name=name, partitions=[entry[number] for number in numbers])
-            for name, numbers in topics.items()
-        ],
-        timeout_ms=_REMOTE_TIMEOUT_MS,
-    )
+    entries = {name: [entry[number] for number in numbers] for name, numbers in topics.items()}
+    return entries_request(entries, committed, _REMOTE_TIMEOUT_MS)
 
 
 def _take(
