@@ -24,8 +24,8 @@ from abc import ABC, abstractmethod
 from collections import Counter, deque
 from typing import Any, Final, Generic, NamedTuple, Protocol, TypeVar
 
+from logctl.client.call import Call
 from logctl.client.deadline import Deadline, request_timeout_ms
-from logctl.client.link import Call
 from logctl.client.positions import TopicPartition
 from logctl.client.read_errors import partition_text
 from logctl.client.routing import Cluster, leaderless, refusal

@@ -13,8 +13,9 @@ import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+from logctl.client.call import Call, Traffic
 from logctl.client.deadline import Deadline
-from logctl.client.link import Address, Call, Link, State, Traffic
+from logctl.client.link import Address, Link, State
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, Unreachable, UsageError
 from logctl.security.channel import Access, Secured
 from logctl.wire.schema import Message, Versions

@@ -22,9 +22,10 @@ from abc import ABC, abstractmethod
 from collections.abc import Iterable, Mapping
 from typing import Any, Final, Generic, NamedTuple, TypeVar
 
+from logctl.client.call import Call
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.fetch_session import FetchCursor, FetchOptions, FetchSession
-from logctl.client.link import Call, Link, NotOffered, State
+from logctl.client.link import Link, NotOffered, State
 from logctl.client.positions import TopicPartition, offsets_request
 from logctl.client.read_errors import read_refusal
 from logctl.client.routing import Cluster, Leader, Metadata, refusal
