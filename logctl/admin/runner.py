@@ -70,7 +70,7 @@ class ChangeRun:
 
     def rehearse(self) -> None:
         """Have the cluster check the steps without doing them, where it can. Raises what it would refuse."""
-        raise_refusal(self.whole_plan, self.session.cluster, self.session.deadline, self._left)
+        raise_refusal(self.whole_plan, self.session, self._left)
         self.assess_impact()
 
     def assess_impact(self) -> None:
@@ -114,9 +114,7 @@ class ChangeRun:
                 "LOGCTL_JOURNAL=off: this change is not in the audit journal, and cannot be resumed or undone"
             )
         try:
-            yield from execute(
-                self.whole_plan, session.cluster, session.deadline, run_health_checks, recorder, self._left
-            )
+            yield from execute(self.whole_plan, session, run_health_checks, recorder, self._left)
         except (DeadlineExceeded, Unreachable) as error:
             if session.deadline.cancelled:
                 raise Cancelled("the operation was cancelled; nothing was changed") from error
@@ -168,7 +166,7 @@ def plan_change(session: Session, operation: Operation | Unresolved, origin: Ori
     if isinstance(operation, Unresolved):
         operation = operation.resolve(session)
         operation.check()
-    snapshot = observe(session.cluster, operation.wants(), session.deadline)
+    snapshot = observe(session, operation.wants())
     began_s = time.monotonic()
     plan = operation.plan(snapshot)
     session.deadline.extend(time.monotonic() - began_s)  # the timeout is for the cluster, not for the planner
@@ -179,7 +177,7 @@ def plan_change(session: Session, operation: Operation | Unresolved, origin: Ori
     if origin.undoes and any(step.action == "replicas.move" for step in plan.steps):
         from logctl.admin.moves.report import write_warnings_of
 
-        plan = plan._replace(warnings=(*plan.warnings, *write_warnings_of(plan, session.cluster, session.deadline)))
+        plan = plan._replace(warnings=(*plan.warnings, *write_warnings_of(plan, session)))
     if any(step.action == "machine.uninstall" for step in plan.steps):
         from logctl.admin.remote.removal import checked_removal
 
@@ -196,7 +194,7 @@ def take_up(session: Session, plan: Plan, source: str, origin: Origin = UNNAMED,
     """
     from logctl.admin.changes.plan_files import secrets_missing
 
-    snapshot = observe(session.cluster, plan.wants, session.deadline)
+    snapshot = observe(session, plan.wants)
     refuse_other_cluster(plan.cluster_id, snapshot.cluster_id, source)
     refuse_other_services(plan, snapshot, source)
     left = remaining(plan, done, snapshot)

@@ -13,6 +13,7 @@ from logctl.admin.access.acl_rules import Filter, Rule, entry_of, ineffective, r
 from logctl.admin.changes.acl_ranges import RANGES, unmatched_ranges
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
+from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import hooks
 from logctl.admin.wording import counted
 from logctl.client.admin.acls import RANGES_SINCE, create_acls, delete_acls, describe_acls, is_range, range_support
@@ -48,13 +49,13 @@ def _with_hint(error: LogctlError) -> LogctlError:
     return error
 
 
-def observe_acls(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_acls(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """The rules of these texts; '*' for all of them."""
-    rules = _all_rules(cluster, deadline)
+    rules = _all_rules(session.cluster, session.deadline)
     states: dict[str, State] = {str(rule): _state(rule) for rule in rules}
     states[EVERY.name] = {"rules": [rule._asdict() for rule in rules]}
     if RANGES.name in names:
-        states[RANGES.name] = range_support(cluster, deadline)._asdict()
+        states[RANGES.name] = range_support(session.cluster, session.deadline)._asdict()
     return ObservedStates({name: states[name] for name in names if name in states}, {})
 
 
@@ -228,20 +229,24 @@ def _looks(rules: Sequence[Rule]) -> SnapshotRequest:
 Outcomes = dict[Resource, LogctlError | None]
 
 
-def grant(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def grant(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
     """Add rules by CreateAcls; Kafka cannot rehearse it. Ranges are checked again, for a plan that was saved."""
     rules = [rule_from(fields) for fields in arguments["rules"]]
-    if range_resources(rules) and not arguments.get(_RESTORES) and not range_support(cluster, deadline).accepted:
+    if (
+        range_resources(rules)
+        and not arguments.get(_RESTORES)
+        and not range_support(session.cluster, session.deadline).accepted
+    ):
         _refuse_ranges(rules)
     subjects = {entry_of(rule): f"cannot add {rule}" for rule in rules}
-    return {} if dry else _outcomes(dict.fromkeys(rules), create_acls(cluster, subjects, deadline))
+    return {} if dry else _outcomes(dict.fromkeys(rules), create_acls(session.cluster, subjects, session.deadline))
 
 
-def revoke(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def revoke(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
     """Remove rules by DeleteAcls, each by a filter that only it matches; Kafka cannot rehearse it."""
     rules = dict.fromkeys(rule_from(fields) for fields in arguments["rules"])
     subjects = {entry_of(rule): f"cannot remove {rule}" for rule in rules}
-    return {} if dry else _outcomes(rules, delete_acls(cluster, subjects, deadline))
+    return {} if dry else _outcomes(rules, delete_acls(session.cluster, subjects, session.deadline))
 
 
 def _outcomes(rules: Iterable[Rule], refusals: Iterable[LogctlError | None]) -> Outcomes:

@@ -15,6 +15,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
+from logctl.admin.contexts.session import Session
 from logctl.client.admin.quotas import alter_quota, describe_quotas
 from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
@@ -221,9 +222,9 @@ def list_quotas(cluster: Cluster, deadline: Deadline) -> list[Quota]:
     return sorted(quotas, key=lambda quota: [(kind, name is None, name or "") for kind, name in quota.subject.parts])
 
 
-def observe_quotas(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_quotas(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """The limits of the subjects of these texts; '*' for all subjects."""
-    quotas = list_quotas(cluster, deadline)
+    quotas = list_quotas(session.cluster, session.deadline)
     limits = {str(quota.subject): quota.limits for quota in quotas}
     states: dict[str, State] = {name: {"limits": limits.get(name, {})} for name in names}
     if EVERY.name in names:
@@ -379,12 +380,12 @@ def _figure(key: str, value: float) -> str:
     return f"{limit_text(key, value)}{number}" + (f" {limit.each}" if limit is not None else "")
 
 
-def change(
-    cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
-) -> dict[Resource, LogctlError | None]:
+def change(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Resource, LogctlError | None]:
     """The action of a ChangeQuota's step. `dry`: the broker validates only."""
     subject = subject_from(arguments["entity"])
-    error = alter_quota(cluster, subject.parts, arguments["limits"], subject.phrase, deadline, validate_only=dry)
+    error = alter_quota(
+        session.cluster, subject.parts, arguments["limits"], subject.phrase, session.deadline, validate_only=dry
+    )
     return {subject.resource: error}
 
 

@@ -160,7 +160,7 @@ def _stage_text(stage: str) -> str:
     return f"security stage '{stage}' ({_MEANINGS[stage]})"
 
 
-def observe_stages(cluster: Cluster, folders: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_stages(session: Session, folders: tuple[str, ...]) -> ObservedStates:
     """The stage that each folder stores."""
     return ObservedStates({folder: {"stage": _stored_stage(Path(folder))} for folder in folders}, {})
 
@@ -169,7 +169,7 @@ def _stored_stage(folder: Path) -> str:
     return start_options.load(folder).settings.get(_MODE, "require") if is_secured(folder) else "off"
 
 
-def store_stage(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def store_stage(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
     folder, stage = Path(arguments["folder"]), arguments["stage"]
     if dry:
         return {}
@@ -177,7 +177,7 @@ def store_stage(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadli
     if not is_secured(folder):
         make_files(folder)
         login = Credential(from_properties(admin_properties(folder))[ADMIN], "SCRAM-SHA-512")
-        for failure in filter(None, set_password(cluster, login.arguments(ADMIN), deadline, dry).values()):
+        for failure in filter(None, set_password(session, login.arguments(ADMIN), dry).values()):
             raise failure
         options = options.with_settings(secured_settings(folder, "PLAINTEXT"))
     users = [user for user in options.settings.get("super.users", "").split(";") if user != _ANONYMOUS]

@@ -15,6 +15,7 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
+from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text
 from logctl.client.capabilities import need
 from logctl.client.deadline import Backoff, Deadline
@@ -75,13 +76,15 @@ def _state(token: DescribedDelegationToken) -> State:
     return {"issued": True, "id": token.token_id, "owner": owner, "expires_ms": token.expiry_timestamp}
 
 
-def observe_tokens(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
-    return ObservedStates({name: _state(token) for name, token in list_tokens(cluster, deadline).items()}, {})
+def observe_tokens(session: Session, names: tuple[str, ...]) -> ObservedStates:
+    return ObservedStates(
+        {name: _state(token) for name, token in list_tokens(session.cluster, session.deadline).items()}, {}
+    )
 
 
-def observe_token_files(cluster: Cluster, paths: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_token_files(session: Session, paths: tuple[str, ...]) -> ObservedStates:
     """The token in each file, as the cluster has it."""
-    known = observe_tokens(cluster, (), deadline).states
+    known = observe_tokens(session, ()).states
     found = {path: known.get(_id_in(path), {"issued": False}) for path in paths if os.path.lexists(path)}
     return ObservedStates(found, {})
 
@@ -154,7 +157,7 @@ def _unknown(token_id: str) -> OperationFailed:
     )
 
 
-def create(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def create(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
     """A token whose file cannot be written is expired again."""
     wanted = CreateToken(**arguments)
     if dry:
@@ -163,13 +166,13 @@ def create(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, d
     request = CreateDelegationTokenRequest(renewers=renewers, max_lifetime_ms=wanted.lifetime_ms)
     if wanted.owner:
         request.owner_principal_type, request.owner_principal_name = wanted.owner.split(":", 1)
-    token = _ask(cluster, request, deadline)
+    token = _ask(session.cluster, request, session.deadline)
     login = f'username="{token.token_id}" password="{b64encode(token.hmac).decode()}" tokenauth="true"'
     text = f"sasl.mechanism={wanted.mechanism}\nsasl.jaas.config={jaas.SCRAM_MODULE} required {login};\n"
     try:
         local_nodes.write_private(Path(wanted.path), text)
     except OSError as error:
-        _ask(cluster, ExpireDelegationTokenRequest(token.hmac, UNSET_MS), deadline)
+        _ask(session.cluster, ExpireDelegationTokenRequest(token.hmac, UNSET_MS), session.deadline)
         raise OperationFailed(
             f"the token file {wanted.path} cannot be written: {reason(error)}",
             "the new delegation token could not be saved and is no longer valid; "
@@ -178,8 +181,9 @@ def create(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, d
     return {Resource("token-file", wanted.path): None}
 
 
-def change_expiry(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def change_expiry(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
     """Waits until the broker shows the expiry that the controller has answered: the plan cannot name it."""
+    cluster, deadline = session.cluster, session.deadline
     verb, token_id, period_ms = ChangeTokenExpiry(**arguments)
     if dry:
         return {}

@@ -15,6 +15,7 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.access.access_settings import enabled_mechanisms, read_settings
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
+from logctl.admin.contexts.session import Session
 from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
 from logctl.client.names import near_names
@@ -84,18 +85,18 @@ def _mechanism(number: int) -> str:
     return _NAMES.get(number, f"mechanism {number}")
 
 
-def observe_users(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_users(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """The users of these names; '*' for all of them."""
-    found = list_users(cluster, deadline, None if EVERY.name in names else names)
+    found = list_users(session.cluster, session.deadline, None if EVERY.name in names else names)
     states: dict[str, State] = {user.name: user.state() for user in found.users}
     if EVERY.name in names:
         states[EVERY.name] = {"users": {user.name: user.state() for user in found.users}}
     return ObservedStates(states, found.failures)
 
 
-def observe_login_settings(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
-    super_users = sorted(read_settings(cluster, deadline).super_users or ())
-    state = {"mechanisms": enabled_mechanisms(cluster, deadline), "super_users": super_users}
+def observe_login_settings(session: Session, names: tuple[str, ...]) -> ObservedStates:
+    super_users = sorted(read_settings(session.cluster, session.deadline).super_users or ())
+    state = {"mechanisms": enabled_mechanisms(session.cluster, session.deadline), "super_users": super_users}
     return ObservedStates(dict.fromkeys(names, state), {})
 
 
@@ -316,14 +317,14 @@ def _not_enabled(mechanisms: Sequence[str], snapshot: Snapshot) -> tuple[str, ..
 Outcomes = dict[Resource, LogctlError | None]
 
 
-def set_password(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def set_password(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
     """Salt, hash and set a password by AlterUserScramCredentials; Kafka cannot rehearse it."""
     from logctl.wire.messages.alter_user_scram_credentials import (
         AlterUserScramCredentialsRequest,
         ScramCredentialUpsertion,
     )
 
-    need(cluster, "AlterUserScramCredentials", deadline)
+    need(session.cluster, "AlterUserScramCredentials", session.deadline)
     name, iterations = arguments["name"], arguments["iterations"]
     if dry:
         return {}
@@ -334,19 +335,20 @@ def set_password(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadl
         salted = salted_password(mechanism, password.reveal(), salt, iterations)
         entry = ScramCredentialUpsertion(name, MECHANISMS[mechanism], iterations, salt, salted)
         request = AlterUserScramCredentialsRequest(upsertions=[entry])
-        outcomes = _alter(cluster, request, f"set the {mechanism} password of", deadline)
+        outcomes = _alter(session.cluster, request, f"set the {mechanism} password of", session.deadline)
         if any(outcomes.values()):
             break
     return outcomes
 
 
-def delete(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def delete(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
     """Delete a user's logins: those of `mechanisms`, all when it names none. Kafka cannot rehearse it."""
     from logctl.wire.messages.alter_user_scram_credentials import (
         AlterUserScramCredentialsRequest,
         ScramCredentialDeletion,
     )
 
+    cluster, deadline = session.cluster, session.deadline
     need(cluster, "AlterUserScramCredentials", deadline)
     if dry:
         return {}

@@ -93,7 +93,7 @@ def _report(session: Session, arguments: dict[str, Any], save: str | None) -> Vi
     operation = moves.operation
     assert isinstance(operation, Reassign)
     operation.check()
-    schedule, report = operation.scheduled(observe(session.cluster, operation.wants(), session.deadline))
+    schedule, report = operation.scheduled(observe(session, operation.wants()))
     if save is not None:
         write_reassignment(save, schedule.moves)
         pace = f"--throttle {quote(arguments['throttle'])}"

@@ -7,8 +7,7 @@ from typing import Any, NamedTuple
 
 from logctl.admin.changes.operation import Change, Step
 from logctl.admin.changes.snapshot import Resource, State
-from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster
+from logctl.admin.contexts.session import Session
 from logctl.common.errors import Declined, LogctlError, OperationFailed
 
 Outcomes = Mapping[Resource, LogctlError | None]
@@ -126,6 +125,6 @@ Event = (
     | Unwritten
 )
 
-Action = Callable[[Cluster, Mapping[str, Any], Deadline, bool], Outcomes | Generator[Event, None, Outcomes]]
-"""(cluster, arguments of the step, deadline, dry): does the step, or with `dry` has the cluster check it only. A long
+Action = Callable[[Session, Mapping[str, Any], bool], Outcomes | Generator[Event, None, Outcomes]]
+"""(session, arguments of the step, dry): does the step, or with `dry` has the cluster check it only. A long
 action is a generator, which yields its progress and returns the outcomes; it may renew the deadline meanwhile."""

@@ -48,6 +48,7 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step, refuse_othe
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, State, observe
 from logctl.admin.changes.state_check import Remaining, about, agrees, ended_meanwhile, remaining, stale, state_of
+from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import load
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
@@ -118,7 +119,7 @@ def action_named(name: str) -> Action:
     return known[verb]
 
 
-def rehearse(plan: Plan, cluster: Cluster, deadline: Deadline, left: Remaining | None = None) -> Iterator[Event]:
+def rehearse(plan: Plan, session: Session, left: Remaining | None = None) -> Iterator[Event]:
     """Have the cluster check the steps (all, or those that are `left`) without doing them, where it can; yields what it
     would refuse. A step about what an earlier one will have changed cannot be checked yet, and is passed over.
 
@@ -129,22 +130,22 @@ def rehearse(plan: Plan, cluster: Cluster, deadline: Deadline, left: Remaining |
         step = plan.steps[number]
         resources = about(plan, step)
         if changed.isdisjoint(resources):
-            for resource, error in _rehearsed(number, step, cluster, deadline).items():
+            for resource, error in _rehearsed(number, step, session).items():
                 if error is not None:
                     yield ItemFailed(resource, error)
         changed.update(resources)
 
 
-def raise_refusal(plan: Plan, cluster: Cluster, deadline: Deadline, left: Remaining | None = None) -> None:
+def raise_refusal(plan: Plan, session: Session, left: Remaining | None = None) -> None:
     """Rehearse the plan, and raise the first error with which the cluster would refuse a step."""
-    for event in rehearse(plan, cluster, deadline, left):
+    for event in rehearse(plan, session, left):
         if isinstance(event, ItemFailed):
             raise event.error
 
 
-def _rehearsed(number: int, step: Step, cluster: Cluster, deadline: Deadline) -> Outcomes:
+def _rehearsed(number: int, step: Step, session: Session) -> Outcomes:
     try:
-        found = action_named(step.action)(cluster, step.arguments, deadline, True)
+        found = action_named(step.action)(session, step.arguments, True)
         return {} if isinstance(found, Generator) else found
     except (KeyError, TypeError, ValueError, AttributeError) as error:
         reason = f"{error} is missing" if isinstance(error, KeyError) else str(error)
@@ -154,8 +155,7 @@ def _rehearsed(number: int, step: Step, cluster: Cluster, deadline: Deadline) ->
 
 def execute(
     plan: Plan,
-    cluster: Cluster,
-    deadline: Deadline,
+    session: Session,
     health_checks: HealthChecks,
     recorder: Recorder | None = None,
     left: Remaining | None = None,
@@ -166,7 +166,7 @@ def execute(
     the journal cannot be written and nothing was begun, StalePlan when the cluster changed since the preview, and
     DeadlineExceeded when the wanted state was not seen in time.
     """
-    now = observe(cluster, plan.wants, deadline)
+    now = observe(session, plan.wants)
     refuse_other_services(plan, now, "the previewed plan")
     ended = ended_meanwhile(plan, now)
     unsettled = ended.keys() - (left.settled if left else ())
@@ -177,7 +177,7 @@ def execute(
         left = Remaining(tuple(range(len(plan.steps))))
     else:
         left = _still_left(plan, left, now)
-    return _Run(plan, left, cluster, deadline, health_checks, recorder or NullRecorder(), ended).events()
+    return _Run(plan, left, session, health_checks, recorder or NullRecorder(), ended).events()
 
 
 def _still_left(plan: Plan, previewed: Remaining, now: Snapshot) -> Remaining:
@@ -204,16 +204,15 @@ class _Run:
         self,
         plan: Plan,
         left: Remaining,
-        cluster: Cluster,
-        deadline: Deadline,
+        session: Session,
         health_checks: HealthChecks,
         recorder: Recorder,
         sentences: dict[Resource, str],
     ) -> None:
         self._plan = plan
         self._left = left
-        self._cluster = cluster
-        self._deadline = deadline
+        self._session = session
+        self._deadline = session.deadline
         self._health_checks = health_checks
         self._recorder = recorder
         self._accepted: set[Resource] = set()
@@ -300,7 +299,7 @@ class _Run:
         if not step.gates:
             return ()
         try:
-            return self._health_checks(self._cluster, step.gates, self._deadline)
+            return self._health_checks(self._session.cluster, step.gates, self._deadline)
         except LogctlError as failure:
             self._halt = failure
             return (failure.message,)
@@ -335,7 +334,7 @@ class _Run:
     def _take(self, number: int, step: Step) -> Iterator[Event]:
         resources = about(self._plan, step)
         try:
-            done = action_named(step.action)(self._cluster, step.arguments, self._deadline, False)
+            done = action_named(step.action)(self._session, step.arguments, False)
             outcomes = (yield from done) if isinstance(done, Generator) else done
         except DeadlineExceeded as lost:
             self._doubt = lost
@@ -397,7 +396,7 @@ class _Run:
 
     def _look(self, expected: Sequence[Change]) -> Snapshot:
         try:
-            return observe(self._cluster, self._plan.wants, self._deadline)
+            return observe(self._session, self._plan.wants)
         except (Unreachable, DeadlineExceeded):
             return Snapshot(failures={change.resource.name: _UNSEEN for change in expected})
 

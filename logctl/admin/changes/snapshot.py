@@ -12,6 +12,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.resource_kinds import resource_kind
+from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import load
 from logctl.client.deadline import Deadline
 from logctl.client.names import is_internal
@@ -50,7 +51,7 @@ class ObservedStates(NamedTuple):
     failures: dict[str, LogctlError]
 
 
-Observer = Callable[[Cluster, tuple[str, ...], Deadline], ObservedStates]
+Observer = Callable[[Session, tuple[str, ...]], ObservedStates]
 
 
 class Partition(NamedTuple):
@@ -147,25 +148,30 @@ class Snapshot(NamedTuple):
         return not self.failures
 
 
-def observe(cluster: Cluster, wants: SnapshotRequest, deadline: Deadline) -> Snapshot:
+def observe(session: Session, wants: SnapshotRequest) -> Snapshot:
     """Everything that `wants` names, in as few requests as the cluster allows."""
+    cluster, deadline = session.cluster, session.deadline
     if not wants.services:
-        return _observe(cluster, wants, deadline)
+        return _observe(session, wants)
     from logctl.admin.changes.service_identity import service_identity
     from logctl.admin.contexts.service_kinds import KINDS
     from logctl.admin.contexts.services import served_cluster_id, service_of
 
     urls = {name: ",".join(service_of(cluster, KINDS[name], deadline).urls) for name in wants.services}
-    snapshot = _observe(cluster, wants, deadline)
+    snapshot = _observe(session, wants)
     cluster_id = snapshot.cluster_id or served_cluster_id(cluster, KINDS[wants.services[0]], deadline)
     identities = {name: service_identity(cluster, KINDS[name], deadline) for name in wants.services}
     return snapshot._replace(cluster_id=cluster_id, services=urls, service_ids=identities)
 
 
-def _observe(cluster: Cluster, wants: SnapshotRequest, deadline: Deadline) -> Snapshot:
-    if wants.needs_no_broker:
-        unseen: dict[str, LogctlError] = {}
-        return Snapshot(states=_look_at(cluster, wants.resources, unseen, deadline), failures=unseen)
+def _observe(session: Session, wants: SnapshotRequest) -> Snapshot:
+    snapshot = Snapshot() if wants.needs_no_broker else observe_topics(session.cluster, wants, session.deadline)
+    failures = dict(snapshot.failures)
+    return snapshot._replace(states=_look_at(session, wants.resources, failures), failures=failures)
+
+
+def observe_topics(cluster: Cluster, wants: SnapshotRequest, deadline: Deadline) -> Snapshot:
+    """Return the brokers, and the topics and settings that `wants` names. Its `resources` need `observe`."""
     metadata = cluster.refresh(deadline, wants.topics)
     topics, failures = topics_of(cluster, metadata)
     types: dict[str, str] = {}
@@ -181,8 +187,7 @@ def _observe(cluster: Cluster, wants: SnapshotRequest, deadline: Deadline) -> Sn
     there = [entity for entity in wants.settings if entity.kind != "topic" or entity.name in topics]
     settings = _settings_of(cluster, there, failures, deadline) if there else {}
     types.update({config.name: config.type for configs in settings.values() for config in configs})
-    states = _look_at(cluster, wants.resources, failures, deadline)
-    seen = Snapshot(metadata.cluster_id, metadata.brokers, topics, failures, names, settings, states, types)
+    seen = Snapshot(metadata.cluster_id, metadata.brokers, topics, failures, names, settings, types=types)
     return seen._replace(uses_zookeeper=cluster.uses_zookeeper, is_logctl=cluster.offers("DescribeCompaction"))
 
 
@@ -220,7 +225,7 @@ def _topics_from(metadata: Metadata, before: Mapping[str, Topic]) -> tuple[dict[
 
 
 def _look_at(
-    cluster: Cluster, resources: Iterable[Resource], failures: dict[str, LogctlError], deadline: Deadline
+    session: Session, resources: Iterable[Resource], failures: dict[str, LogctlError]
 ) -> dict[Resource, State]:
     """Ask each kind's observer once, for all names of that kind."""
     by_kind: dict[str, list[str]] = {}
@@ -230,7 +235,7 @@ def _look_at(
     for kind, names in by_kind.items():
         observer: Observer = load(resource_kind(kind).observer)
         try:
-            seen = observer(cluster, tuple(names), deadline)
+            seen = observer(session, tuple(names))
         except NeedsKRaft as error:
             seen = ObservedStates({}, dict.fromkeys(names, error))
         states.update({Resource(kind, name): seen.states.get(name) for name in names if name not in seen.failures})

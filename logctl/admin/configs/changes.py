@@ -20,6 +20,7 @@ from logctl.admin.configs.listing import LIST_HINT
 from logctl.admin.configs.local_size import LOCAL_SIZE_SETTINGS, local_size_warnings
 from logctl.admin.configs.losses import inherited, keeping, losses
 from logctl.admin.configs.setting_names import OF_BROKERS, settings_known
+from logctl.admin.contexts.session import Session
 from logctl.client.admin.configs import ALL_BROKERS, HIDDEN, Config, Entity, ask_owners
 from logctl.client.capabilities import need
 from logctl.client.connections import Lost
@@ -352,13 +353,18 @@ def _back(entity: Entity, name: str, value: str | None) -> str:
 # -- the action --------------------------------------------------------------------------------------------------------
 
 
-def change_settings(
-    cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
+def change_settings(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Any, LogctlError | None]:
+    """The action of a ChangeSettings' step."""
+    wanted = {Entity(part["kind"], part["name"]): part["changes"] for part in arguments.get("each") or [arguments]}
+    return alter_settings(session.cluster, wanted, session.deadline, dry)
+
+
+def alter_settings(
+    cluster: Cluster, wanted: Mapping[Entity, Mapping[str, Any]], deadline: Deadline, dry: bool
 ) -> dict[Any, LogctlError | None]:
-    """The action of a ChangeSettings' step. `dry`: the broker validates only."""
+    """Send the changes of each entity, and return the outcome by resource. `dry`: the broker validates only."""
     from logctl.wire.messages.incremental_alter_configs import AlterConfigsResource, IncrementalAlterConfigsRequest
 
-    wanted = {Entity(one["kind"], one["name"]): one["changes"] for one in arguments.get("each") or [arguments]}
     need(cluster, "IncrementalAlterConfigs", deadline)
 
     def request(entities: list[Entity]) -> IncrementalAlterConfigsRequest:

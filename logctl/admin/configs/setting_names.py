@@ -6,9 +6,8 @@ from __future__ import annotations
 from typing import Final
 
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State
+from logctl.admin.contexts.session import Session
 from logctl.client.admin.configs import Config, Entity, describe_settings
-from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 
 OF_TOPICS: Final = Resource("setting-names", "topic")
@@ -17,16 +16,18 @@ OF_BROKERS: Final = Resource("setting-names", "broker")
 none."""
 
 
-def observe_setting_names(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_setting_names(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """The settings of any one thing of each kind; which one does not matter."""
     states: dict[str, State] = {}
     for kind in names:
-        there = cluster.topic_ids if kind == "topic" else cluster.brokers
+        there = session.cluster.topic_ids if kind == "topic" else session.cluster.brokers
         example = next(iter(there), None)
         if example is None:
             continue
         try:
-            states[kind] = {"settings": tuple(describe_settings(cluster, Entity(kind, str(example)), deadline))}
+            states[kind] = {
+                "settings": tuple(describe_settings(session.cluster, Entity(kind, str(example)), session.deadline))
+            }
         except LogctlError:  # it only helps to find misspelt names: the cluster itself checks them
             continue
     return ObservedStates(states, {})

@@ -78,6 +78,10 @@ class Session(NamedTuple):
             return self.context
         return f"\x1b[1;{_COLOURS[colour]}m{self.context}\x1b[0m"
 
+    def until(self, deadline: Deadline) -> Session:
+        """Return the same session with another deadline."""
+        return self._replace(deadline=deadline)
+
     def renewed(self) -> Session:
         """The same, with all the time there was at first."""
         return self._replace(deadline=Deadline(self.timeout_s, clock_s))

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
+from logctl.admin.contexts.session import Session
 from logctl.admin.groups.committed import key, offsets_by_key, offsets_request
 from logctl.admin.groups.groups import describe
 from logctl.admin.groups.lag import positions_of
@@ -24,6 +25,10 @@ from logctl.wire import errors
 
 Offsets = Mapping[TopicPartition, int | None]
 """TopicPartition -> offset, None for no position."""
+
+
+def observe_group_states(session: Session, names: tuple[str, ...]) -> ObservedStates:
+    return observe_groups(session.cluster, names, session.deadline)
 
 
 def observe_groups(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
@@ -57,9 +62,10 @@ def _state(group: Group, topics: Mapping[str, Iterable[Any]]) -> dict[str, Any]:
 # -- the actions -------------------------------------------------------------------------------------------------------
 
 
-def set_offsets(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> dict[Any, Any]:
+def set_offsets(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Any, Any]:
     """Arguments: `group`, its `type`, and `offsets`: [[topic, partition, offset or null], ...]; `remove_members`: see
     `live_reset`. Kafka cannot rehearse it."""
+    cluster, deadline = session.cluster, session.deadline
     if dry:
         return {}
     group = arguments["group"]
@@ -81,7 +87,7 @@ def set_offsets(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadli
     return {Resource("group", group): error}
 
 
-def delete(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> dict[Any, Any]:
+def delete(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Any, Any]:
     """Arguments: `group`. Kafka cannot rehearse it."""
     from logctl.wire.messages.delete_groups import DeleteGroupsRequest
 
@@ -95,8 +101,8 @@ def delete(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, d
         return DeleteGroupsRequest(groups_names=names)
 
     group = arguments["group"]
-    answers = Coordinators(cluster).ask(
-        [group], request, read, deadline, final=(errors.GROUP_ID_NOT_FOUND, errors.NON_EMPTY_GROUP)
+    answers = Coordinators(session.cluster).ask(
+        [group], request, read, session.deadline, final=(errors.GROUP_ID_NOT_FOUND, errors.NON_EMPTY_GROUP)
     )
     if answers.refused.get(group) == errors.NON_EMPTY_GROUP:
         message = f"group {group} was not deleted: it has members again; stop its consumers first"

@@ -41,10 +41,10 @@ def members_of(cluster: Cluster, group: str, deadline: Deadline) -> tuple[Member
     return described.groups[group].members if group in described.groups else None
 
 
-def observe_members(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_members(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """Each member's state; one that is not in its group is in neither part of the answer."""
     groups = dict.fromkeys(name.partition(_OF_GROUP)[2] for name in names)
-    described = describe(Coordinators(cluster), groups, deadline)
+    described = describe(Coordinators(session.cluster), groups, session.deadline)
     states: dict[str, State] = {
         member_resource(member.member_id, group.name).name: _state(member)
         for group in described.groups.values()
@@ -131,7 +131,7 @@ def _is_called(member: Member, name: str) -> bool:
     return name in (member.member_id, member.instance_id, member.client_id)
 
 
-def remove(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> dict[Any, Any]:
+def remove(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Any, Any]:
     """Arguments: `group`, and the `member` with its `instance` and `type`. Kafka cannot rehearse it."""
     if dry:
         return {}
@@ -142,7 +142,9 @@ def remove(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, d
 
     request = leave_request(arguments["type"], group, member, arguments["instance"])
     gone_already = (errors.UNKNOWN_MEMBER_ID, errors.GROUP_ID_NOT_FOUND)
-    answers = Coordinators(cluster).ask([group], lambda names: request, read, deadline, final=gone_already)
+    answers = Coordinators(session.cluster).ask(
+        [group], lambda names: request, read, session.deadline, final=gone_already
+    )
     failure = answers.failures.get(group)
     if isinstance(failure, Unreachable | DeadlineExceeded):
         raise DeadlineExceeded(

@@ -113,7 +113,7 @@ def positions_text(reset: ResetGroups, session: Session) -> str:
     from logctl.admin.groups.reset_files import write_positions
 
     reset.check()
-    snapshot = observe(session.cluster, reset.wants(), session.deadline)
+    snapshot = observe(session, reset.wants())
     wanted = {}
     for name in reset.names:
         wanted[name], doubts = reset.wanted(name, state_of_group(snapshot, name))

@@ -12,6 +12,7 @@ from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, joined_plans
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.changes.state_check import ended_sentence
+from logctl.admin.contexts.session import Session
 from logctl.admin.moves.gates import cancel_gates, pass_gates
 from logctl.admin.moves.held import HeldPartition, every_partition, listed
 from logctl.admin.moves.leftovers import (
@@ -28,8 +29,6 @@ from logctl.admin.topics.partitions import parse_place, place_text
 from logctl.admin.wording import counted
 from logctl.client.admin.partitions import alter_reassignments, under_way
 from logctl.client.capabilities import need
-from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster
 from logctl.common.errors import UsageError
 
 
@@ -116,20 +115,20 @@ def _step(chosen: list[HeldPartition]) -> Step:
     )
 
 
-def observe_move(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_move(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """The reassignments of these partitions ('orders:3'), as {"adding": [..], "removing": [..]}."""
-    found = under_way(cluster, [parse_place(name) for name in names], deadline)
+    found = under_way(session.cluster, [parse_place(name) for name in names], session.deadline)
     return ObservedStates({place_text(place): move_state(move) for place, move in found.items()}, {})
 
 
-def cancel(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def cancel(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
     """The action of a CancelMoves's step. Kafka cannot rehearse it."""
-    need(cluster, "AlterPartitionReassignments", deadline)
+    need(session.cluster, "AlterPartitionReassignments", session.deadline)
     outcomes = ExplainedOutcomes()
     if dry:
         return outcomes
     places = [(str(topic), int(number)) for topic, number in arguments["partitions"]]
-    refusals, ended = alter_reassignments(cluster, dict.fromkeys(places), deadline)
+    refusals, ended = alter_reassignments(session.cluster, dict.fromkeys(places), session.deadline)
     for place, error in refusals.items():
         resource = Resource("move", place_text(place))
         outcomes[resource] = error

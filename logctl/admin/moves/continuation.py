@@ -66,7 +66,7 @@ def _interrupted_plan(session: Session, request: Operation | Unresolved) -> Jour
     """The cluster's last reassignment, if it was interrupted and was planned for the same request."""
     for record in reassignments_of(session.cluster, session.deadline)[-1:]:
         if record.state in (INTERRUPTED, UNKNOWN):
-            digest = _digest(request, observe(session.cluster, SnapshotRequest(None), session.deadline))
+            digest = _digest(request, observe(session, SnapshotRequest(None)))
             if any(step["arguments"].get("request") == digest for step in record.document["steps"]):
                 return record
     return None

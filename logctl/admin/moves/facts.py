@@ -12,6 +12,7 @@ from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot
+from logctl.admin.contexts.session import Session
 from logctl.admin.topics.disk_room import spare_bytes
 from logctl.admin.topics.min_isr import min_isr_for_checks
 from logctl.client.admin.cluster import fenced_brokers
@@ -105,8 +106,9 @@ def present_room_bytes(cluster: Cluster, deadline: Deadline) -> dict[int, int]:
     return room_bytes(log_dirs)
 
 
-def observe_facts(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_facts(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """Fields of MoveFacts. Write rates are the growth of logs between two looks."""
+    cluster, deadline = session.cluster, session.deadline
     log_dirs = reported_log_dirs(cluster, deadline)
     disks: dict[str, Any] = {"log_dirs": log_dirs, "sizes": (sizes := _sizes(log_dirs))}
     seen = ObservedStates({DISKS.name: disks}, {})

@@ -13,6 +13,7 @@ from logctl.admin.changes.history import DONE, JournalledPlan, read_history
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import RESTORE_THROTTLES, Change, Plan, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot
+from logctl.admin.contexts.session import Session
 from logctl.admin.moves.held import listed
 from logctl.admin.moves.owned_throttles import SET_THROTTLES, ThrottleClaim
 from logctl.admin.moves.reassignments import MOVES
@@ -79,8 +80,9 @@ def _unrestored(records: Iterable[JournalledPlan]) -> Iterator[tuple[ThrottleCla
     yield from claims.values()
 
 
-def observe_claims(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_claims(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """The open claims, and the settings of brokers and topics as they would be without them."""
+    cluster, deadline = session.cluster, session.deadline
     claims = open_claims(cluster, deadline)
     seen = ObservedStates({CLAIMS.name: {"claims": claims}}, {})
     if UNCLAIMED.name in names:

@@ -16,6 +16,7 @@ from logctl.admin.balance.planner import balance
 from logctl.admin.changes.events import Event, ItemFailed, Outcomes, Progressed
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, joined_plans
 from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Resource, Snapshot, SnapshotRequest
+from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
 from logctl.admin.moves.estimate import CopyHistory
 from logctl.admin.moves.facts import DISKS, RESERVE_PERCENT, MoveFacts, facts_of, is_open, room_of
@@ -167,26 +168,24 @@ def _paths(log_dirs: Iterable[BrokerLogDir], *, future: bool = False) -> Paths:
     return {(replica.topic, replica.partition): path for replica, path in every if replica.is_future == future}
 
 
-def observe_replica_dirs(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_replica_dirs(session: Session, names: tuple[str, ...]) -> ObservedStates:
     by_broker: dict[int, list[TopicPartition]] = {}
     for partition, _, broker_id in (name.rpartition("@") for name in names):
         by_broker.setdefault(int(broker_id), []).append(parse_place(partition))
     seen = ObservedStates({}, {})
     for broker, places in by_broker.items():
-        log_dirs = describe_log_dirs(cluster, deadline, [broker], by_topic(places)).found
+        log_dirs = describe_log_dirs(session.cluster, session.deadline, [broker], by_topic(places)).found
         now, copies = _paths(log_dirs), _paths(log_dirs, future=True)
         for place in places:
             seen.states[_resource(place, broker).name] = {"path": now.get(place), IN_PROGRESS: place in copies}
     return seen
 
 
-def move(
-    cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
-) -> Outcomes | Generator[Event, None, Outcomes]:
+def move(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes | Generator[Event, None, Outcomes]:
     """Kafka cannot rehearse it."""
-    need(cluster, "AlterReplicaLogDirs", deadline)
+    need(session.cluster, "AlterReplicaLogDirs", session.deadline)
     wanted = {(str(topic), int(number)): str(path) for topic, number, path in arguments["replicas"]}
-    return {} if dry else _moving(cluster, int(arguments["broker"]), wanted, deadline)
+    return {} if dry else _moving(session.cluster, int(arguments["broker"]), wanted, session.deadline)
 
 
 def _moving(cluster: Cluster, broker: int, wanted: Paths, deadline: Deadline) -> Generator[Event, None, Outcomes]:

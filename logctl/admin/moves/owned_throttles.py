@@ -22,7 +22,8 @@ from logctl.admin.changes.config_values import entries_of
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import IMPLIED, RESTORE_THROTTLES, Change, Plan, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource
-from logctl.admin.configs.changes import change_settings
+from logctl.admin.configs.changes import alter_settings
+from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import rate_text
 from logctl.admin.moves.facts import reported_log_dirs
 from logctl.admin.moves.held import listed
@@ -128,9 +129,9 @@ def throttled(plan: Plan, claim: ThrottleClaim, *, replaces: bool, is_implied: b
     return plan._replace(changes=(*plan.changes, Change(claim.resource, {}, {})), steps=steps)
 
 
-def observe_throttles(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_throttles(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """`remaining`: the lowest rate of each broker that has a throttle, whichever plan or operator has set it."""
-    settings = throttle_settings(cluster, cluster.brokers, (), deadline.at_most(_PATIENCE_S))
+    settings = throttle_settings(session.cluster, session.cluster.brokers, (), session.deadline.at_most(_PATIENCE_S))
     rates = {entity.name: [int(text) for text in values.values() if text] for entity, values in settings.items()}
     remaining = {broker: min(of_broker) for broker, of_broker in rates.items() if of_broker}
     return ObservedStates({name: {"remaining": remaining} if remaining else {} for name in names}, {})
@@ -138,13 +139,14 @@ def observe_throttles(cluster: Cluster, names: tuple[str, ...], deadline: Deadli
 
 def apply_edits(cluster: Cluster, edits: Edits, deadline: Deadline, dry: bool = False) -> None:
     """Raises the first refusal."""
-    each = [{**entity._asdict(), "changes": changes} for entity, changes in edits.items() if changes]
-    for error in filter(None, change_settings(cluster, {"each": each}, deadline, dry).values() if each else ()):
+    wanted = {entity: changes for entity, changes in edits.items() if changes}
+    for error in filter(None, alter_settings(cluster, wanted, deadline, dry).values() if wanted else ()):
         raise error
 
 
-def set_throttles(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def set_throttles(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
     """Refuses rates that have changed since the plan was made: the last step would overwrite them with older ones."""
+    cluster, deadline = session.cluster, session.deadline
     claim = ThrottleClaim(**arguments["claim"])
     rate, edits = str(claim.bytes_per_s), {}
     earlier = claim.settings(cluster, deadline)
@@ -180,13 +182,13 @@ def _await_replacement(cluster: Cluster, claim: ThrottleClaim, earlier: Throttle
             )
 
 
-def restore_throttles(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def restore_throttles(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
     """A timeout is a failure here, not a doubt: the plan has no state by which verification could settle that."""
     claim = ThrottleClaim(**arguments["claim"])
     if dry:
         return {}
     try:
-        _restore(cluster, claim, deadline)
+        _restore(session.cluster, claim, session.deadline)
     except DeadlineExceeded as error:
         raise OperationFailed(
             f"replication throttles may still be set: {error.message}",

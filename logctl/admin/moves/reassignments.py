@@ -10,6 +10,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Partition, Resource, State, topics_of
+from logctl.admin.contexts.session import Session
 from logctl.admin.topics.partitions import parse_place, place_text
 from logctl.client.admin.partitions import PartitionReassignment, under_way
 from logctl.client.deadline import Deadline
@@ -64,17 +65,20 @@ def partitions_now(
     )
 
 
-def observe_moves(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_moves(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """All moves under way, as {"orders:3": {"adding": [..], "removing": [..]}}."""
-    found = {place_text(place): move_state(move) for place, move in under_way(cluster, None, deadline).items()}
+    found = {
+        place_text(place): move_state(move)
+        for place, move in under_way(session.cluster, None, session.deadline).items()
+    }
     return ObservedStates(dict.fromkeys(names, found), {})
 
 
-def observe_replicas(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_replicas(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """Each partition ('orders:3') as {"brokers": [...]}, sorted: those that hold it, while it moves those of before."""
     places = [parse_place(name) for name in names]
-    moving = under_way(cluster, places, deadline)
-    found, failures = partitions_now(cluster, places, deadline)
+    moving = under_way(session.cluster, places, session.deadline)
+    found, failures = partitions_now(session.cluster, places, session.deadline)
     states: dict[str, State] = {place_text(place): {"brokers": sorted(one.replicas)} for place, one in found.items()}
     for place, one in moving.items():
         states[place_text(place)] = {"brokers": sorted(set(one.replicas).difference(one.adding)), IN_PROGRESS: True}

@@ -13,6 +13,7 @@ from logctl.admin.balance.planner import BalancedReplicas
 from logctl.admin.balance.waves import ReplicaMove, duration_s
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe
+from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
 from logctl.admin.moves.facts import DISKS, MIN_ISR, facts_of, racks_of
 from logctl.admin.moves.gates import write_warnings
@@ -23,9 +24,7 @@ from logctl.admin.moves.plan_listing import BrokerBeforeAfter, ListedReassignmen
 from logctl.admin.moves.reassignments import MOVES
 from logctl.admin.moves.schedule import MoveSchedule
 from logctl.admin.topics.partitions import place_text
-from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic
-from logctl.client.routing import Cluster
 
 
 def report_of(title: str, schedule: MoveSchedule, planned: BalancedReplicas | None) -> ListedReassignmentPlan:
@@ -93,13 +92,13 @@ class MovesOfPlan(NamedTuple):
     arrived_bytes: Mapping[TopicPartition, int]
 
 
-def moves_of_plan(plan: Plan, cluster: Cluster, deadline: Deadline, *, is_resumed: bool = False) -> MovesOfPlan | None:
+def moves_of_plan(plan: Plan, session: Session, *, is_resumed: bool = False) -> MovesOfPlan | None:
     """What any plan does to the brokers as they are now; None for a plan that moves no replicas."""
     planned = {target.place: target for target in targets_of_plan(plan)}
     if not planned:
         return None
     targets = {place: target.replicas for place, target in planned.items()}
-    snapshot = observe(cluster, SnapshotRequest(None, resources=(MOVES, DISKS)), deadline)
+    snapshot = observe(session, SnapshotRequest(None, resources=(MOVES, DISKS)))
     partitions, sizes = every_partition(snapshot, snapshot.states.get(MOVES) or {}), facts_of(snapshot).sizes
     copied, arrived = dict.fromkeys(targets, 0), {}
     for held in partitions:
@@ -114,10 +113,10 @@ def moves_of_plan(plan: Plan, cluster: Cluster, deadline: Deadline, *, is_resume
     return MovesOfPlan(copied, _brokers(snapshot, partitions, targets), arrived)
 
 
-def write_warnings_of(plan: Plan, cluster: Cluster, deadline: Deadline) -> tuple[str, ...]:
+def write_warnings_of(plan: Plan, session: Session) -> tuple[str, ...]:
     """For moves that were not scheduled against the present cluster, such as those of an undo."""
     targets = {target.place: target.replicas for target in targets_of_plan(plan)}
-    snapshot = observe(cluster, SnapshotRequest(tuple(by_topic(targets)), resources=(MOVES, MIN_ISR)), deadline)
+    snapshot = observe(session, SnapshotRequest(tuple(by_topic(targets)), resources=(MOVES, MIN_ISR)))
     partitions = every_partition(snapshot, snapshot.states.get(MOVES) or {})
     moves = [ReplicaMove(held.place, held.settled, targets.get(held.place, ()), -1) for held in partitions]
     return tuple(write_warnings(moves, facts_of(snapshot).min_isr))

@@ -7,7 +7,8 @@ from typing import Final
 
 from logctl.admin.balance.waves import Wave
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot
-from logctl.admin.configs.changes import change_settings
+from logctl.admin.configs.changes import alter_settings
+from logctl.admin.contexts.session import Session
 from logctl.admin.moves.held import listed
 from logctl.admin.moves.throttles import RATES, REPLICAS
 from logctl.client.admin.configs import Entity, describe_each
@@ -18,8 +19,9 @@ from logctl.common.errors import AccessDenied
 THROTTLE_ACCESS: Final = Resource("throttle-access", "denied")
 
 
-def observe_access(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_access(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """`brokers`: their settings are denied. Otherwise `topics`: those whose settings are denied."""
+    cluster, deadline = session.cluster, session.deadline
     brokers = _denied(cluster, [Entity("broker", str(broker)) for broker in cluster.brokers], RATES, deadline)
     topics = [] if brokers else [Entity("topic", name) for name in cluster.topic_ids]
     denied = {"brokers": bool(brokers), "topics": _denied(cluster, topics, REPLICAS, deadline)}
@@ -29,8 +31,8 @@ def observe_access(cluster: Cluster, names: tuple[str, ...], deadline: Deadline)
 def _denied(cluster: Cluster, entities: Sequence[Entity], settings: Sequence[str], deadline: Deadline) -> set[str]:
     """The cluster validates an empty change. Other failures than a denial are no reason to move without a throttle."""
     described = describe_each(cluster, entities, deadline, settings)
-    each = [{**entity._asdict(), "changes": {}} for entity in described.answers]
-    validated = change_settings(cluster, {"each": each}, deadline, dry=True) if each else {}
+    no_changes: dict[Entity, dict[str, str]] = {entity: {} for entity in described.answers}
+    validated = alter_settings(cluster, no_changes, deadline, dry=True) if no_changes else {}
     outcomes = *described.missing.items(), *validated.items()
     return {entity.name for entity, error in outcomes if isinstance(error, AccessDenied)}
 

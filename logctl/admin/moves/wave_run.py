@@ -24,6 +24,7 @@ from typing import Any, Final
 
 from logctl.admin.balance.waves import ReplicaMove, Wave, busiest_bytes, ingress_bytes_per_s, stages
 from logctl.admin.changes.events import Event, ItemFailed, Outcomes, Progressed
+from logctl.admin.contexts.session import Session
 from logctl.admin.moves.auto_throttle import ADJUST_EVERY_S, ClusterStrain, measure_strain, next_rate
 from logctl.admin.moves.estimate import STUCK_AFTER_S
 from logctl.admin.moves.facts import present_room_bytes
@@ -37,9 +38,8 @@ from logctl.admin.wording import counted
 from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.admin.partitions import alter_reassignments, under_way
 from logctl.client.capabilities import need
-from logctl.client.deadline import Backoff, Deadline
+from logctl.client.deadline import Backoff
 from logctl.client.positions import TopicPartition
-from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 
 _METADATA_LAG_S: Final = 3.0
@@ -49,20 +49,19 @@ _DELETION_DELAY_S: Final = 120.0
 """Twice the default of log.segment.delete.delay.ms."""
 
 
-def move(
-    cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
-) -> Outcomes | Generator[Event, None, Outcomes]:
+def move(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes | Generator[Event, None, Outcomes]:
     """Kafka cannot rehearse it."""
-    need(cluster, "AlterPartitionReassignments", deadline)
-    run = _WaveRun(cluster, arguments, deadline)
+    need(session.cluster, "AlterPartitionReassignments", session.deadline)
+    run = _WaveRun(session, arguments)
     return {} if dry else run.events()
 
 
 class _WaveRun:
-    def __init__(self, cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline) -> None:
-        self._cluster = cluster
+    def __init__(self, session: Session, arguments: Mapping[str, Any]) -> None:
+        self._session = session
+        self._cluster = session.cluster
         self._arguments = arguments
-        self._deadline = deadline
+        self._deadline = session.deadline
         self._targets = targets_in(arguments)
         self._outcomes: dict[TopicPartition, LogctlError | None] = {}
         self._open: set[TopicPartition] = set()
@@ -207,7 +206,7 @@ class _WaveRun:
     def _elect(self, places: list[TopicPartition]) -> None:
         """An election that is refused leaves a leader that works, so the move has not failed."""
         if places:
-            elect(self._cluster, {"kind": "preferred", "partitions": places}, self._deadline, False)
+            elect(self._session, {"kind": "preferred", "partitions": places}, False)
 
 
 ACTIONS: Final = {"move": move}

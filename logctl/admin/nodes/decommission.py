@@ -28,6 +28,7 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.balance.waves import Wave
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State, observe
+from logctl.admin.contexts.session import Session
 from logctl.admin.moves.goals import MoveGoal, unevenness_warnings
 from logctl.admin.moves.held import held_by, summary
 from logctl.admin.moves.limits import MoveLimits
@@ -259,7 +260,7 @@ def _directory(log_dir: str) -> Resource:
 # -- looking -----------------------------------------------------------------------------------------------------------
 
 
-def observe_directories(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_directories(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """The log directories of nodes of this machine, by path: is there a node's under that name?"""
     return ObservedStates({name: {"in_use": local_cluster.identity_of(Path(name)) is not None} for name in names}, {})
 
@@ -267,15 +268,13 @@ def observe_directories(cluster: Cluster, names: tuple[str, ...], deadline: Dead
 # -- doing -------------------------------------------------------------------------------------------------------------
 
 
-def stop_node(
-    cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
-) -> dict[Resource, LogctlError | None]:
+def stop_node(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Resource, LogctlError | None]:
     """The action that stops a node of this machine in order; one that does not run is stopped."""
     log_dir, node_id = str(arguments["log_dir"]), int(arguments["node_id"])
     if dry:
         return {}
-    _refuse_while_it_holds(cluster, node_id, deadline)
-    _refuse_another_node(cluster, Path(log_dir), node_id)
+    _refuse_while_it_holds(session, node_id)
+    _refuse_another_node(session.cluster, Path(log_dir), node_id)
     node = local_nodes.describe(Path(log_dir))
     if node.pid is not None and node.pid <= 0:
         raise Declined(
@@ -283,8 +282,8 @@ def stop_node(
             "stop the node on the host or in the container where it runs",
         )
     if node.is_running:
-        local_nodes.stop(node, deadline.left_s)
-        _wait_for_the_process(node, deadline)
+        local_nodes.stop(node, session.deadline.left_s)
+        _wait_for_the_process(node, session.deadline)
     return {_directory(log_dir): None}
 
 
@@ -300,17 +299,16 @@ def _wait_for_the_process(node: LocalNode, deadline: Deadline) -> None:
         backoff.pause(deadline)
 
 
-def forget_broker(
-    cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
-) -> dict[Resource, LogctlError | None]:
+def forget_broker(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Resource, LogctlError | None]:
     """The action that unregisters a broker. It waits until a broker that has just stopped is fenced, because a running
     broker must stay registered."""
 
+    cluster, deadline = session.cluster, session.deadline
     need(cluster, "UnregisterBroker", deadline)
     node_id = int(arguments["node_id"])
     if dry:
         return {}
-    _refuse_while_it_holds(cluster, node_id, deadline)
+    _refuse_while_it_holds(session, node_id)
     backoff = Backoff()
     while node_id in cluster.refresh(deadline).brokers:
         if deadline.expired:
@@ -321,9 +319,7 @@ def forget_broker(
     return {_broker(node_id): unregister_broker(cluster, node_id, deadline)}
 
 
-def set_aside(
-    cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
-) -> dict[Resource, LogctlError | None]:
+def set_aside(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Resource, LogctlError | None]:
     """The action that renames the directory of a removed node, and removes the node from the folder's settings."""
     log_dir, folder, node_id = Path(arguments["log_dir"]), Path(arguments["folder"]), int(arguments["node_id"])
     if dry:
@@ -335,7 +331,7 @@ def set_aside(
                 f"stop node {node_id}, and repeat the decommission",
             )
         }
-    _refuse_another_node(cluster, log_dir, node_id)
+    _refuse_another_node(session.cluster, log_dir, node_id)
     local_cluster.forget(folder, node_id)
     local_cluster.set_aside(log_dir)
     return {_directory(str(log_dir)): None}
@@ -360,8 +356,8 @@ def _refuse_hidden_topics(node_id: int, snapshot: Snapshot) -> None:
         )
 
 
-def _refuse_while_it_holds(cluster: Cluster, node_id: int, deadline: Deadline) -> None:
-    now = observe(cluster, SnapshotRequest(None, resources=(hidden_topics(node_id),)), deadline)
+def _refuse_while_it_holds(session: Session, node_id: int) -> None:
+    now = observe(session, SnapshotRequest(None, resources=(hidden_topics(node_id),)))
     _refuse_hidden_topics(node_id, now)
     mine = held_by(node_id, now, {})
     if mine:

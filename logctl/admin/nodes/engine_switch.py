@@ -15,6 +15,7 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.events import Event, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest, State
+from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.restart import LocalNodeService, RestartNodes, rolled
 from logctl.admin.nodes.rolling import NODE_TIMEOUT_S, RollingOptions
 from logctl.admin.nodes.tiered_switch import ClusterTiering, cluster_tiering
@@ -139,7 +140,7 @@ def _resource(node_id: int, folder: str) -> Resource:
     return Resource("engine", f"{node_id}@{folder}")
 
 
-def observe_engines(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_engines(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """The engine that each node gets at its next start. A name is ID@FOLDER."""
     states: dict[str, State] = {}
     for name in names:
@@ -235,16 +236,18 @@ def or_put_back(
 
 
 def switch_engine(
-    cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
+    session: Session, arguments: Mapping[str, Any], dry: bool
 ) -> Outcomes | Generator[Event, None, Outcomes]:
     """The action of a step."""
     if arguments["engine"] not in ENGINES:
         raise UsageError(f"the plan names the unknown broker engine {arguments['engine']!r}")
     if dry:
         return {}
-    service = _SwitchedService(cluster, arguments)
-    step = rolled(cluster, _resource(service.node_id, arguments["folder"]), service, arguments, deadline)
-    return or_put_back(step, service.put_back, arguments, deadline)
+    service = _SwitchedService(session.cluster, arguments)
+    step = rolled(
+        session.cluster, _resource(service.node_id, arguments["folder"]), service, arguments, session.deadline
+    )
+    return or_put_back(step, service.put_back, arguments, session.deadline)
 
 
 ACTIONS: Final = {"switch": switch_engine}

@@ -13,6 +13,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
+from logctl.admin.contexts.session import Session
 from logctl.client.admin.cluster import update_feature_levels
 from logctl.client.capabilities import ask_each
 from logctl.client.deadline import Deadline
@@ -137,9 +138,9 @@ def _common(name: str, supported: Iterable[Mapping[str, tuple[int, int]]]) -> tu
     return (lowest, highest) if lowest <= highest else (None, None)
 
 
-def observe_features(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_features(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """The state of each feature: its level, and what the brokers can run."""
-    known = {one.name: one for one in list_features(cluster, deadline).found}
+    known = {one.name: one for one in list_features(session.cluster, session.deadline).found}
     states: dict[str, State] = {
         name: {"level": known[name].level, "lowest": known[name].lowest, "highest": known[name].highest}
         for name in names
@@ -272,11 +273,11 @@ def _levels(levels: Mapping[str, int]) -> str:
     return ", ".join(f"{name} to {level_text(name, level)}" for name, level in levels.items())
 
 
-def update_features(
-    cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
-) -> dict[Resource, LogctlError | None]:
+def update_features(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Resource, LogctlError | None]:
     """The action of a ChangeFeatures' step. `dry`: the controller validates only, where it can (UpdateFeatures 1)."""
-    refusals = update_feature_levels(cluster, arguments["levels"], arguments["how"], deadline, validate_only=dry)
+    refusals = update_feature_levels(
+        session.cluster, arguments["levels"], arguments["how"], session.deadline, validate_only=dry
+    )
     return {Resource("feature", name): error for name, error in refusals.items()}
 
 

@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from logctl.admin.changes.snapshot import ObservedStates, State
+from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.features import METADATA_VERSION, release_of, supported_by
 from logctl.admin.nodes.health import ClusterView, look
 from logctl.client.admin.cluster import fenced_brokers
@@ -134,12 +135,12 @@ def _address(view: ClusterView, node: int) -> tuple[str | None, int | None]:
     return (host, int(port)) if colon else (None, None)
 
 
-def observe_brokers(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_brokers(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """The state of each broker, by its id: where it is, and whether it is fenced (null if not reported)."""
-    metadata = cluster.refresh(deadline)
+    metadata = session.cluster.refresh(session.deadline)
     fenced: dict[int, ClusterBroker] | None
     try:
-        fenced = fenced_brokers(cluster, deadline)
+        fenced = fenced_brokers(session.cluster, session.deadline)
     except NotOffered:
         fenced = None
     known = {**(fenced or {}), **metadata.brokers}

@@ -106,7 +106,7 @@ def _named(node_id: int, since_ms: int, log_dir: str) -> Resource:
     return Resource("restart", f"{node_id}@{since_ms}@{log_dir}")
 
 
-def observe_restarts(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_restarts(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """Whether each node runs since later than its name says."""
     found = {}
     for name in names:
@@ -184,13 +184,13 @@ def rolled(
 
 
 def restart_node(
-    cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
+    session: Session, arguments: Mapping[str, Any], dry: bool
 ) -> Outcomes | Generator[Event, None, Outcomes]:
     """The action of a step: stops the node in order, starts it as it was started before, and waits for its replicas."""
     if dry:
         return {}
     resource = _named(int(arguments["node_id"]), int(arguments["since_ms"]), arguments["log_dir"])
-    return rolled(cluster, resource, LocalNodeService(cluster, arguments), arguments, deadline)
+    return rolled(session.cluster, resource, LocalNodeService(session.cluster, arguments), arguments, session.deadline)
 
 
 ACTIONS: Final = {"node": restart_node}

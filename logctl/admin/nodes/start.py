@@ -136,7 +136,7 @@ def _listens(node: LocalNode) -> bool:
     return False
 
 
-def observe_processes(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_processes(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """The state of each node's process. A name is ID@LOG_DIR."""
     nodes = {name: local_nodes.describe(Path(name.partition("@")[2])) for name in names}
     return ObservedStates({name: {"state": _state(node)} for name, node in nodes.items()}, {})
@@ -181,11 +181,11 @@ def start_node(folder: Path, node_id: int, timeout_s: float) -> None:
 
 
 def start_nodes(
-    cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
+    session: Session, arguments: Mapping[str, Any], dry: bool
 ) -> Outcomes | Generator[Event, None, Outcomes]:
     """The action of the step."""
     nodes = [_planned_node(entry, arguments["cluster_id"]) for entry in arguments["nodes"]]
-    return {} if dry else _starting(cluster, nodes, deadline)
+    return {} if dry else _starting(session.cluster, nodes, session.deadline)
 
 
 def _planned_node(entry: Mapping[str, Any], cluster_id: str) -> LocalNode:

@@ -23,11 +23,10 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
+from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted
 from logctl.client.admin.quorum import Quorum, QuorumReplica, add_raft_voter, describe_quorum, remove_raft_voter
 from logctl.client.capabilities import need
-from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster
 from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageError
 from logctl.wire.primitives import uuid_from_text
 
@@ -267,10 +266,10 @@ def _arguments(node_id: int, directory_id: str | None, listeners: Any) -> dict[s
 # -- looking -----------------------------------------------------------------------------------------------------------
 
 
-def observe_quorum(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_quorum(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """Everything that the leader reports: {"leader", "voters": {"1": {...}}, "observers": [{...}]}, each with its
     directory and whether it keeps up."""
-    quorum = describe_quorum(cluster, deadline)
+    quorum = describe_quorum(session.cluster, session.deadline)
     state = {
         "leader": quorum.leader_id,
         "voters": {str(one.node_id): _seen(one, quorum) for one in quorum.voters},
@@ -279,9 +278,9 @@ def observe_quorum(cluster: Cluster, names: tuple[str, ...], deadline: Deadline)
     return ObservedStates(dict.fromkeys(names, state), {})
 
 
-def observe_voters(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_voters(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """Each voter by its node's id, as {"directory_id", "listeners"}; a node without a vote does not exist."""
-    quorum = describe_quorum(cluster, deadline)
+    quorum = describe_quorum(session.cluster, session.deadline)
     states: dict[str, State] = {
         str(one.node_id): {"directory_id": one.directory_id, "listeners": _listeners(quorum, one.node_id)}
         for one in quorum.voters
@@ -309,32 +308,28 @@ def _listeners(quorum: Quorum, node_id: int) -> list[str]:
 # -- doing -----------------------------------------------------------------------------------------------------------
 
 
-def add_voter(
-    cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
-) -> dict[Resource, LogctlError | None]:
+def add_voter(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Resource, LogctlError | None]:
     """The action that gives a node a vote. The leader cannot rehearse it; it waits until the node has caught up."""
 
-    need(cluster, "AddRaftVoter", deadline)
+    need(session.cluster, "AddRaftVoter", session.deadline)
     node_id = int(arguments["node_id"])
     listeners = [parse_listener(text) for text in arguments["listeners"]]
     if dry:
         return {}
     directory_id = _parse_directory(arguments["directory_id"])
-    return {voter(node_id): add_raft_voter(cluster, node_id, directory_id, listeners, deadline)}
+    return {voter(node_id): add_raft_voter(session.cluster, node_id, directory_id, listeners, session.deadline)}
 
 
-def remove_voter(
-    cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
-) -> dict[Resource, LogctlError | None]:
+def remove_voter(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Resource, LogctlError | None]:
     """The action that takes a vote away. The guard looks again: a voter may have gone since it was planned."""
 
-    need(cluster, "RemoveRaftVoter", deadline)
+    need(session.cluster, "RemoveRaftVoter", session.deadline)
     node_id = int(arguments["node_id"])
     directory_id = _parse_directory(arguments["directory_id"])
-    state = observe_quorum(cluster, ("now",), deadline).states["now"] or {}
+    state = observe_quorum(session, ("now",)).states["now"] or {}
     if str(node_id) in state["voters"]:
         refuse_minority(state, node_id)
-    return {} if dry else {voter(node_id): remove_raft_voter(cluster, node_id, directory_id, deadline)}
+    return {} if dry else {voter(node_id): remove_raft_voter(session.cluster, node_id, directory_id, session.deadline)}
 
 
 ACTIONS: Final = {"add": add_voter, "remove": remove_voter}

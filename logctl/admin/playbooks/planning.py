@@ -123,10 +123,10 @@ class PlaybookPlanner:
             operation = operation.resolve(self._session)
             operation.check()
         wants = operation.wants()
-        snapshot = observe(self._session.cluster, wants, self._session.deadline)
+        snapshot = observe(self._session, wants)
         plan = operation.plan(self.projection.onto(self._with_new_topics(snapshot, wants), wants))
         if validates and not self._unforeseen and not (self._projected and self.projection.affects(wants)):
-            raise_refusal(plan, self._session.cluster, self._session.deadline)
+            raise_refusal(plan, self._session)
         self.projection.add(plan)
         return plan
 
@@ -135,7 +135,7 @@ class PlaybookPlanner:
         new = [one for one in wants.settings if one not in snapshot.settings and self.projection.creates(one)]
         if not new:
             return snapshot
-        known = observe(self._session.cluster, SnapshotRequest(resources=(OF_TOPICS,)), self._session.deadline)
+        known = observe(self._session, SnapshotRequest(resources=(OF_TOPICS,)))
         settings = tuple(
             one._replace(value=inherited(one) if one.is_set else one.value, is_set=False)
             for one in settings_known(known, OF_TOPICS)

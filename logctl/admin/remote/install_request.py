@@ -330,7 +330,7 @@ class _Site:
         session.deadline.renew()
         if has_listening_server(session.cluster):
             with suppress(LogctlError):
-                return observe(session.cluster, SnapshotRequest(None), session.deadline)
+                return observe(session, SnapshotRequest(None))
         return None
 
     def _generated(self, host: RemoteHost) -> dict[str, str]:

@@ -9,6 +9,7 @@ from typing import Any, Final
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.contexts.inventory import RemoteHost, inventory
+from logctl.admin.contexts.session import Session
 from logctl.admin.remote.events import RemoteDone, RemoteEvent, RemoteFailed, RemoteProgress
 from logctl.admin.remote.executable import digest_of
 from logctl.admin.remote.file_edits import edit_settings, edit_unit
@@ -183,16 +184,16 @@ def observe_each(
     return ObservedStates(states, failures)
 
 
-def observe_machines(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_machines(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """The digests of a node's files on each machine, and whether its service is active."""
 
     def observe(nodes: RemoteNodes, name: str) -> State:
         host = nodes.hosts[name]
         places = places_of(host)
         words = [_LOOK, host.service, places.executable, places.settings, places.unit]
-        return query_machine(nodes, host, words, deadline)
+        return query_machine(nodes, host, words, session.deadline)
 
-    return observe_each(cluster, names, observe)
+    return observe_each(session.cluster, names, observe)
 
 
 def node_texts(nodes: RemoteNodes, host: RemoteHost, deadline: Deadline) -> dict[str, str]:
@@ -228,9 +229,7 @@ def run_script(nodes: RemoteNodes, host: RemoteHost, script: str, words: Sequenc
     refuse_failure(last_event(nodes.run([host.name], command, sudo=host.sudo, timeout_s=_SETUP_TIMEOUT_S)), failure)
 
 
-def install(
-    cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
-) -> Outcomes | Generator[Event, None, Outcomes]:
+def install(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes | Generator[Event, None, Outcomes]:
     """The action that brings a node to a machine; it does again what an interrupted run has done."""
     name, data = str(arguments["node"]), read_file(arguments["source"], ARTIFACT_MAX_BYTES)
     if digest_of(data) != arguments["digest"]:
@@ -238,7 +237,7 @@ def install(
             f"the executable {arguments['source']} has changed since the installation was planned",
             f"run `logctl node install` again to install the changed executable {arguments['source']}",
         )
-    return {} if dry else _install(cluster, name, data, arguments, deadline)
+    return {} if dry else _install(session.cluster, name, data, arguments, session.deadline)
 
 
 def _install(
@@ -379,14 +378,14 @@ def _write_files(
         last_event(nodes.upload([name], file_bytes(text), path, sudo=sudo))
 
 
-def restore(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def restore(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
     """The action that puts back the files that an installation replaced, and stops a service that it started."""
     name = str(arguments["node"])
     if dry:
         return {}
-    with machines_of(cluster) as nodes:
+    with machines_of(session.cluster) as nodes:
         _restore(nodes, nodes.hosts[name], arguments)
-    deadline.renew()
+    session.deadline.renew()
     return _outcome(name, _restored_text(name))
 
 
@@ -405,20 +404,20 @@ def _kept_files(host: RemoteHost, digests: Mapping[str, Any]) -> list[str]:
     return [places.previous, *(word for key in FILES for word in (getattr(places, key), digests[key] or ""))]
 
 
-def uninstall(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def uninstall(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
     """The action that stops the service and removes its files; the data stays."""
     name = str(arguments["node"])
     if dry:
         return {}
-    with machines_of(cluster) as nodes:
+    with machines_of(session.cluster) as nodes:
         host = nodes.hosts[name]
         if arguments.get("checks_cluster"):
-            refuse_needed_node(cluster, host, deadline)
+            refuse_needed_node(session.cluster, host, session.deadline)
         places = places_of(host)
         files = [places.executable, places.settings, places.unit, places.cache, places.previous, places.password]
         words = [host.service, places.keystore, places.truststore, *files]
         run_script(nodes, host, _TAKE_DOWN, words, "the node could not be removed from the machine")
-    deadline.renew()
+    session.deadline.renew()
     return _outcome(name, f"removed the node from machine {name}; the node's data stays on the machine")
 
 

@@ -17,6 +17,7 @@ from logctl.admin.changes.events import Event, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.inventory import RemoteHost
+from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.engine_switch import LOSSES, METRICS_WARNINGS, or_put_back
 from logctl.admin.nodes.restart import rolled
 from logctl.admin.nodes.tiered_switch import cluster_tiering
@@ -243,14 +244,14 @@ class ReplacePrograms(NamedTuple):
         return Step("program.replace", sentence, forward, Risk.DISRUPTIVE, (Resource(_KIND, host.name),), undo)
 
 
-def observe_programs(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_programs(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """The program that each machine's service gets at its next start."""
 
     def observe(nodes: RemoteNodes, name: str) -> State:
         return installation_of(nodes, host_named(nodes, name)).program.state()
 
-    observed = observe_each(cluster, names, observe)
-    deadline.renew()
+    observed = observe_each(session.cluster, names, observe)
+    session.deadline.renew()
     return observed
 
 
@@ -316,7 +317,7 @@ class _ReplacedService(RemoteService):
 
 
 def replace_program(
-    cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
+    session: Session, arguments: Mapping[str, Any], dry: bool
 ) -> Outcomes | Generator[Event, None, Outcomes]:
     """The action of a step."""
     wanted, source = NodeProgram.of(arguments["program"]), arguments["source"]
@@ -328,7 +329,7 @@ def replace_program(
     if data is not None and digest_of(data) != wanted.executable:
         message = f"the new executable {source} has changed since the upgrade was planned"
         raise StalePlan(message, f"run `logctl node upgrade` again to upgrade to the changed executable {source}")
-    return {} if dry else _replacing(cluster, wanted, data, arguments, deadline)
+    return {} if dry else _replacing(session.cluster, wanted, data, arguments, session.deadline)
 
 
 def _replacing(

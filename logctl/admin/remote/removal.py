@@ -10,7 +10,7 @@ from collections.abc import Collection, Mapping
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.operation import Plan, Risk
-from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe
+from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe_topics
 from logctl.admin.contexts.inventory import RemoteHost, inventory, select
 from logctl.admin.moves.held import held_by, summary
 from logctl.admin.nodes.voters import ALIVE_MS
@@ -64,7 +64,7 @@ def _members(cluster: Cluster, brokers: Collection[int], deadline: Deadline) -> 
     if not has_listening_server(cluster):
         return None
     try:
-        snapshot = observe(cluster, SnapshotRequest(None), deadline.at_most(_ANSWER_S))
+        snapshot = observe_topics(cluster, SnapshotRequest(None), deadline.at_most(_ANSWER_S))
     except (Unreachable, DeadlineExceeded):
         return None
     finally:

@@ -33,7 +33,6 @@ from logctl.admin.remote.services import RestartServices, host_named, inventory_
 from logctl.admin.remote.site_security import SiteSecurity
 from logctl.admin.remote.survey import MachineSurvey, refuse_other_service, survey, survey_of
 from logctl.client.deadline import Backoff, Deadline
-from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable, UsageError
 
 if TYPE_CHECKING:
@@ -211,7 +210,7 @@ def _outdated(probed: Mapping[str, Any]) -> list[str]:
     return [name for name, fingerprint in probed["presented"].items() if fingerprint != probed["file"]]
 
 
-def observe_certificates(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_certificates(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """Whether each keystore has another certificate than the one in the name, and all listeners present it."""
 
     def observe(nodes: RemoteNodes, name: str) -> State:
@@ -221,24 +220,25 @@ def observe_certificates(cluster: Cluster, names: tuple[str, ...], deadline: Dea
         is_presented = is_renewed and not _outdated(_probe(nodes, host, survey_of(nodes, host)))
         return {"renewed": is_renewed, "presented": is_presented}
 
-    return observe_each(cluster, names, observe)
+    return observe_each(session.cluster, names, observe)
 
 
-def renew(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def renew(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
     if dry:
         return {}
     security, wanted = SiteSecurity.of_step(arguments), arguments["certificate"]
-    with machines_of(cluster) as nodes:
+    with machines_of(session.cluster) as nodes:
         host = host_named(nodes, arguments["node"])
         security.check({host.name: survey_of(nodes, host).truststore or ""})
         security.create(with_admin=False)
         keystore = security.keystore(host.name, wanted["hosts"], wanted["days"])
         write_secret(nodes, host, keystore, places_of(host).keystore, arguments["run_as"])
-    deadline.renew()
+    session.deadline.renew()
     return {Resource(_KIND, arguments["resource"]): None}
 
 
-def verify(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def verify(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+    cluster, deadline = session.cluster, session.deadline
     if dry:
         return {}
     with machines_of(cluster) as nodes:

@@ -185,21 +185,21 @@ def host_named(nodes: RemoteNodes, name: str) -> RemoteHost:
     return nodes.hosts[select(nodes.hosts, [name])[0]]
 
 
-def observe_services(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_services(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """Whether each service has another run than the one in its name."""
 
     def observe(nodes: RemoteNodes, name: str) -> State:
         machine, _, since = name.partition("@")
         return {"restarted": service_run(nodes, host_named(nodes, machine)) not in ("", since)}
 
-    return observe_each(cluster, names, observe)
+    return observe_each(session.cluster, names, observe)
 
 
 def restart_service(
-    cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
+    session: Session, arguments: Mapping[str, Any], dry: bool
 ) -> Outcomes | Generator[Event, None, Outcomes]:
     """The action of a step."""
-    return {} if dry else _restarting(cluster, arguments, deadline)
+    return {} if dry else _restarting(session.cluster, arguments, session.deadline)
 
 
 def _restarting(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline) -> Generator[Event, None, Outcomes]:

@@ -13,6 +13,7 @@ from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.contexts.inventory import RemoteHost
+from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.voters import add_voter, remove_voter
 from logctl.admin.remote.machines import machines_of
 from logctl.admin.remote.services import host_named
@@ -44,17 +45,18 @@ def _voting_directory(cluster: Cluster, node_id: int, deadline: Deadline) -> str
     return next((voter.directory_id for voter in voters if voter.node_id == node_id), None)
 
 
-def observe_votes(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_votes(session: Session, names: tuple[str, ...]) -> ObservedStates:
     states: dict[str, State] = {}
     for name in names:
-        identity = _identity(cluster, name)
-        voting = _voting_directory(cluster, identity["node_id"], deadline)
+        identity = _identity(session.cluster, name)
+        voting = _voting_directory(session.cluster, identity["node_id"], session.deadline)
         states[name] = {"votes": voting is not None and voting == identity["directory_id"]}
     return ObservedStates(states, {})
 
 
-def add_vote(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def add_vote(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
     """Replaces the vote of a lost directory too. The node may be doing the same, so refusals are tried again."""
+    cluster, deadline = session.cluster, session.deadline
     if dry:
         return {}
     name = arguments["node"]
@@ -65,9 +67,9 @@ def add_vote(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline,
     backoff = Backoff()
     while (voting := _voting_directory(cluster, voter["node_id"], deadline)) != voter["directory_id"]:
         if voting is None:
-            outcomes = add_voter(cluster, voter, deadline, False)
+            outcomes = add_voter(session, voter, False)
         else:
-            outcomes = remove_voter(cluster, {**voter, "directory_id": voting}, deadline, False)
+            outcomes = remove_voter(session, {**voter, "directory_id": voting}, False)
         backoff.pause(deadline)
         if deadline.left_s < deadline.timeout_s / 2:
             _raise_refusal(name, outcomes)
@@ -83,10 +85,10 @@ def _raise_refusal(name: str, outcomes: Mapping[Resource, LogctlError | None]) -
         raise OperationFailed(error.message, hint)
 
 
-def remove_vote(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def remove_vote(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
     if dry:
         return {}
-    [error] = remove_voter(cluster, _identity(cluster, arguments["node"]), deadline, False).values()
+    [error] = remove_voter(session, _identity(session.cluster, arguments["node"]), False).values()
     return {Resource(_KIND, arguments["node"]): error}
 
 

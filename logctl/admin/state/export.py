@@ -8,7 +8,7 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.access import acls, quotas, users
 from logctl.admin.access.acl_rules import Filter
 from logctl.admin.access.quotas import DEFAULT, Quota, exact
-from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe
+from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe_topics
 from logctl.admin.contexts.services import find_service
 from logctl.admin.plugins import StateSection, load
 from logctl.admin.state.files import SECTIONS, OwnerScope, RulePattern
@@ -94,7 +94,7 @@ def _pattern_document(pattern: RulePattern) -> str | dict[str, str]:
 def _topics(
     cluster: Cluster, scope: OwnerScope, deadline: Deadline, failures: dict[str, LogctlError]
 ) -> list[dict[str, Any]]:
-    snapshot = observe(cluster, SnapshotRequest(None, configs=True), deadline)
+    snapshot = observe_topics(cluster, SnapshotRequest(None, configs=True), deadline)
     failures.update({name: one for name, one in snapshot.failures.items() if scope.covers("topics", name)})
     for name in misnamed(scope.of("topics"), {*snapshot.topics, *snapshot.failures}):
         failures[name] = unknown_topics([name], list(snapshot.topics))

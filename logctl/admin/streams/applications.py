@@ -19,7 +19,7 @@ import re
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from logctl.admin.changes.snapshot import SnapshotRequest, observe
+from logctl.admin.changes.snapshot import SnapshotRequest, observe_topics
 from logctl.admin.groups.groups import GroupOverview, GroupSelection, describe, meant
 from logctl.admin.groups.lag import Entries, positions_of
 from logctl.admin.streams.instances import has_stream_threads
@@ -156,7 +156,7 @@ def _owners(
     evidence = {name: groups.evidence(name) for name in ids if not groups.is_other_consumer(name)}
     ownership = Ownership(evidence, groups.failures.keys())
     declared = {topic for name in chosen if name in evidence for topic in evidence[name].declared}
-    seen = observe(cluster, SnapshotRequest(tuple(sorted({*candidates, *declared})), configs=True), deadline)
+    seen = observe_topics(cluster, SnapshotRequest(tuple(sorted({*candidates, *declared})), configs=True), deadline)
     owners: dict[str, dict[str, TopicOwner]] = {}
     for name, topic in sorted(seen.topics.items()):
         if (owner := ownership.owner(name, topic.configs)) is not None:
@@ -208,7 +208,7 @@ class HiddenTopics(NamedTuple):
 
 def hidden_topics(cluster: Cluster, names: Iterable[str], deadline: Deadline) -> HiddenTopics:
     probes = {f"{name}-{_PROBE}": name for name in names if legal(f"{name}-{_PROBE}")}
-    refused = observe(cluster, SnapshotRequest((_PROBE, *probes)), deadline).failures
+    refused = observe_topics(cluster, SnapshotRequest((_PROBE, *probes)), deadline).failures
     denied = {topic for topic, error in refused.items() if isinstance(error, AccessDenied)}
     internal: dict[str, LogctlError] = {
         name: AccessDenied(

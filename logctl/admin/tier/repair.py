@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.events import Action, Event, ExplainedOutcomes, Outcomes, Progressed
 from logctl.admin.changes.operation import Change, Plan, Step
-from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, SnapshotRequest, observe
+from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, SnapshotRequest, observe_topics
 from logctl.admin.listings.units import size_text
 from logctl.admin.tier.store_access import open_named_store, reported_url
 from logctl.admin.tier.verify import TierVerifier
@@ -215,7 +215,7 @@ class _RepairRun:
         reporting the object. Raises AccessDenied."""
         name, _, number = segment.partition
         self._deadline.renew()
-        topic = observe(self._cluster, SnapshotRequest((name,)), self._deadline).topics.get(name)
+        topic = observe_topics(self._cluster, SnapshotRequest((name,)), self._deadline).topics.get(name)
         for partition in (one for one in (topic.partitions if topic else ()) if one.number == number):
             for node in sorted(partition.replicas, key=lambda node: node == partition.leader):
                 try:
@@ -237,10 +237,8 @@ class _RepairRun:
             backoff.pause(self._deadline)
 
 
-def _upload(
-    cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
-) -> Generator[Event, None, Outcomes]:
-    return _RepairRun(cluster, arguments, deadline).events()
+def _upload(session: Session, arguments: Mapping[str, Any], dry: bool) -> Generator[Event, None, Outcomes]:
+    return _RepairRun(session.cluster, arguments, session.deadline).events()
 
 
 ACTIONS: Final[Mapping[str, Action]] = {"upload": _upload}

@@ -74,7 +74,7 @@ class RestoreRequest(NamedTuple):
         if (self.create.partitions or needed) < needed:
             message = f"--partitions is too low: topic {self.topic} has {needed} or more partitions in the remote store"
             raise UsageError(message, f"give --partitions {needed}")
-        topic = observe(session.cluster, self.create.wants(), session.deadline).topics.get(self.create.name)
+        topic = observe(session, self.create.wants()).topics.get(self.create.name)
         if topic is None:
             return RestoreTopic(self, store.url, folder, selections, _timestamp_settings(session, self.create.name))
         check_target(topic, folder, needed)
@@ -139,7 +139,7 @@ class RestoreRequest(NamedTuple):
 def _timestamp_settings(session: Session, name: str) -> Mapping[str, str]:
     """The settings with which this cluster accepts records of any time."""
     trial = {"name": name, "partitions": 1, "replication_factor": 1, "configs": _ANY_TIMESTAMP, "assignment": ()}
-    refusals = create(session.cluster, trial, session.deadline, True).values()
+    refusals = create(session, trial, True).values()
     is_older = any(error is not None and error.kafka_name == "INVALID_CONFIG" for error in refusals)
     return _ANY_TIMESTAMP_BEFORE_3_6 if is_older else _ANY_TIMESTAMP
 

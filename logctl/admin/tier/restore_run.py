@@ -7,7 +7,8 @@ from collections.abc import Generator, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed
-from logctl.admin.changes.snapshot import BY_STEP, Resource, SnapshotRequest, Topic, observe
+from logctl.admin.changes.snapshot import BY_STEP, Resource, SnapshotRequest, Topic, observe_topics
+from logctl.admin.contexts.session import Session
 from logctl.admin.tier.restore_batches import SKIP_HINT, PlainBatch, RestoredBatches
 from logctl.admin.tier.restore_selection import PartitionSelection, select_records
 from logctl.admin.tier.restore_target import RestoreCheckpoint, RestorePosition, TargetRecords, other_records
@@ -142,7 +143,7 @@ class _RestoreRun:
         """A new topic may take a moment to reach all brokers."""
         self._deadline.renew()
         backoff, wants = Backoff(), SnapshotRequest((self._topic,), configs=True)
-        while (topic := observe(self._cluster, wants, self._deadline).topics.get(self._topic)) is None:
+        while (topic := observe_topics(self._cluster, wants, self._deadline).topics.get(self._topic)) is None:
             backoff.pause(self._deadline)
             if self._deadline.expired:
                 raise OperationFailed(f"topic {self._topic} does not exist, or cannot be described")
@@ -257,10 +258,8 @@ def _behind(batches: Iterator[PlainBatch], count: int) -> Iterator[PlainBatch]:
             yield batch
 
 
-def restore(
-    cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
-) -> Outcomes | Generator[Event, None, Outcomes]:
-    run = _RestoreRun(cluster, arguments, deadline)
+def restore(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes | Generator[Event, None, Outcomes]:
+    run = _RestoreRun(session.cluster, arguments, session.deadline)
     return {} if dry else run.events()
 
 

@@ -14,10 +14,9 @@ from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.changes.tier_undo import TOTAL_LIMITS
 from logctl.admin.configs.changes import change_settings
 from logctl.admin.configs.losses import inherited
+from logctl.admin.contexts.session import Session
 from logctl.admin.topics.tier_status import COPY_DISABLE, described_tiers, is_true
 from logctl.client.admin.configs import Entity, describe_each, topic_configs
-from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 from logctl.tier.names import SWITCH_SETTING, TOPIC_SWITCH
 
@@ -37,8 +36,9 @@ def tier_state(values: Mapping[str, str | None]) -> dict[str, Any]:
     return {"uploads": uploads, "configs": local | {name: values.get(name) for name in TOTAL_LIMITS}}
 
 
-def observe_tiers(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_tiers(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """`inherited`: the total limits that an undo would return to by removing the topic's own."""
+    cluster, deadline = session.cluster, session.deadline
     cluster.refresh(deadline, names)
     wanted = [TOPIC_SWITCH, COPY_DISABLE, *LOCAL_LIMITS, *TOTAL_LIMITS]
     described, failures = topic_configs(cluster, names, deadline, wanted)
@@ -54,8 +54,9 @@ def observe_tiers(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) 
     return ObservedStates(states, failures)
 
 
-def observe_stores(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_stores(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """`without`: the brokers that report that they have no store. `problems`: the errors of brokers as a whole."""
+    cluster, deadline = session.cluster, session.deadline
     silent: dict[str, LogctlError] = {}
     responses = described_tiers(cluster, (), deadline.at_most(deadline.left_s / 3), silent)
     without = [node for node, response in responses.items() if not response.is_enabled]
@@ -69,9 +70,9 @@ def observe_stores(cluster: Cluster, names: tuple[str, ...], deadline: Deadline)
     return ObservedStates({STORES.name: {"without": sorted(without), "problems": problems}}, {})
 
 
-def configure(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def configure(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
     """Changes the settings of a topic, with the arguments of `config.change`."""
-    outcomes = change_settings(cluster, arguments, deadline, dry)
+    outcomes = change_settings(session, arguments, dry)
     return {tier_of(resource.name): error for resource, error in outcomes.items()}
 
 

@@ -155,7 +155,7 @@ class TierVerifier:
 
     def _topics(self, is_wanted: Callable[[str], bool]) -> dict[_TopicKey, Topic]:
         self._session.deadline.renew()
-        snapshot = observe(self._session.cluster, SnapshotRequest(None, configs=True), self._session.deadline)
+        snapshot = observe(self._session, SnapshotRequest(None, configs=True))
         self.failures.update((name, error) for name, error in snapshot.failures.items() if is_wanted(name))
         return {(topic.name, topic.topic_id): topic for topic in snapshot.topics.values()}
 

@@ -12,6 +12,7 @@ from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, 
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, Topic
 from logctl.admin.configs.local_size import local_size_warnings
 from logctl.admin.configs.setting_names import OF_BROKERS, settings_known
+from logctl.admin.contexts.session import Session
 from logctl.admin.topics.topics import TopicSelection, no_match
 from logctl.admin.wording import counted
 from logctl.client.admin.topics import PENDING_HINT, pending_deletions
@@ -175,7 +176,7 @@ class CreateTopic(NamedTuple):
         yield from local_size_warnings(self.name, {**defaults, **self.configs})
 
 
-def create(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> dict[Any, Any]:
+def create(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Any, Any]:
     """The action of a CreateTopic's step. `dry`: the broker validates only."""
     from logctl.wire.messages.create_topics import (
         CreatableReplicaAssignment,
@@ -192,11 +193,13 @@ def create(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, d
         assignments=[CreatableReplicaAssignment(partition_index=index, broker_ids=ids) for index, ids in placed],
         configs=[CreatableTopicConfig(name=key, value=value) for key, value in arguments["configs"].items()],
     )
-    request = CreateTopicsRequest(topics=[topic], timeout_ms=deadline.left_ms, validate_only=dry)
-    response = cluster.ask(request, deadline, lambda answer: [result.error_code for result in answer.topics])
+    request = CreateTopicsRequest(topics=[topic], timeout_ms=session.deadline.left_ms, validate_only=dry)
+    response = session.cluster.ask(
+        request, session.deadline, lambda answer: [result.error_code for result in answer.topics]
+    )
     outcomes = {Resource("topic", result.name): _outcome(result, "create") for result in response.topics}
     for error in outcomes.values():
-        if error is not None and error.kafka_name == "TOPIC_ALREADY_EXISTS" and cluster.uses_zookeeper:
+        if error is not None and error.kafka_name == "TOPIC_ALREADY_EXISTS" and session.cluster.uses_zookeeper:
             error.hint = PENDING_HINT
     return outcomes
 
@@ -284,7 +287,7 @@ class AddPartitions(NamedTuple):
             )
 
 
-def add_partitions(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> dict[Any, Any]:
+def add_partitions(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Any, Any]:
     """The action of an AddPartitions' step. `dry`: the broker validates only."""
     from logctl.wire.messages.create_partitions import (
         CreatePartitionsAssignment,
@@ -294,8 +297,10 @@ def add_partitions(cluster: Cluster, arguments: Mapping[str, Any], deadline: Dea
 
     placed = [CreatePartitionsAssignment(broker_ids=ids) for ids in arguments["assignment"]] or None
     topic = CreatePartitionsTopic(name=arguments["name"], count=arguments["total"], assignments=placed)
-    request = CreatePartitionsRequest(topics=[topic], timeout_ms=deadline.left_ms, validate_only=dry)
-    response = cluster.ask(request, deadline, lambda answer: [result.error_code for result in answer.results])
+    request = CreatePartitionsRequest(topics=[topic], timeout_ms=session.deadline.left_ms, validate_only=dry)
+    response = session.cluster.ask(
+        request, session.deadline, lambda answer: [result.error_code for result in answer.results]
+    )
     return {Resource("topic", result.name): _outcome(result, "add partitions to") for result in response.results}
 
 
@@ -382,10 +387,11 @@ def _deletion(topic: Topic) -> Step:
     return Step("topic.delete", sentence, {"name": topic.name}, Risk.DESTRUCTIVE, (Resource("topic", topic.name),))
 
 
-def delete(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> dict[Any, Any]:
+def delete(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Any, Any]:
     """The action of one step of DeleteTopics. Kafka cannot rehearse it."""
     from logctl.wire.messages.delete_topics import DeleteTopicsRequest, DeleteTopicState
 
+    cluster, deadline = session.cluster, session.deadline
     name = arguments["name"]
     if name == METADATA_TOPIC:
         from logctl.admin.topics.tier_metadata import deletion_refusal

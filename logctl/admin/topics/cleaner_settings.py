@@ -103,14 +103,14 @@ def refuse_running(triggers: Mapping[str, OpenTrigger], topics: Iterable[str]) -
 
 
 def trigger_by_settings(
-    cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
+    session: Session, arguments: Mapping[str, Any], dry: bool
 ) -> Outcomes | Generator[Event, None, Outcomes]:
     """The action that sets the temporary values, waits for the cleaner, and restores the settings."""
     before: dict[str, TopicSettings] = arguments["before"]
     if dry:
-        checked = change_settings(cluster, _edits(dict.fromkeys(before, TEMPORARY)), deadline, True)
+        checked = change_settings(session, _edits(dict.fromkeys(before, TEMPORARY)), True)
         return {compaction_of(entity.name): error for entity, error in checked.items()}
-    return _trigger(cluster, [(str(topic), int(number)) for topic, number in arguments["places"]], before, deadline)
+    return _trigger(session, [(str(topic), int(number)) for topic, number in arguments["places"]], before)
 
 
 def _edits(settings: Mapping[str, TopicSettings]) -> dict[str, Any]:
@@ -118,17 +118,18 @@ def _edits(settings: Mapping[str, TopicSettings]) -> dict[str, Any]:
 
 
 def _trigger(
-    cluster: Cluster, partitions: Sequence[TopicPartition], before: Mapping[str, TopicSettings], deadline: Deadline
+    session: Session, partitions: Sequence[TopicPartition], before: Mapping[str, TopicSettings]
 ) -> Generator[Event, None, Outcomes]:
+    cluster, deadline = session.cluster, session.deadline
     cluster.refresh(deadline, list(before))
     backoff_s = _backoff_s(cluster, deadline)
     sizes = LogSizes(leader_sizes(cluster, partitions, deadline))
     try:
-        changed = change_settings(cluster, _edits(dict.fromkeys(before, TEMPORARY)), deadline, False)
+        changed = change_settings(session, _edits(dict.fromkeys(before, TEMPORARY)), False)
         if not all(changed.values()):
             yield from _wait_for_cleaner(cluster, partitions, sizes, backoff_s, deadline)
     finally:
-        restored = _restore(cluster, before, Deadline(_RESTORE_TIMEOUT_S))
+        restored = _restore(session.until(Deadline(_RESTORE_TIMEOUT_S)), before)
     deadline.renew()
     outcomes = ExplainedOutcomes()
     for (_, topic), refused in changed.items():
@@ -242,11 +243,9 @@ def _wait_for_cleaner(
 # -- restoring ---------------------------------------------------------------------------------------------------------
 
 
-def _restore(
-    cluster: Cluster, before: Mapping[str, TopicSettings], deadline: Deadline
-) -> dict[str, LogctlError | None]:
+def _restore(session: Session, before: Mapping[str, TopicSettings]) -> dict[str, LogctlError | None]:
     """Give the topics the operator's values, and close their triggers in the journal. Returns outcomes by topic."""
-    found = describe_each(cluster, [Entity("topic", name) for name in before], deadline, TEMPORARY)
+    found = describe_each(session.cluster, [Entity("topic", name) for name in before], session.deadline, TEMPORARY)
     outcomes: dict[str, LogctlError | None] = {entity.name: error for entity, error in found.missing.items()}
     wanted: dict[str, TopicSettings] = {}
     for (_, topic), configs in found.answers.items():
@@ -260,8 +259,8 @@ def _restore(
                 f"the new {'value is' if len(others) == 1 else 'values are'} kept"
             )
             outcomes[topic] = OperationFailed(sentence, f"run `logctl topic describe {topic}` to check the settings")
-    changed = change_settings(cluster, _edits(wanted), deadline, False) if wanted else {}
-    triggers = open_triggers(cluster.cluster_id)
+    changed = change_settings(session, _edits(wanted), False) if wanted else {}
+    triggers = open_triggers(session.cluster.cluster_id)
     for (_, topic), error in changed.items():
         outcomes[topic] = error or outcomes.get(topic)
         if error is None and topic in triggers:
@@ -269,9 +268,9 @@ def _restore(
     return outcomes
 
 
-def restore(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def restore(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
     """The action of `compact restore`."""
-    outcomes = {} if dry else _restore(cluster, arguments["before"], deadline)
+    outcomes = {} if dry else _restore(session, arguments["before"])
     return {Resource("topic", topic): error for topic, error in outcomes.items()}
 
 

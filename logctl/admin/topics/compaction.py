@@ -232,9 +232,11 @@ class CompactNow(NamedTuple):
         return TriggerCompaction(tuple(chosen), settings, self.waits, has_request, left_open)
 
 
-def observe_compaction(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_compaction(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """What is set on each topic itself of the settings that decide about its cleaning."""
-    found = describe_each(cluster, [Entity("topic", name) for name in names], deadline, (_POLICY, *TEMPORARY))
+    found = describe_each(
+        session.cluster, [Entity("topic", name) for name in names], session.deadline, (_POLICY, *TEMPORARY)
+    )
     states: dict[str, State] = {
         entity.name: {"configs": {config.name: _own(config) for config in configs}}
         for entity, configs in found.answers.items()
@@ -292,12 +294,10 @@ class TriggerCompaction(NamedTuple):
         return Plan(f"compact {what}", changes, (step,), (), tuple(warnings), snapshot.cluster_id, self.wants())
 
 
-def trigger(
-    cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
-) -> Outcomes | Generator[Event, None, Outcomes]:
+def trigger(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes | Generator[Event, None, Outcomes]:
     """The action for nodes of logctl: every broker that holds a replica is asked."""
     places = [(str(topic), int(number)) for topic, number in arguments["places"]]
-    return {} if dry else _trigger(cluster, places, bool(arguments["waits"]), deadline)
+    return {} if dry else _trigger(session.cluster, places, bool(arguments["waits"]), session.deadline)
 
 
 def _trigger(

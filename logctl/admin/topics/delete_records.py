@@ -262,8 +262,9 @@ def read_cuts(text: str, path: str) -> dict[TopicPartition, int]:
 # -- looking ---------------------------------------------------------------------------------------------------------
 
 
-def observe_logs(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_logs(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """Each log ('orders:3') as {"start", "end", "size_bytes"}; the size None if it is not reported."""
+    cluster, deadline = session.cluster, session.deadline
     places = [parse_place(name) for name in names]
     found = cluster.refresh(deadline, dict.fromkeys(topic for topic, _ in places)).topics
     failures = _unreadable(found, places)
@@ -307,12 +308,14 @@ def _sizes(cluster: Cluster, places: list[TopicPartition], deadline: Deadline) -
 # -- doing -----------------------------------------------------------------------------------------------------------
 
 
-def trim(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> dict[Any, Any]:
+def trim(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Any, Any]:
     """The action of a Trim's step. Kafka cannot rehearse it."""
     if dry:
         return {}
     before = {(topic, number): offset for topic, number, offset in arguments["cuts"]}
-    return {_log(partition): error for partition, error in delete_records(cluster, before, deadline).items()}
+    return {
+        _log(partition): error for partition, error in delete_records(session.cluster, before, session.deadline).items()
+    }
 
 
 ACTIONS: Final = {"trim": trim}

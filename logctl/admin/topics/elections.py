@@ -24,13 +24,13 @@ from logctl.admin.changes.snapshot import (
     Topic,
     topic_from,
 )
+from logctl.admin.contexts.session import Session
 from logctl.admin.topics.partition_files import read_partition_file
 from logctl.admin.topics.partitions import parse_place, place_text
 from logctl.client.admin.partitions import elect_leaders
-from logctl.client.deadline import Deadline
 from logctl.client.names import unknown_topics
 from logctl.client.positions import TopicPartition
-from logctl.client.routing import Cluster, refusal
+from logctl.client.routing import refusal
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
 
@@ -191,13 +191,13 @@ def read_places(text: str, path: str) -> dict[str, tuple[int, ...] | None]:
 # -- looking and doing -----------------------------------------------------------------------------------------------
 
 
-def observe_partitions(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_partitions(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """Each partition ('orders:3') as {"leader", "has_leader", "preferred", "isr"}; leader null while there is none."""
     places = [parse_place(name) for name in names]
     states: dict[str, State] = {}
     failures: dict[str, LogctlError] = {}
     wanted = {*places}
-    for found in cluster.refresh(deadline, dict.fromkeys(topic for topic, _ in places)).topics:
+    for found in session.cluster.refresh(session.deadline, dict.fromkeys(topic for topic, _ in places)).topics:
         if found.error_code not in (errors.NONE, errors.LEADER_NOT_AVAILABLE, errors.UNKNOWN_TOPIC_OR_PARTITION):
             error = refusal(f"topic {found.name}", found.error_code)
             failures.update({place_text(place): error for place in places if place[0] == found.name})
@@ -217,14 +217,16 @@ def _state(one: Partition) -> dict[str, Any]:
     }
 
 
-def elect(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> dict[Any, Any]:
+def elect(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Any, Any]:
     """The action of an Elect's step. Kafka cannot rehearse it. A partition that needs no election any more has what
     was wanted."""
 
     if dry:
         return {}
     partitions = [(topic, number) for topic, number in arguments["partitions"]]
-    refusals = elect_leaders(cluster, ElectionType[arguments["kind"].upper()].value, partitions, deadline)
+    refusals = elect_leaders(
+        session.cluster, ElectionType[arguments["kind"].upper()].value, partitions, session.deadline
+    )
     for error in filter(None, refusals.values()):
         error.hint = _HINTS.get(error.kafka_name or "", "")
     return {_resource(partition): error for partition, error in refusals.items()}

@@ -10,6 +10,7 @@ from collections.abc import Collection
 from typing import Final
 
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
+from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted
 from logctl.client.admin.cluster import denied_topics
 from logctl.client.admin.log_dirs import describe_log_dirs
@@ -43,7 +44,7 @@ def hidden_topics(broker: int) -> Resource:
     return Resource("hidden-topics", str(broker))
 
 
-def observe_hidden_topics(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
-    counts = hidden_topic_counts(cluster, [int(name) for name in names], deadline)
+def observe_hidden_topics(session: Session, names: tuple[str, ...]) -> ObservedStates:
+    counts = hidden_topic_counts(session.cluster, [int(name) for name in names], session.deadline)
     states: dict[str, State] = {str(broker): {"count": count} for broker, count in counts.items()}
     return ObservedStates(states, {})

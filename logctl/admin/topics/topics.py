@@ -16,7 +16,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic, observe, topic_from
+from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic, observe_topics, topic_from
 from logctl.client.deadline import Deadline
 from logctl.client.names import is_pattern, legal, unknown_topics
 from logctl.client.routing import Cluster
@@ -121,7 +121,7 @@ class FoundTopics(NamedTuple):
 def list_topics(cluster: Cluster, selection: TopicSelection, deadline: Deadline) -> FoundTopics:
     """The topics selected. Raises OperationFailed, with near names, when one that is named does not exist."""
     selection.check()
-    return _select(selection, observe(cluster, selection.wants(), deadline))
+    return _select(selection, observe_topics(cluster, selection.wants(), deadline))
 
 
 def describe_topics(

@@ -18,6 +18,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
+from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import iso_time
 from logctl.admin.transactions.producers import holds, transactions_of
 from logctl.client.admin.transactions import (
@@ -122,8 +123,9 @@ class AbortHanging(NamedTuple):
         return (f"{known}; {loss}",)
 
 
-def observe_open(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_open(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """The open transactions of these names, as leaders and coordinators see them."""
+    cluster, deadline = session.cluster, session.deadline
     seen = ObservedStates({}, {})
     places = {name: _place_in(name) for name in names}
     found = cluster.refresh(deadline, {place[0] for place, _ in places.values()}).topics
@@ -168,14 +170,14 @@ def _see(cluster: Cluster, name: str, state: ProducerState, seen: ObservedStates
     }
 
 
-def abort(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> dict[Any, Any]:
+def abort(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Any, Any]:
     """The action of an AbortHanging's step. Nothing checks it but doing it."""
     place = arguments["topic"], arguments["partition"]
     resource = Resource("open-transaction", open_name(place, arguments["start_offset"]))
-    need(cluster, "WriteTxnMarkers", deadline)
+    need(session.cluster, "WriteTxnMarkers", session.deadline)
     if dry:
         return {resource: None}
-    return {resource: write_abort_marker(cluster, place, arguments, deadline)}
+    return {resource: write_abort_marker(session.cluster, place, arguments, session.deadline)}
 
 
 # -- all that a transactional id has open ----------------------------------------------------------------------------
@@ -235,9 +237,9 @@ class Terminate(NamedTuple):
         return Plan(title, (change,), (step,), (), (), snapshot.cluster_id, self.wants())
 
 
-def observe_transactions(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_transactions(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """Transactional ids as their coordinators know them."""
-    found = describe_transactions(cluster, names, deadline)
+    found = describe_transactions(session.cluster, names, session.deadline)
     gone = errors.describe(errors.TRANSACTIONAL_ID_NOT_FOUND).name
     states: dict[str, State] = {
         one.transactional_id: {
@@ -260,11 +262,11 @@ def _identity(transaction: TransactionDescription) -> str:
     return f"epoch {transaction.producer_epoch}, begun at {iso_time(transaction.start_ms)}{committed}"
 
 
-def terminate(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> dict[Any, Any]:
+def terminate(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Any, Any]:
     """The action of a Terminate's step."""
     name = arguments["transactional_id"]
     resource = Resource("transaction", name)
-    return {resource: None if dry else _terminate(cluster, name, arguments["timeout_ms"], deadline)}
+    return {resource: None if dry else _terminate(session.cluster, name, arguments["timeout_ms"], session.deadline)}
 
 
 def _terminate(cluster: Cluster, name: str, timeout_ms: int, deadline: Deadline) -> LogctlError | None:

@@ -59,7 +59,7 @@ def run(given: GivenOptions) -> int:
 def _refuse_unknown(session: Session, node: int) -> None:
     from logctl.admin.nodes.nodes import observe_brokers
 
-    if str(node) not in observe_brokers(session.cluster, (str(node),), session.deadline).states:
+    if str(node) not in observe_brokers(session, (str(node),)).states:
         java = "org.apache.kafka.common.errors.BrokerIdNotRegisteredException"
         raise ScriptFailure(f"Broker ID {node} is not currently registered", java)
 

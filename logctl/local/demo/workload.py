@@ -157,7 +157,7 @@ class DemoWorkload:
             if before and spare and not view.moves and not any(partition_counts(view)):
                 move = MovePartitions({ARCHIVE.name: (0,)}, (*before[1:], spare[0]), pace=MoveLimits(_MOVE_BYTES_PER_S))
                 plan = plan_change(session, move).plan
-                for _ in execute(plan, session.cluster, Deadline(_MOVE_TIMEOUT_S), run_health_checks):
+                for _ in execute(plan, session.until(Deadline(_MOVE_TIMEOUT_S)), run_health_checks):
                     if self._stopped.is_set():
                         return
 

@@ -129,7 +129,7 @@ def _brokers_of(session: Session, seen: Snapshot) -> dict[int, _CopiedBroker]:
 @contextmanager
 def rehearsed(session: Session, reporter: Reporter) -> Iterator[RehearsedCluster]:
     """A cluster like that of the session. While it is there, the folders of the user are its own."""
-    seen = observe(session.cluster, SnapshotRequest(None, configs=True), session.deadline)
+    seen = observe(session, SnapshotRequest(None, configs=True))
     brokers = _brokers_of(session, seen)
     if len(brokers) > LARGEST:
         raise Declined(
@@ -268,7 +268,7 @@ def check_rehearsal(
         return
     planner = PlaybookPlanner(session, nodes=machines(session, playbook))
     steps = [one.key for one in planner.whole(playbook, dict(values)).steps]
-    nodes = sorted(_brokers_of(session, observe(session.cluster, SnapshotRequest(None), session.deadline)))
+    nodes = sorted(_brokers_of(session, observe(session, SnapshotRequest(None))))
     for fault in faults:
         if fault.step not in steps:
             raise UsageError(

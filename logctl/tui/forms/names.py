@@ -49,7 +49,7 @@ def _settings(*kinds: str) -> Callable[[Session], Iterable[str]]:
         from logctl.admin.configs.setting_names import observe_setting_names
 
         session.cluster.refresh(session.deadline, None)
-        states = observe_setting_names(session.cluster, kinds, session.deadline).states.values()
+        states = observe_setting_names(session, kinds).states.values()
         return [name for state in states if state for name in sorted(config.name for config in state["settings"])]
 
     return names

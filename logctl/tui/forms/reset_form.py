@@ -104,7 +104,7 @@ class ResetForm(HandMadeForm):
         unresolved = request.task.operation(request.arguments)
         assert isinstance(unresolved, ResetRequest)
         reset = unresolved.resolve(session)
-        snapshot = observe(session.cluster, reset.wants(), session.deadline)
+        snapshot = observe(session, reset.wants())
         states = {name: state_of_group(snapshot, name) for name in reset.names}
         wanted = {name: reset.wanted(name, state) for name, state in states.items()}
         effect = offset_effect(session, {name: offsets for name, (offsets, _) in wanted.items()})

@@ -8,8 +8,8 @@ from support.clusters.node import running_node
 from support.command_runner import run_command
 from support.dashboard import dashboard
 from support.fakes.scripted import ScriptedCluster
+from support.sessions import session_of
 
-from logctl.admin.contexts.session import Session
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -81,7 +81,7 @@ def test_a_group_whose_coordinator_refuses_keeps_its_row():
     ]
     with ScriptedCluster(1) as scripted, Client(parse_addresses(scripted.bootstrap)) as client:
         scripted.answer("ListGroups", lambda request, version: answers.pop(0))
-        session = Session(Cluster(client), Deadline(20.0), 20.0)
+        session = session_of(Cluster(client), Deadline(20.0))
         assert [item["trouble"] for item in GROUPS.read(session, ()).items] == [""]
         [kept] = GROUPS.read(session, ()).items
         assert kept["name"] == "billing"

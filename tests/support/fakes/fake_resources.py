@@ -14,8 +14,8 @@ import pytest
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.resource_kinds import resource_kinds
 from logctl.admin.changes.snapshot import ObservedStates, Resource, SnapshotRequest, State
+from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import ResourceKind
-from logctl.client.deadline import Deadline
 from logctl.common.errors import LogctlError
 
 painted: dict[str, State] = {}
@@ -31,11 +31,11 @@ def wall(monkeypatch: pytest.MonkeyPatch, *names: str) -> None:
     monkeypatch.setitem(resource_kinds(), "toy", ResourceKind("toy", __name__, "look"))
 
 
-def look(cluster: Any, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def look(session: Session, names: tuple[str, ...]) -> ObservedStates:
     return ObservedStates({name: painted.get(name) for name in names}, {})
 
 
-def paint(cluster: Any, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> dict[Any, Any]:
+def paint(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Any, Any]:
     name = arguments["name"]
     fault = faults.get(name)
     if isinstance(fault, LogctlError):

@@ -14,6 +14,7 @@ from typing import Any
 from support.clusters.scram_node import ScramNode
 from support.command_runner import CommandResult, run_command
 from support.generators.script_lines import PASSWORDS
+from support.sessions import session_of
 from support.waiting import wait_until
 
 from logctl.admin.access import acls, quotas, users
@@ -72,7 +73,7 @@ class Acls(Scene):
         }
         stored = set(acls.list_rules(self.cluster, Filter(), self.deadline))
         for action, rules in ((acls.revoke, stored - wanted), (acls.grant, wanted - stored)):
-            action(self.cluster, {"rules": [rule._asdict() for rule in rules]}, self.deadline, False)
+            action(session_of(self.cluster, self.deadline), {"rules": [rule._asdict() for rule in rules]}, False)
 
     def observe(self, line: str) -> Any:
         return {str(rule).replace(self.prefix, "@") for rule in acls.list_rules(self.cluster, Filter(), self.deadline)}
@@ -82,7 +83,7 @@ class Configs(Scene):
     def prepare(self) -> None:
         for quota in quotas.list_quotas(self.cluster, self.deadline):
             removal = {"entity": quota.subject.entity(), "limits": dict.fromkeys(quota.limits)}
-            quotas.change(self.cluster, removal, self.deadline, False)
+            quotas.change(session_of(self.cluster, self.deadline), removal, False)
         self.script("kafka-topics --create --topic @a --config segment.ms=99999")
         self.script("kafka-configs --alter --user @a --add-config producer_byte_rate=99999")
         self.script("kafka-configs --alter --user @a --add-config SCRAM-SHA-256=[password=ab]")
@@ -109,7 +110,11 @@ class Placement(Scene):
     def _wait_for_brokers(self) -> None:
         """Metadata is applied in order, so a broker that has a new quota has every earlier change."""
         limits = {"producer_byte_rate": next(_MARKERS)}
-        quotas.change(self.cluster, {"entity": [{"type": "user", "name": "m"}], "limits": limits}, self.deadline, False)
+        quotas.change(
+            session_of(self.cluster, self.deadline),
+            {"entity": [{"type": "user", "name": "m"}], "limits": limits},
+            False,
+        )
 
         def markers() -> set[float]:
             request = DescribeClientQuotasRequest(components=[], strict=False)

@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 from support.fakes.scripted import SILENCE, ScriptedCluster
+from support.sessions import session_of
 
 from logctl.admin.changes.events import ItemDone, PlanBegun, StepStarted, Verified
 from logctl.admin.changes.executor import execute
@@ -55,8 +56,8 @@ def no_configs(request: Any, version: int) -> Any:
 
 def run(cluster: Cluster, operation: Any, timeout_s: float = 10.0) -> list[Any]:
     deadline = Deadline(timeout_s)
-    plan = operation.plan(observe(cluster, operation.wants(), deadline))
-    return list(execute(plan, cluster, deadline, run_health_checks))
+    plan = operation.plan(observe(session_of(cluster, deadline), operation.wants()))
+    return list(execute(plan, session_of(cluster, deadline), run_health_checks))
 
 
 def test_every_destination_names_an_api() -> None:
@@ -127,10 +128,10 @@ def test_what_was_accepted_and_is_not_seen_is_still_under_way() -> None:
 def test_a_plan_is_refused_after_the_cluster_changed() -> None:
     with ScriptedCluster(topics={"t": [1]}) as scripted, connected(scripted) as cluster:
         operation = DeleteTopics(("t",))
-        plan = operation.plan(observe(cluster, operation.wants(), Deadline(10)))
+        plan = operation.plan(observe(session_of(cluster, Deadline(10)), operation.wants()))
         scripted.topics["t"] = [1, 1]
         with pytest.raises(StalePlan, match="topic t has changed since the plan was made"):
-            list(execute(plan, cluster, Deadline(10), run_health_checks))
+            list(execute(plan, session_of(cluster, Deadline(10)), run_health_checks))
         assert scripted.brokers[1].count("DeleteTopics") == 0
 
 

@@ -9,9 +9,9 @@ from typing import Any, Final
 
 from logctl.admin.changes.events import Action, ExplainedOutcomes, Outcomes
 from logctl.admin.changes.snapshot import Resource, State
+from logctl.admin.contexts.session import Session
 from logctl.admin.listings import shell_words
-from logctl.client.deadline import Backoff, Deadline
-from logctl.client.routing import Cluster
+from logctl.client.deadline import Backoff
 from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError
 from logctl.security.secrets import HIDDEN
 from logctl.services.connect.admin import loggers, offsets
@@ -143,10 +143,10 @@ def _restart(api: ConnectApi, arguments: Arguments) -> Result:
 
 
 def _action(verb: str, kind: str, perform: Callable[[ConnectApi, Arguments], Result]) -> Action:
-    def act(cluster: Cluster, arguments: Arguments, deadline: Deadline, dry: bool) -> Outcomes:
-        resource, api = Resource(kind, arguments["name"]), ConnectApi(cluster, deadline)
+    def act(session: Session, arguments: Arguments, dry: bool) -> Outcomes:
+        resource, api = Resource(kind, arguments["name"]), ConnectApi(session.cluster, session.deadline)
         outcomes = ExplainedOutcomes([resource])
-        deadline.renew()
+        session.deadline.renew()
         try:
             if dry and verb == "set_offsets":
                 offsets.check_offsets(api, arguments["name"], arguments["offsets"])
@@ -156,7 +156,7 @@ def _action(verb: str, kind: str, perform: Callable[[ConnectApi, Arguments], Res
                 outcomes.sentences[resource], outcomes.seen[resource] = perform(api, arguments)
         except (DeadlineExceeded, OperationFailed) as error:
             outcomes[resource] = error  # if raised, a timeout would count as success once the settings are seen
-        deadline.renew()
+        session.deadline.renew()
         return outcomes
 
     return act

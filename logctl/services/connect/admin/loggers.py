@@ -7,8 +7,8 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
-from logctl.client.deadline import Backoff, Deadline
-from logctl.client.routing import Cluster
+from logctl.admin.contexts.session import Session
+from logctl.client.deadline import Backoff
 from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError
 from logctl.services.connect.admin.rest import ConnectApi, segment
 
@@ -37,8 +37,8 @@ def _state(loggers: Mapping[str, Mapping[str, Any]], name: str) -> dict[str, Any
     return {"level": level, "levels_below": sorted(below - {level})}
 
 
-def observe_loggers(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
-    loggers = read_loggers(ConnectApi(cluster, deadline))
+def observe_loggers(session: Session, names: tuple[str, ...]) -> ObservedStates:
+    loggers = read_loggers(ConnectApi(session.cluster, session.deadline))
     return ObservedStates({name: _state(loggers, name) for name in names}, {})
 
 

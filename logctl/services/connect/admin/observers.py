@@ -5,8 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State
-from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster
+from logctl.admin.contexts.session import Session
 from logctl.services.connect.admin.plugins import definitions_of, password_names
 from logctl.services.connect.admin.rest import ConnectApi
 from logctl.services.connect.admin.status import (
@@ -31,17 +30,17 @@ class ObservedConnector(dict[str, object]):
         self.connector = connector
 
 
-def observe_connectors(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
-    found = read_connectors(ConnectApi(cluster, deadline), list(dict.fromkeys(names)))
+def observe_connectors(session: Session, names: tuple[str, ...]) -> ObservedStates:
+    found = read_connectors(ConnectApi(session.cluster, session.deadline), list(dict.fromkeys(names)))
     return ObservedStates({name: ObservedConnector(connector) for name, connector in found.items()}, {})
 
 
-def observe_names(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
-    return ObservedStates({names[0]: {"names": connector_names(ConnectApi(cluster, deadline))}}, {})
+def observe_names(session: Session, names: tuple[str, ...]) -> ObservedStates:
+    return ObservedStates({names[0]: {"names": connector_names(ConnectApi(session.cluster, session.deadline))}}, {})
 
 
-def observe_plugins(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
-    api = ConnectApi(cluster, deadline)
+def observe_plugins(session: Session, names: tuple[str, ...]) -> ObservedStates:
+    api = ConnectApi(session.cluster, session.deadline)
     states: dict[str, State] = {}
     masked, shown = api.context_rules.masked, api.context_rules.shown
     for name in names:

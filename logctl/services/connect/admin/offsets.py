@@ -10,9 +10,9 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
+from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted
-from logctl.client.deadline import Backoff, Deadline
-from logctl.client.routing import Cluster
+from logctl.client.deadline import Backoff
 from logctl.common.errors import DeadlineExceeded, OperationFailed, PartialFailure, Unreachable, UsageError
 from logctl.common.files import json_text
 from logctl.common.files.text import read_text, source_name
@@ -52,8 +52,8 @@ def read_offsets(api: ConnectApi, name: str) -> dict[str, str]:
     return dict(sorted((canonical(masked(partition)), canonical(masked(offset))) for partition, offset in pairs))
 
 
-def observe_offsets(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
-    api = ConnectApi(cluster, deadline)
+def observe_offsets(session: Session, names: tuple[str, ...]) -> ObservedStates:
+    api = ConnectApi(session.cluster, session.deadline)
     states: dict[str, State] = {}
     for name in names:
         with suppress(NotFound):

@@ -35,7 +35,7 @@ def validated(session: Session, operation: ApplyConnectors) -> ApplyConnectors:
     operation.check()
     api = ConnectApi(session.cluster, session.deadline)
     errors = []
-    for step in operation.plan(observe(session.cluster, operation.wants(), session.deadline)).steps:
+    for step in operation.plan(observe(session, operation.wants())).steps:
         try:
             check_settings(api, step.action, step.arguments)
         except OperationFailed as error:

@@ -10,7 +10,7 @@ import json
 from collections.abc import Mapping
 from typing import Final
 
-from logctl.admin.changes.snapshot import SnapshotRequest, observe
+from logctl.admin.changes.snapshot import SnapshotRequest, observe_topics
 from logctl.client.deadline import Deadline
 from logctl.client.positions import ranges
 from logctl.common.errors import Cancelled, LogctlError, OperationFailed
@@ -45,7 +45,7 @@ def check_sink_offsets(api: ConnectApi, connector: Connector, offsets: Mapping[s
 
 def _compare(api: ConnectApi, positions: Mapping[tuple[str, int], int], deadline: Deadline) -> tuple[str, ...]:
     check_same_cluster(api, deadline)
-    snapshot = observe(api.cluster, SnapshotRequest(tuple({topic for topic, _ in positions})), deadline)
+    snapshot = observe_topics(api.cluster, SnapshotRequest(tuple({topic for topic, _ in positions})), deadline)
     existing = {(name, partition.number) for name, topic in snapshot.topics.items() for partition in topic.partitions}
     unknown = [f"{key[0]}:{key[1]}" for key in positions if key not in existing and key[0] not in snapshot.failures]
     if unknown:

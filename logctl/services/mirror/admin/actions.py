@@ -6,6 +6,7 @@ from collections.abc import Generator, Mapping, Sequence
 from typing import Any, Final
 
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes
+from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted
 from logctl.client.deadline import Backoff, Deadline, now_ms
 from logctl.client.positions import TopicPartition
@@ -36,13 +37,11 @@ _PROPAGATION_S: Final = 10.0
 _REPEAT: Final = "repeat `logctl mirror failover`"
 
 
-def _stop(
-    cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
-) -> Outcomes | Generator[Event, None, Outcomes]:
+def _stop(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes | Generator[Event, None, Outcomes]:
     check_mirror_name(arguments["mirror"])
     quiet_s = None if arguments["source_lost"] else float(arguments["quiet_s"])
     name, digest = arguments["mirror"], arguments["held_back"]
-    return {} if dry else _stopping(cluster, name, arguments["source"], quiet_s, digest, deadline)
+    return {} if dry else _stopping(session.cluster, name, arguments["source"], quiet_s, digest, session.deadline)
 
 
 def _stopping(
@@ -133,8 +132,9 @@ def _stopped_mirror(cluster: Cluster, name: str, deadline: Deadline) -> FoundMir
     return mirror
 
 
-def _move_groups(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def _move_groups(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
     """Groups that an earlier run has recorded are left alone: their consumers may have started on the target."""
+    cluster, deadline = session.cluster, session.deadline
     name, planned, is_source_lost = arguments["mirror"], list(arguments["groups"]), arguments["source_lost"]
     if dry:
         return {}
@@ -207,13 +207,14 @@ def _report(
     return f"{sentence}: {loss.sentence()}", state | loss._asdict()
 
 
-def _complete(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def _complete(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+    cluster, deadline = session.cluster, session.deadline
     name = arguments["mirror"]
     if dry:
         return {}
     _, definition, control = _stopped_mirror(cluster, name, deadline)
     patience, backoff = deadline.at_most(min(_PROPAGATION_S, deadline.left_s / 2)), Backoff()
-    while held_back_plans(cluster, definition, deadline):
+    while held_back_plans(session, definition):
         if patience.expired:
             message = (
                 f"the failover of mirror {name} is not complete: some topic settings or ACLs of the source cluster "

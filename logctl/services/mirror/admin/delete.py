@@ -37,7 +37,7 @@ class DeleteMirror(NamedTuple):
 
     def resolve(self, session: Session) -> PlannedMirrorChange:
         cluster, name, title = session.cluster, self.name, f"delete mirror {self.name}"
-        state = observe_mirrors(cluster, (name,), session.deadline).states.get(name)
+        state = observe_mirrors(session, (name,)).states.get(name)
         if state is None:
             if not self.if_exists:
                 mirror_name(session, name)
@@ -81,17 +81,19 @@ def _refuse_running(cluster: Cluster, name: str, deadline: Deadline) -> None:
         )
 
 
-def delete_mirror(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def delete_mirror(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
     name = arguments["mirror"]
     check_mirror_name(name)
-    _refuse_running(cluster, name, deadline)
+    _refuse_running(session.cluster, name, session.deadline)
     if dry:
         return {}
     with suppress(OperationFailed):  # a control topic that cannot be read must not prevent its own deletion
-        fence_slots(cluster, name, deadline)  # a killed instance may have left a transaction open in the copies
-    group_changes.delete(cluster, {"group": mirror_group(name)}, deadline, False)  # an empty group also expires
+        fence_slots(
+            session.cluster, name, session.deadline
+        )  # a killed instance may have left a transaction open in the copies
+    group_changes.delete(session, {"group": mirror_group(name)}, False)  # an empty group also expires
     for topic in reversed(state_topics(name)):
-        for error in topic_changes.delete(cluster, {"name": topic}, deadline, False).values():
+        for error in topic_changes.delete(session, {"name": topic}, False).values():
             if error is not None and error.kafka_name != "UNKNOWN_TOPIC_OR_PARTITION":
                 raise error
     outcomes = ExplainedOutcomes([mirror_resource(name)])

@@ -85,7 +85,7 @@ class FailOverMirror(NamedTuple):
         plans = [
             Plan("", steps=stops, warnings=tuple(warnings)),
             _groups_plan(mirror, groups, arguments),
-            *held_back_plans(target, mirror.definition, deadline),
+            *held_back_plans(session, mirror.definition),
             _completion_plan(name, stage),
         ]
         return PlannedMirrorChange(_joined(title, plans))

@@ -33,9 +33,9 @@ _POLL_S: Final = 0.5
 _MAX_NAMED_ACLS: Final = 50
 
 
-def held_back_plans(target: Cluster, definition: MirrorDefinition, deadline: Deadline) -> list[Plan]:
+def held_back_plans(session: Session, definition: MirrorDefinition) -> list[Plan]:
     """Empty if the target has all of them."""
-    return [*_settings_plans(target, definition, deadline), *_acl_plans(target, definition, deadline)]
+    return [*_settings_plans(session, definition), *_acl_plans(session, definition)]
 
 
 def held_back_digest(control: MirrorControl) -> str:
@@ -116,22 +116,22 @@ def _named(acls: Iterable[AccessControlEntry]) -> str:
     return listed(map(_rule, acls), _MAX_NAMED_ACLS)
 
 
-def _planned(target: Cluster, operations: Sequence[Operation], deadline: Deadline) -> list[Plan]:
+def _planned(session: Session, operations: Sequence[Operation]) -> list[Plan]:
     if not operations:
         return []
-    snapshot = observe(target, merged([operation.wants() for operation in operations]), deadline)
+    snapshot = observe(session, merged([operation.wants() for operation in operations]))
     return [plan for operation in operations if (plan := operation.plan(snapshot)).steps]
 
 
-def _settings_plans(target: Cluster, definition: MirrorDefinition, deadline: Deadline) -> list[Plan]:
+def _settings_plans(session: Session, definition: MirrorDefinition) -> list[Plan]:
     """One step for all topics that get the same settings."""
     alike: dict[tuple[tuple[str, str], ...], list[Entity]] = {}
-    for topic, settings in held_back_settings(target, definition, deadline).items():
+    for topic, settings in held_back_settings(session.cluster, definition, session.deadline).items():
         alike.setdefault(tuple(sorted(settings.items())), []).append(Entity("topic", topic))
     operations = [ChangeSettings(first, dict(settings), tuple(more)) for settings, (first, *more) in alike.items()]
     return [
         plan._replace(steps=(plan.steps[0]._replace(sentence=_settings_sentence(plan)),))
-        for plan in _planned(target, operations, deadline)
+        for plan in _planned(session, operations)
     ]
 
 
@@ -141,11 +141,11 @@ def _settings_sentence(plan: Plan) -> str:
     return f"apply to {named} on the target cluster the source topic settings that were deferred until failover"
 
 
-def _acl_plans(target: Cluster, definition: MirrorDefinition, deadline: Deadline) -> list[Plan]:
+def _acl_plans(session: Session, definition: MirrorDefinition) -> list[Plan]:
     """The step of the ALLOW rules is also about the DENY rules, so it is skipped if one of those fails."""
-    rules = [_rule(entry) for entry in held_back_acls(target, definition, deadline)]
+    rules = [_rule(entry) for entry in held_back_acls(session.cluster, definition, session.deadline)]
     parts = [tuple(rule for rule in rules if rule.permission == permission) for permission in ("deny", "allow")]
-    plans = _planned(target, [Grant(part) for part in parts if part], deadline)
+    plans = _planned(session, [Grant(part) for part in parts if part])
     if len(plans) == 2:
         [deny], [allow] = plans[0].steps, plans[1].steps
         plans[1] = plans[1]._replace(steps=(allow._replace(about=(*allow.about, *deny.about)),))

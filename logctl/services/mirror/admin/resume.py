@@ -11,10 +11,9 @@ from logctl.admin.changes.snapshot import SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.topics.partitions import parse_places
 from logctl.admin.wording import counted
-from logctl.client.deadline import Backoff, Deadline
+from logctl.client.deadline import Backoff
 from logctl.client.names import or_near
 from logctl.client.positions import TopicPartition
-from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, OperationFailed
 from logctl.services.mirror.admin.finding import FoundMirror, find_mirror
 from logctl.services.mirror.admin.partition_progress import partition_label, running_statuses
@@ -146,7 +145,8 @@ def _new_settings(control: MirrorControl, stops: Mapping[TopicPartition, Partiti
     return lines
 
 
-def accept_stops(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def accept_stops(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+    cluster, deadline = session.cluster, session.deadline
     name = arguments["mirror"]
     stops = {(topic, number): stop_from_json(fields) for topic, number, fields in arguments["stops"]}
     if dry:

@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State, topics_of
+from logctl.admin.contexts.session import Session
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
@@ -91,36 +92,36 @@ def stop_state(stop: PartitionStop) -> dict[str, Any]:
     return {"cause": stop.cause.value, "resumes_at": resumed and f"{resumed.source_offset}/{resumed.target_offset}"}
 
 
-def observe_mirrors(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_mirrors(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """A mirror exists while one of its state topics does."""
     wanted = [topic for name in names for topic in state_topics(name)]
-    topics, failures = topics_of(cluster, cluster.refresh(deadline, wanted))
+    topics, failures = topics_of(session.cluster, session.cluster.refresh(session.deadline, wanted))
     for failure in failures.values():
         raise failure
     ids = {name: {one: topics[one].id_text for one in state_topics(name) if one in topics} for name in names}
     return ObservedStates({name: {"topics": ids[name]} for name in names if ids[name]}, {})
 
 
-def observe_failovers(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
-    controls = [read_control(cluster, name, deadline) for name in names]
+def observe_failovers(session: Session, names: tuple[str, ...]) -> ObservedStates:
+    controls = [read_control(session.cluster, name, session.deadline) for name in names]
     return ObservedStates({one.name: failover_state(failover_stage(one)) for one in controls if one.definition}, {})
 
 
-def observe_groups(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_groups(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """Names are MIRROR/GROUP. The state exists once the failover has recorded the group's offsets."""
     states: dict[str, State] = {}
-    for control in _controls(cluster, names, deadline):
+    for control in _controls(session.cluster, names, session.deadline):
         for group, offsets in control.phase.groups.items():
             by_name = {f"{topic}-{number}": offset for (topic, number), offset in sorted(offsets.items())}
             states[group_resource(control.name, group).name] = {"offsets": by_name}
     return ObservedStates(states, {})
 
 
-def observe_stops(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_stops(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """Names are MIRROR/TOPIC:PARTITION. The state exists while the partition has a stop that is not accepted."""
     states: dict[str, State] = {
         stop_resource(control.name, partition).name: stop_state(status.stop)
-        for control in _controls(cluster, names, deadline)
+        for control in _controls(session.cluster, names, session.deadline)
         for partition, status in control.partitions.items()
         if status.stop is not None and not is_accepted(control, partition, status.stop)
     }

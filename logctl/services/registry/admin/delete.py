@@ -10,9 +10,8 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest
+from logctl.admin.contexts.session import Session
 from logctl.admin.wording import listed
-from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster
 from logctl.common.errors import OperationFailed, StalePlan, UsageError
 from logctl.services.registry.admin.client import (
     IMPORT,
@@ -158,8 +157,8 @@ def _deletion_order(chosen: Mapping[str, list[int]], referrers: Iterable[list[An
         ) from None
 
 
-def observe_usage(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
-    return observe_each(cluster, names, deadline, _usage_state)
+def observe_usage(session: Session, names: tuple[str, ...]) -> ObservedStates:
+    return observe_each(session.cluster, names, session.deadline, _usage_state)
 
 
 def _usage_state(registry: SchemaRegistryClient, name: str) -> dict[str, Any]:
@@ -221,12 +220,12 @@ def _ids(arguments: Mapping[str, Any]) -> dict[int, int]:
     return {int(version): schema_id for version, schema_id in arguments["ids"].items()}
 
 
-def _delete(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def _delete(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
     subject, ids = str(arguments["subject"]), _ids(arguments)
     whole, permanent = bool(arguments["whole"]), bool(arguments["permanent"])
     if dry:
         return {}
-    registry = registry_of(cluster, deadline)
+    registry = registry_of(session.cluster, session.deadline)
     entries = unchanged_versions(registry, subject, ids)
     if whole and (added := set(registry.versions(subject, deleted=permanent)) - ids.keys()):
         raise _stale(subject, f"version {min(added)} is new")
@@ -235,17 +234,17 @@ def _delete(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, 
         registry.delete(subject, version)
         if permanent:
             registry.delete(subject, version, permanent=True)
-        deadline.renew()
+        session.deadline.renew()
     until_visible(
-        deadline, lambda: ids.keys().isdisjoint(registry.versions(subject, deleted=permanent)), "the deletion"
+        session.deadline, lambda: ids.keys().isdisjoint(registry.versions(subject, deleted=permanent)), "the deletion"
     )
     verb = "permanently deleted" if permanent else "soft-deleted"
     return verified(registry, subject, f"{verb} {_versions_text(ids)} of subject {subject}")
 
 
-def _restore(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def _restore(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
     subject, ids, level = str(arguments["subject"]), _ids(arguments), arguments[COMPATIBILITY]
-    registry = registry_of(cluster, deadline)
+    registry = registry_of(session.cluster, session.deadline)
     own_mode = registry.mode(subject)
     if (mode := effective_mode(own_mode, registry.mode(None))) in READ_ONLY_MODES:
         raise mode_refusal(subject if mode == own_mode else None, mode)
@@ -259,11 +258,11 @@ def _restore(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline,
         for entry in entries:
             if states.get(entry.version) != LIVE:
                 registry.import_version(entry)
-                deadline.renew()
+                session.deadline.renew()
         if level and registry.level(subject) is None:
             registry.set_level(subject, level)
         registry.restore_config(subject, arguments.get(OTHER_CONFIG))
-    until_visible(deadline, lambda: ids.keys() <= set(registry.versions(subject)), "the restored versions")
+    until_visible(session.deadline, lambda: ids.keys() <= set(registry.versions(subject)), "the restored versions")
     return verified(registry, subject, f"restored {_versions_text(ids)} of subject {subject}")
 
 

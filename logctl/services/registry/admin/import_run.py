@@ -14,9 +14,8 @@ from typing import Any, Final
 
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed
 from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Resource
+from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted
-from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, PartialFailure, StalePlan
 from logctl.services.registry.admin.client import (
     IMPORT,
@@ -41,7 +40,7 @@ from logctl.services.registry.admin.subjects import DELETED, LIVE, SUBJECT, Vers
 _Work = Generator[Event, None, Outcomes]
 
 
-def observe_imports(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_imports(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """Only the step can tell how far an import is, so a resume repeats the step and an undo reverts it."""
     return ObservedStates({name: {IN_PROGRESS: True} for name in names}, {})
 
@@ -199,13 +198,13 @@ class _Import:
         return {Resource(SUBJECT, subject): None, self._resource: partial}
 
 
-def _run(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes | _Work:
-    work, digest = _Import(registry_of(cluster, deadline), arguments), str(arguments["digest"])
+def _run(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes | _Work:
+    work, digest = _Import(registry_of(session.cluster, session.deadline), arguments), str(arguments["digest"])
     return {} if dry else work.run(digest)
 
 
-def _revert(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes | _Work:
-    work = _Import(registry_of(cluster, deadline), arguments)
+def _revert(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes | _Work:
+    work = _Import(registry_of(session.cluster, session.deadline), arguments)
     return {} if dry else work.revert()
 
 

@@ -11,7 +11,6 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.wording import listed
 from logctl.client.deadline import Backoff, Deadline
-from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, OperationFailed, StalePlan
 from logctl.common.files.text import source_name
 from logctl.services.registry.admin.client import (
@@ -133,8 +132,8 @@ def _has_schema(subject: str, version: int, schema_id: int) -> str:
     return f"subject {subject} already has this schema as version {version}, id {schema_id}"
 
 
-def observe_verdicts(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
-    return observe_each(cluster, names, deadline, _verdict_state)
+def observe_verdicts(session: Session, names: tuple[str, ...]) -> ObservedStates:
+    return observe_each(session.cluster, names, session.deadline, _verdict_state)
 
 
 def _verdict_state(registry: SchemaRegistryClient, name: str) -> dict[str, Any]:
@@ -180,12 +179,12 @@ def verified(registry: SchemaRegistryClient, subject: str, sentence: str) -> Out
     return outcomes
 
 
-def _register(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def _register(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
     subject, normalize, follows = str(arguments["subject"]), bool(arguments["normalize"]), arguments["follows"]
     source = SchemaSource.from_body(arguments["schema"])
     if dry:
         return {}
-    registry = registry_of(cluster, deadline)
+    registry = registry_of(session.cluster, session.deadline)
     source = with_numbered_references(registry, source)
     if (found := registry.lookup(subject, source, normalize=normalize)) is not None:
         return verified(registry, subject, _has_schema(subject, found.version, found.id))
@@ -195,22 +194,22 @@ def _register(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline
         raise StalePlan(message, "repeat the command")
     registry.register(subject, source, normalize=normalize)
     change = f"the new version of subject {subject}"
-    entry = until_visible(deadline, lambda: registry.lookup(subject, source, normalize=normalize), change)
+    entry = until_visible(session.deadline, lambda: registry.lookup(subject, source, normalize=normalize), change)
     return verified(registry, subject, f"registered version {entry.version} of subject {subject}, id {entry.id}")
 
 
-def _unregister(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def _unregister(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
     subject, source = str(arguments["subject"]), SchemaSource.from_body(arguments["schema"])
     if dry:
         return {}
-    registry = registry_of(cluster, deadline)
+    registry = registry_of(session.cluster, session.deadline)
     found = registry.lookup(subject, with_numbered_references(registry, source), normalize=arguments["normalize"])
     if found is None:
         outcome = f"the schema to be removed is not registered in subject {subject}, so no version was deleted"
         return verified(registry, subject, outcome)
     settings, other = own_settings(registry, subject), registry.other_config(subject)
     registry.delete(subject, found.version)
-    until_visible(deadline, lambda: found.version not in registry.versions(subject), "the deletion")
+    until_visible(session.deadline, lambda: found.version not in registry.versions(subject), "the deletion")
     registry.restore_config(subject, other)  # registries drop all settings with the last live version
     if settings != own_settings(registry, subject):
         registry.set_level(subject, settings[COMPATIBILITY])

@@ -9,9 +9,9 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest
+from logctl.admin.contexts.session import Session
 from logctl.admin.wording import listed
 from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.schemas.compatibility import LEVELS
 from logctl.services.registry.admin.client import (
@@ -40,8 +40,8 @@ def own_settings(registry: SchemaRegistryClient, subject: str | None) -> dict[st
     return {COMPATIBILITY: registry.level(subject), MODE: registry.mode(subject)}
 
 
-def observe_settings(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
-    return observe_each(cluster, names, deadline, _settings_state)
+def observe_settings(session: Session, names: tuple[str, ...]) -> ObservedStates:
+    return observe_each(session.cluster, names, session.deadline, _settings_state)
 
 
 def _settings_state(registry: SchemaRegistryClient, subject: str) -> dict[str, Any]:
@@ -49,8 +49,8 @@ def _settings_state(registry: SchemaRegistryClient, subject: str) -> dict[str, A
     return {**own_settings(registry, subject), **({OTHER_CONFIG: other} if other else {})}
 
 
-def observe_global_settings(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
-    return observe_each(cluster, names, deadline, lambda registry, name: own_settings(registry, None))
+def observe_global_settings(session: Session, names: tuple[str, ...]) -> ObservedStates:
+    return observe_each(session.cluster, names, session.deadline, lambda registry, name: own_settings(registry, None))
 
 
 def effective_mode(own: str | None, of_registry: str | None) -> str | None:
@@ -188,18 +188,18 @@ def _outcome(subject: str | None, setting: str, value: str | None, when: str) ->
     return f"{_owner(subject)} {when} {state}"
 
 
-def _set_level(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def _set_level(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
     subject, level = arguments["subject"], arguments["value"]
     if not dry:
-        registry = registry_of(cluster, deadline)
+        registry = registry_of(session.cluster, session.deadline)
         registry.set_level(subject, level)
         registry.restore_config(subject, arguments.get(OTHER_CONFIG))
     return _done(subject, COMPATIBILITY, level)
 
 
-def _set_mode(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def _set_mode(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
     subject, mode, force = arguments["subject"], arguments["value"], bool(arguments["force"])
-    registry = registry_of(cluster, deadline)
+    registry = registry_of(session.cluster, session.deadline)
     if mode == IMPORT and not force and (registry.subjects() if subject is None else registry.versions(subject)):
         raise OperationFailed(
             f"{_owner(subject)} has schemas already, but the mode IMPORT requires that there are none",

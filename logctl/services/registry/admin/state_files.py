@@ -176,7 +176,7 @@ def _new_level(registry: SchemaRegistryClient, subject: DeclaredSubject, of_regi
 
 def _next_version(session: Session, register: RegisterSchema) -> dict[str, int]:
     """The subject with the version that the operation adds, if it adds one."""
-    plan = register.plan(observe(session.cluster, register.wants(), session.deadline))
+    plan = register.plan(observe(session, register.wants()))
     return {change.resource.name: change.after["latest"] for change in plan.changes if change.after}
 
 

@@ -120,8 +120,8 @@ def subject_state(registry: SchemaRegistryClient, subject: str) -> dict[str, Any
     }
 
 
-def observe_subjects(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
-    return observe_each(cluster, names, deadline, subject_state)
+def observe_subjects(session: Session, names: tuple[str, ...]) -> ObservedStates:
+    return observe_each(session.cluster, names, session.deadline, subject_state)
 
 
 def observe_each(

@@ -56,7 +56,7 @@ class DropRelation(NamedTuple):
         own = [query for query in definitions.writers_of(name) if not query.is_insert]
         edit = DefinitionEdit(dropped_relations=(relation,), terminated_queries=tuple(query.id for query in own))
         apply_edit(deepcopy(definitions), edit)
-        plans = [*stop_plans(session.cluster, own, session.deadline), edit_plan(edit, definitions)]
+        plans = [*stop_plans(session, own), edit_plan(edit, definitions)]
         if self.statement.deletes_topic:
             plans.append(_topic_deletion(session, relation, definitions))
         plans.append(revoke_plan(session.cluster, edit.terminated_queries, definitions, session.deadline))
@@ -148,7 +148,7 @@ class TerminateQueries(NamedTuple):
                 notes.append(f"query {word} does not exist")
         ids = list(dict.fromkeys(ids))
         queries = [definitions.queries[query_id] for query_id in ids if query_id in definitions.queries]
-        stops = [] if self.keeps_job else stop_plans(session.cluster, queries, session.deadline)
+        stops = [] if self.keeps_job else stop_plans(session, queries)
         kept = [query.id for query in queries if self.keeps_job and query.engine == "flink"]
         warnings = [f"the Flink job of query {query_id} is not stopped, and may go on writing" for query_id in kept]
         plans = [*stops, edit_plan(DefinitionEdit(terminated_queries=tuple(ids)), definitions)]
@@ -193,7 +193,7 @@ class RestartQuery(NamedTuple):
         edit = DefinitionEdit(new_queries=(new,), terminated_queries=(old.id,))
         apply_edit(deepcopy(definitions), edit)
         grant = grant_plan(session.cluster, [new], session.deadline)
-        plans = [*stop_plans(session.cluster, [old], session.deadline), grant, edit_plan(edit, definitions)]
+        plans = [*stop_plans(session, [old]), grant, edit_plan(edit, definitions)]
         plans += [submit_plan(new)] if new.engine == "flink" else []
         warnings += new_queries.service_warnings(session, [new])
         return PlannedStatement(sequence_of(f"restart query {old.id}", plans, (), warnings))

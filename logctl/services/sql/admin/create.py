@@ -253,7 +253,7 @@ class _DefinitionDraft:
             self._object(problem, hint, is_tolerant)
         elif query not in (*self._queries, *self._unsubmitted):
             is_unsubmitted = query.engine == "flink" and query.flink_job_id is None
-            if is_unsubmitted and not observe_jobs(self._session.cluster, (query.id,), self._session.deadline).states:
+            if is_unsubmitted and not observe_jobs(self._session, (query.id,)).states:
                 self._unsubmitted.append(query)
             else:
                 self._repeated.append((query, is_tolerant))
@@ -298,7 +298,7 @@ class _DefinitionDraft:
             created_ms=now_ms(),
         )
         if query.engine == "flink":
-            observe_jobs(session.cluster, (), session.deadline)  # raises before any change if no gateway answers
+            observe_jobs(session, ())  # raises before any change if no gateway answers
         return query
 
     # -- topics --------------------------------------------------------------------------------------------------------
@@ -342,9 +342,7 @@ class _DefinitionDraft:
         """Those made on the topic itself, as far as the user may see them."""
         if name in self._new_topics:
             return dict(self._new_topics[name].configs)
-        topic = observe(
-            self._session.cluster, SnapshotRequest((name,), configs=True), self._session.deadline
-        ).topics.get(name)
+        topic = observe(self._session, SnapshotRequest((name,), configs=True)).topics.get(name)
         return (topic.configs if topic else None) or {}
 
     def _use_topic(self, relation: SqlRelation, properties: WithProperties) -> bool:

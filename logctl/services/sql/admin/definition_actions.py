@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.snapshot import Resource, topics_of
+from logctl.admin.contexts.session import Session
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
 from logctl.client.topic_table import check_write_rights
@@ -52,7 +53,8 @@ def _rehearse(cluster: Cluster, deadline: Deadline) -> Outcomes:
     return {}
 
 
-def _edit(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def _edit(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+    cluster, deadline = session.cluster, session.deadline
     edit = DefinitionEdit.from_arguments(arguments)
     if dry:
         apply_edit(read_definitions(cluster, deadline), edit)  # an undo or a plan file may break a rule by now
@@ -111,19 +113,18 @@ def _set_fields(cluster: Cluster, query_id: str, deadline: Deadline, **fields: A
     update_definitions(cluster, deadline, decide)
 
 
-def _set_paused(
-    is_paused: bool, cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
-) -> Outcomes:
+def _set_paused(is_paused: bool, session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
     query_id = str(arguments["id"])
     if dry:
-        return _rehearse(cluster, deadline)
-    _set_fields(cluster, query_id, deadline, is_paused=is_paused)
+        return _rehearse(session.cluster, session.deadline)
+    _set_fields(session.cluster, query_id, session.deadline, is_paused=is_paused)
     return _done({Resource(QUERY, query_id): f"query {query_id} was asked to {'pause' if is_paused else 'resume'}"})
 
 
-def _submit_job(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def _submit_job(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
     from logctl.services.sql.admin.flink_jobs import stop_query, submit_query
 
+    cluster, deadline = session.cluster, session.deadline
     query_id = str(arguments["id"])
 
     def submit() -> None:
@@ -139,13 +140,13 @@ def _submit_job(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadli
     return {} if dry else _addition({Resource(FLINK_JOB, query_id): f"Flink runs query {query_id}"}, submit)
 
 
-def _stop_job(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def _stop_job(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
     from logctl.services.sql.admin.flink_jobs import stop_query
 
     query = query_from(arguments["query"])
     if dry:
         return {}
-    stop_query(cluster, query, deadline)
+    stop_query(session.cluster, query, session.deadline)
     return _done({Resource(FLINK_JOB, query.id): f"stopped the Flink job of query {query.id}"})
 
 

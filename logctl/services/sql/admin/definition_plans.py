@@ -11,6 +11,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
+from logctl.admin.contexts.session import Session
 from logctl.admin.topics.changes import merged
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -132,10 +133,10 @@ def submit_plan(query: QueryDefinition) -> Plan:
     return Plan("", (Change(resource, None, _RUNNING),), (step,), wants=SnapshotRequest(resources=(resource,)))
 
 
-def stop_plans(cluster: Cluster, queries: Iterable[QueryDefinition], deadline: Deadline) -> list[Plan]:
+def stop_plans(session: Session, queries: Iterable[QueryDefinition]) -> list[Plan]:
     """For the queries that have a running Flink job. Flink is asked only if one of them has that engine."""
     of_flink = {query.id: query for query in queries if query.engine == "flink"}
-    running = observe_jobs(cluster, tuple(of_flink), deadline).states if of_flink else {}
+    running = observe_jobs(session, tuple(of_flink)).states if of_flink else {}
     plans = []
     for query_id in running:
         resource = Resource(FLINK_JOB, query_id)
@@ -154,12 +155,12 @@ def _stop_job(query: QueryDefinition) -> Undo:
 # -- observers ---------------------------------------------------------------------------------------------------------
 
 
-def observe_streams(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
-    return _relations(cluster, names, deadline, "STREAM")
+def observe_streams(session: Session, names: tuple[str, ...]) -> ObservedStates:
+    return _relations(session.cluster, names, session.deadline, "STREAM")
 
 
-def observe_tables(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
-    return _relations(cluster, names, deadline, "TABLE")
+def observe_tables(session: Session, names: tuple[str, ...]) -> ObservedStates:
+    return _relations(session.cluster, names, session.deadline, "TABLE")
 
 
 def _relations(cluster: Cluster, names: Sequence[str], deadline: Deadline, kind: RelationKind) -> ObservedStates:
@@ -167,16 +168,16 @@ def _relations(cluster: Cluster, names: Sequence[str], deadline: Deadline, kind:
     return ObservedStates({r.name: relation_state(r) for r in relations if r.name in names and r.kind == kind}, {})
 
 
-def observe_queries(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
-    definitions = read_definitions(cluster, deadline)
+def observe_queries(session: Session, names: tuple[str, ...]) -> ObservedStates:
+    definitions = read_definitions(session.cluster, session.deadline)
     states: dict[str, State] = {name: _UNREADABLE for name in names if QUERY_PREFIX + name in definitions.unreadable}
     for query in (definitions.queries[name] for name in names if name in definitions.queries):
         states[query.id] = query_state(query) | {"paused": query.is_paused}
     return ObservedStates(states, {})
 
 
-def observe_jobs(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def observe_jobs(session: Session, names: tuple[str, ...]) -> ObservedStates:
     from logctl.services.sql.admin.flink_jobs import list_jobs
 
-    jobs = list_jobs(cluster, deadline)
+    jobs = list_jobs(session.cluster, session.deadline)
     return ObservedStates({name: _RUNNING for name in names if name in jobs and not jobs[name].has_ended}, {})

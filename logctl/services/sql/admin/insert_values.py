@@ -18,9 +18,8 @@ from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import BY_STEP, SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted
-from logctl.client.deadline import Deadline, now_ms
+from logctl.client.deadline import now_ms
 from logctl.client.producer import ProduceOptions, Producer
-from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError
 from logctl.services.sql.admin.definition_plans import PlannedStatement, relation_resource, relation_state
 from logctl.services.sql.admin.definition_rules import find_relation, label
@@ -84,20 +83,19 @@ def _evaluated(statement: InsertValues, relation: SqlRelation) -> Iterator[duckd
         yield database
 
 
-def _insert(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def _insert(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
     relation, statement = relation_from(arguments["relation"]), parse_statement(arguments["statement"])
     if not isinstance(statement, InsertValues):
         raise ValueError("the saved plan to insert rows is invalid: its SQL statement is not INSERT INTO ... VALUES")
     if dry:
         return {}
-    assert cluster.opened_with is not None
-    target, connection_settings = cluster.opened_with
-    session = Session(cluster, deadline, deadline.timeout_s, target=target, connection_settings=connection_settings)
     count = len(existing_topic(session, relation.topic).partitions)
     with _evaluated(statement, relation) as database:
         records = RowEncoder(relation, registry_schemas(session)).encode(database, _TABLE)
-    producer = Producer(cluster, relation.topic, ProduceOptions(timeout_s=deadline.timeout_s, input_unit="row"), now_ms)
-    producer.open(deadline)
+    producer = Producer(
+        session.cluster, relation.topic, ProduceOptions(timeout_s=session.deadline.timeout_s, input_unit="row"), now_ms
+    )
+    producer.open(session.deadline)
     for number, record in enumerate(records, 1):
         producer.add(record, number, topic_partition(relation, record.key, count))
     producer.flush()

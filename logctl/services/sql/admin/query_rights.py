@@ -22,6 +22,7 @@ from logctl.admin.access.users import list_users
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Undo
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest
+from logctl.admin.contexts.session import Session
 from logctl.admin.wording import listed
 from logctl.client.admin.cluster import cluster_operations, topic_operations
 from logctl.client.deadline import Deadline
@@ -245,8 +246,9 @@ def revoke_plan(cluster: Cluster, ended: Collection[str], definitions: SqlDefini
     return plan._replace(steps=(step,), warnings=warnings)
 
 
-def revoke_unused(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+def revoke_unused(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
     """The action that removes ACLs of the service. Other queries may have come to need them since the plan."""
+    cluster, deadline = session.cluster, session.deadline
     rules = [rule_from(fields) for fields in arguments["rules"]]
     if dry:
         return {}
@@ -263,7 +265,7 @@ def revoke_unused(cluster: Cluster, arguments: Mapping[str, Any], deadline: Dead
             outcomes.sentences[resource] = f"kept the ACL '{rule}': {reason}"
         else:
             going.append(rule._asdict())
-    outcomes.update(acls.revoke(cluster, {"rules": going}, deadline, False))
+    outcomes.update(acls.revoke(session, {"rules": going}, False))
     return outcomes
 
 

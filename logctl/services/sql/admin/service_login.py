@@ -84,7 +84,7 @@ class ServiceLogin(NamedTuple):
         plans = [granting(missing, access, warnings)]
         if not (has_user and has_file):  # last, so that an interrupted first start is repeated as a whole
             user = (AlterUser if has_user else CreateUser)(SERVICE_USER, Credential(self.password, "SCRAM-SHA-512"))
-            plans.append(user.plan(observe(cluster, user.wants(), deadline)))
+            plans.append(user.plan(observe(session, user.wants())))
         return PlannedStatement(sequence_of("set up the login of the SQL service", plans))
 
     def store(self, addresses: Sequence[str]) -> None:

@@ -80,7 +80,7 @@ def _relation_row(relation: SqlRelation) -> SqlRow:
 
 def _show_topics(session: Session, statement: ShowStatement) -> SqlAnswer:
     """Names that begin with an underscore are, by custom, those of services' topics."""
-    topics = observe(session.cluster, SnapshotRequest(None), session.deadline).topics
+    topics = observe(session, SnapshotRequest(None)).topics
     rows: list[SqlRow] = [
         (name, len(topic.partitions), topic.replication_factor)
         for name, topic in sorted(topics.items())

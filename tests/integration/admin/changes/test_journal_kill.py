@@ -17,6 +17,7 @@ import pytest
 from support.clusters.node import running_node
 from support.killed_commands import MOMENTS, CommandResult, Kill, KillableCommands
 from support.ports import free_port
+from support.sessions import session_of
 
 from logctl.admin.changes.snapshot import SnapshotRequest, observe
 from logctl.client.connections import Client, parse_addresses
@@ -38,7 +39,7 @@ class World(NamedTuple):
 
     def topics(self) -> dict[str, dict[str, str]]:
         with Client(parse_addresses(self.address)) as client:
-            found = observe(Cluster(client), SnapshotRequest(None, configs=True), Deadline(20))
+            found = observe(session_of(Cluster(client), Deadline(20)), SnapshotRequest(None, configs=True))
         return {name: dict(topic.configs or {}) for name, topic in sorted(found.topics.items())}
 
 

@@ -54,7 +54,7 @@ def rows(operator: SqlOperator, statement: str) -> list[list[str]]:
 
 def settings(operator: SqlOperator, topic: str) -> tuple[int, dict[str, str]]:
     with operator.session() as session:
-        found = observe(session.cluster, SnapshotRequest((topic,), configs=True), session.deadline).topics[topic]
+        found = observe(session, SnapshotRequest((topic,), configs=True)).topics[topic]
     return len(found.partitions), found.configs
 
 

@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 from support.fakes.scripted import ScriptedCluster
+from support.sessions import session_of
 
 from logctl.admin.access.acl_rules import (
     Filter,
@@ -295,7 +296,7 @@ def test_each_rule_has_an_outcome_of_its_own() -> None:
     with ScriptedCluster(1) as scripted:
         scripted.answer("DeleteAcls", lambda request, version: answer)
         arguments = {"rules": [one._asdict() for one in (gone, kept, removed)]}
-        outcomes = ask(scripted, lambda cluster, deadline: revoke(cluster, arguments, deadline, False))
+        outcomes = ask(scripted, lambda cluster, deadline: revoke(session_of(cluster, deadline), arguments, False))
     errors_by_rule = {resource.name: error.kafka_name if error else None for resource, error in outcomes.items()}
     assert errors_by_rule == {
         str(gone): None,

@@ -10,6 +10,7 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
+from support.sessions import session_of
 
 from logctl.admin.access.users import (
     EVERY,
@@ -24,6 +25,7 @@ from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Resource, Snapshot
 from logctl.admin.contexts.session import FrontEnd
+from logctl.client.deadline import Deadline
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.security.secrets import Secret
 
@@ -62,7 +64,7 @@ def test_a_password_that_a_file_cannot_hold_is_missed_with_what_to_do(monkeypatc
     arguments = {"name": "alice", "mechanism": "SCRAM-SHA-256", "iterations": 4096, "password": "(not shown)"}
     unused: Any = None
     with pytest.raises(UsageError, match="is not in the plan") as refused:
-        set_password(unused, arguments, unused, False)
+        set_password(session_of(unused, Deadline(5)), arguments, False)
     assert "env:NAME" in refused.value.hint
 
 

@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 from support.fakes import fake_resources
 from support.fakes.scripted import ScriptedCluster
+from support.sessions import session_of
 
 from logctl.admin.changes.events import (
     GateClosed,
@@ -56,7 +57,11 @@ def run_plan(plan: Plan, cluster: Cluster, journal: Journal, timeout_s: float = 
     """Every event, and the error at the end or None."""
     events: list[Any] = []
     try:
-        events.extend(execute(plan, cluster, Deadline(timeout_s), run_health_checks, journal.begin(plan, Invocation())))
+        events.extend(
+            execute(
+                plan, session_of(cluster, Deadline(timeout_s)), run_health_checks, journal.begin(plan, Invocation())
+            )
+        )
     except LogctlError as error:
         return events, error
     return events, None
@@ -159,7 +164,7 @@ def test_when_the_time_is_up_no_further_step_is_begun(cluster: Cluster, tmp_path
     plan = fake_resources.painting("a", "b")
     message = f"plan '{plan.title}' timed out after 20 s: 1 of 2 changes were not made"
     with pytest.raises(DeadlineExceeded, match=message):
-        list(execute(plan, cluster, deadline, run_health_checks, journal.begin(plan, Invocation())))
+        list(execute(plan, session_of(cluster, deadline), run_health_checks, journal.begin(plan, Invocation())))
     assert (fake_resources.painted["b"], state(journal)) == (WHITE, "unknown")
 
 
@@ -188,13 +193,13 @@ def test_a_resumed_plan_is_refused_when_it_needs_a_step_that_the_preview_did_not
     plan = fake_resources.painting("a", "b")
     previewed = Remaining((1,), settled=frozenset({plan.changes[0].resource}))
     with pytest.raises(StalePlan, match="changed since the preview"):
-        execute(plan, cluster, Deadline(20), run_health_checks, left=previewed)
+        execute(plan, session_of(cluster, Deadline(20)), run_health_checks, left=previewed)
 
 
 def test_a_step_that_took_effect_after_the_preview_is_verified_and_not_repeated(cluster: Cluster) -> None:
     plan = fake_resources.painting("a", "b")
     fake_resources.painted["a"] = RED
-    events = list(execute(plan, cluster, Deadline(20), run_health_checks, left=Remaining((0, 1))))
+    events = list(execute(plan, session_of(cluster, Deadline(20)), run_health_checks, left=Remaining((0, 1))))
     assert [event.step for event in events if isinstance(event, StepStarted)] == [plan.steps[1]]
     assert [event.change for event in events if isinstance(event, Verified)] == list(plan.changes)
 
@@ -266,7 +271,7 @@ def test_a_disk_that_fills_up_ends_the_change_where_it_is(
 @pytest.mark.parametrize("at", [PlanBegun, StepStarted, ItemDone, Verified])
 def test_a_closed_event_stream_leaves_an_interrupted_plan(cluster: Cluster, tmp_path: Path, at: type) -> None:
     journal, plan = Journal(tmp_path), fake_resources.painting("a", "b")
-    events = execute(plan, cluster, Deadline(20), run_health_checks, journal.begin(plan, Invocation()))
+    events = execute(plan, session_of(cluster, Deadline(20)), run_health_checks, journal.begin(plan, Invocation()))
     for event in events:
         if isinstance(event, at):
             assert state(journal) == "running"
@@ -277,7 +282,7 @@ def test_a_closed_event_stream_leaves_an_interrupted_plan(cluster: Cluster, tmp_
 
 def test_a_run_that_is_left_to_the_cluster_is_not_interrupted(cluster: Cluster, tmp_path: Path) -> None:
     journal, plan = Journal(tmp_path), fake_resources.painting("a", "b")
-    events = execute(plan, cluster, Deadline(20), run_health_checks, journal.begin(plan, Invocation()))
+    events = execute(plan, session_of(cluster, Deadline(20)), run_health_checks, journal.begin(plan, Invocation()))
     next(event for event in events if isinstance(event, StepStarted))
     with pytest.raises(StopIteration):
         events.throw(HandedOver())
@@ -290,18 +295,20 @@ def test_a_run_that_is_left_to_the_cluster_is_not_interrupted(cluster: Cluster, 
 
 def test_a_rehearsal_reports_refusals_and_changes_nothing(cluster: Cluster) -> None:
     fake_resources.faults["b"] = OperationFailed("toy b: not now")
-    assert names(list(rehearse(fake_resources.painting("a", "b"), cluster, Deadline(20))), ItemFailed) == ["b"]
+    assert names(list(rehearse(fake_resources.painting("a", "b"), session_of(cluster, Deadline(20)))), ItemFailed) == [
+        "b"
+    ]
     assert fake_resources.painted["a"] == WHITE
 
 
 def test_a_step_that_builds_on_an_earlier_one_is_not_rehearsed_before_its_time(cluster: Cluster) -> None:
     plan = fake_resources.painting("a")
     plan = plan._replace(steps=(plan.steps[0], plan.steps[0]._replace(arguments={"no": "name"})))
-    assert list(rehearse(plan, cluster, Deadline(20))) == []
+    assert list(rehearse(plan, session_of(cluster, Deadline(20)))) == []
 
 
 def test_wrong_arguments_of_an_action_are_reported_with_their_step(cluster: Cluster) -> None:
     plan = fake_resources.painting("a", "b")
     plan = plan._replace(steps=(plan.steps[0], plan.steps[1]._replace(arguments={"colour": "red"})))
     with pytest.raises(UsageError, match=r"steps\[1\].arguments: 'name' is missing"):
-        list(rehearse(plan, cluster, Deadline(20)))
+        list(rehearse(plan, session_of(cluster, Deadline(20))))

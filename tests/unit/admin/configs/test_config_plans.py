@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 from support.fakes.scripted import SILENCE, ScriptedCluster
+from support.sessions import session_of
 from unit.admin.changes.test_plans import snapshot, topic
 
 from logctl.admin.changes.executor import agrees, state_of
@@ -281,14 +282,14 @@ def test_a_broker_that_hangs_up_over_a_change_leaves_its_outcome_in_doubt() -> N
         scripted.answer("IncrementalAlterConfigs", lambda request, version: None)
         arguments = {"kind": "broker", "name": "1", "changes": {"a": "2"}}
         with pytest.raises(DeadlineExceeded, match="it is unknown whether the settings were changed"):
-            change_settings(Cluster(client), arguments, Deadline(5), False)
+            change_settings(session_of(Cluster(client), Deadline(5)), arguments, False)
 
 
 def test_a_cluster_that_cannot_change_single_settings_is_reported() -> None:
     with ScriptedCluster(1) as scripted, Client(parse_addresses(scripted.bootstrap)) as client:
         arguments = {"kind": "topic", "name": "a", "changes": {"a": "2"}}
         with pytest.raises(OperationFailed, match=r"does not offer IncrementalAlterConfigs \(API key 44\).*Kafka 2\.3"):
-            change_settings(Cluster(client), arguments, Deadline(5), False)
+            change_settings(session_of(Cluster(client), Deadline(5)), arguments, False)
 
 
 # -- what goes for good ------------------------------------------------------------------------------------------------

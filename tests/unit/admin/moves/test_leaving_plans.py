@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 from support.fakes.scripted import ScriptedCluster
+from support.sessions import session_of
 
 from logctl.admin.changes.history import JournalledPlan
 from logctl.admin.changes.snapshot import Partition, Resource, Snapshot, Topic
@@ -235,7 +236,9 @@ def test_the_directory_of_a_removed_node_is_kept_and_its_settings_removed(tmp_pa
         for count in (1, 2):
             log_dir.mkdir()
             (log_dir / "meta.properties").write_text("cluster.id=scripted\nnode.id=4\n")
-            assert set_aside(cluster, arguments, Deadline(5), False) == {Resource("node", str(log_dir)): None}
+            assert set_aside(session_of(cluster, Deadline(5)), arguments, False) == {
+                Resource("node", str(log_dir)): None
+            }
             assert len(list(tmp_path.glob("removed-node-4*/meta.properties"))) == count
         left = local_cluster.load_layout(tmp_path)
         assert left is not None
@@ -243,7 +246,7 @@ def test_the_directory_of_a_removed_node_is_kept_and_its_settings_removed(tmp_pa
         log_dir.mkdir()
         (log_dir / "meta.properties").write_text("cluster.id=another\nnode.id=4\n")
         with pytest.raises(OperationFailed, match="belongs to node 4 of cluster another"):
-            set_aside(cluster, arguments, Deadline(5), False)
+            set_aside(session_of(cluster, Deadline(5)), arguments, False)
         assert log_dir.exists()
 
 
@@ -251,9 +254,11 @@ def test_a_broker_that_got_replicas_meanwhile_is_not_unregistered() -> None:
     with ScriptedCluster(1, topics={"new": [1]}) as scripted, Client(parse_addresses(scripted.bootstrap)) as client:
         scripted.answer("UnregisterBroker", lambda request, version: UnregisterBrokerResponse())
         with pytest.raises(Declined, match=r"new replicas during the decommission: 1 replica of 1 topic: new \(1\)"):
-            forget_broker(Cluster(client), {"node_id": 1}, Deadline(5), False)
+            forget_broker(session_of(Cluster(client), Deadline(5)), {"node_id": 1}, False)
         assert scripted.brokers[1].count("UnregisterBroker") == 0
-        assert forget_broker(Cluster(client), {"node_id": 4}, Deadline(5), False) == {Resource("broker", "4"): None}
+        assert forget_broker(session_of(Cluster(client), Deadline(5)), {"node_id": 4}, False) == {
+            Resource("broker", "4"): None
+        }
 
 
 def test_a_node_that_has_left_cannot_be_brought_back_by_undo() -> None:

@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 from support.fakes.scripted import ScriptedBroker
+from support.sessions import session_of
 
 from logctl.admin.changes.events import Progressed, Verified
 from logctl.admin.changes.executor import execute
@@ -105,7 +106,7 @@ Outcome = dict[Resource, LogctlError | None]
 
 
 def begun(cluster: Cluster, deadline: Deadline) -> Generator[Any, None, Any]:
-    found = move(cluster, {"partitions": [["a", 0, [2]]]}, deadline, False)
+    found = move(session_of(cluster, deadline), {"partitions": [["a", 0, [2]]]}, False)
     assert isinstance(found, Generator)
     return found
 
@@ -120,11 +121,13 @@ def ended(steps: Generator[Any, None, Any], each: Callable[[Any], None]) -> Any:
 
 def test_a_partition_is_where_it_was_until_the_move_is_over(cluster: tuple[Cluster, Moving]) -> None:
     client, moving = cluster
-    assert observe_replicas(client, ("a:0",), Deadline(5)).states == {"a:0": {"brokers": [1], "in_progress": True}}
-    seen = observe_moves(client, ("all",), Deadline(5)).states["all"]
+    assert observe_replicas(session_of(client, Deadline(5)), ("a:0",)).states == {
+        "a:0": {"brokers": [1], "in_progress": True}
+    }
+    seen = observe_moves(session_of(client, Deadline(5)), ("all",)).states["all"]
     assert seen == {"a:0": {"adding": [2], "removing": [1]}}
     moving.over = True
-    assert observe_replicas(client, ("a:0", "a:7"), Deadline(5)).states == {"a:0": {"brokers": [2]}}
+    assert observe_replicas(session_of(client, Deadline(5)), ("a:0", "a:7")).states == {"a:0": {"brokers": [2]}}
 
 
 def test_the_step_waits_for_the_replica_and_reports_progress(cluster: tuple[Cluster, Moving]) -> None:
@@ -194,7 +197,7 @@ def test_a_cancel_stops_what_still_moves_and_names_what_has_arrived() -> None:
     with ScriptedBroker() as broker, Client(parse_addresses(broker.bootstrap)) as client:
         moving = Moving(broker)
         broker.answer("AlterPartitionReassignments", alter)
-        events = list(execute(plan, Cluster(client), Deadline(5), lambda *_: ()))
+        events = list(execute(plan, session_of(Cluster(client), Deadline(5)), lambda *_: ()))
     assert [event.sentence for event in events if isinstance(event, Verified)] == [
         "cancelled the reassignment of a:0",
         "the reassignment of a:1 had already ended, so there was nothing to cancel",
@@ -203,4 +206,6 @@ def test_a_cancel_stops_what_still_moves_and_names_what_has_arrived() -> None:
 
 def test_throttles_that_stay_are_a_failure(cluster: tuple[Cluster, Moving]) -> None:
     with pytest.raises(OperationFailed, match="cannot be removed while partitions are moving"):
-        restore_throttles(cluster[0], {"claim": ThrottleClaim(1, {"a": [0]}, {}, {})._asdict()}, Deadline(5), False)
+        restore_throttles(
+            session_of(cluster[0], Deadline(5)), {"claim": ThrottleClaim(1, {"a": [0]}, {}, {})._asdict()}, False
+        )

@@ -3,6 +3,7 @@
 import itertools
 
 import pytest
+from support.sessions import session_of
 
 from logctl.admin.moves import owned_throttles
 from logctl.admin.moves.owned_throttles import ThrottleClaim, set_throttles
@@ -18,7 +19,7 @@ def replace_rate(monkeypatch, reported_rates, timeout_s):
     monkeypatch.setattr(ThrottleClaim, "settings", lambda *_: next(reports))
     monkeypatch.setattr(owned_throttles, "apply_edits", lambda *_: None)
     claim = ThrottleClaim(900, {}, {"1": dict.fromkeys(RATES)}, {})
-    set_throttles(None, {"claim": claim._asdict(), "replaces": True}, Deadline(timeout_s), False)
+    set_throttles(session_of(None, Deadline(timeout_s)), {"claim": claim._asdict(), "replaces": True}, False)
 
 
 def test_the_step_ends_only_when_the_rate_of_a_killed_run_is_gone(monkeypatch):

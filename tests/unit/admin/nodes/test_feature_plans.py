@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 from support.fakes.scripted import ScriptedCluster
+from support.sessions import session_of
 from unit.admin.changes.test_plans import snapshot
 
 from logctl.admin.changes.operation import Risk
@@ -150,7 +151,7 @@ def test_the_range_is_that_of_all_brokers_and_the_level_that_of_the_newest_epoch
         found = list_features(Cluster(client), Deadline(10))
         [feature] = found.found
         assert (feature.lowest, feature.highest, feature.level, found.epoch) == (0, 2, 2, 8)
-        seen = observe_features(Cluster(client), ("group.version", "moon.version"), Deadline(10))
+        seen = observe_features(session_of(Cluster(client), Deadline(10)), ("group.version", "moon.version"))
         assert seen.states == {"group.version": {"level": 2, "lowest": 0, "highest": 2}}
 
 
@@ -161,7 +162,7 @@ def test_a_refusal_is_reported_for_each_feature_and_a_dry_run_changes_nothing() 
 
     with ScriptedCluster(1) as scripted, Client(parse_addresses(scripted.bootstrap)) as client:
         scripted.answer("UpdateFeatures", refuse)
-        outcomes = update_features(Cluster(client), {"levels": {"a": 9}, "how": RAISE}, Deadline(10), True)
+        outcomes = update_features(session_of(Cluster(client), Deadline(10)), {"levels": {"a": 9}, "how": RAISE}, True)
         assert str(outcomes[Resource("feature", "a")]) == "cannot change a: INVALID_UPDATE_VERSION: too high"
 
 
@@ -174,7 +175,7 @@ def test_an_old_controller_cannot_try_and_answers_for_each_feature() -> None:
         scripted.answer("UpdateFeatures", answer)
         scripted.brokers[1].versions["UpdateFeatures"] = (0, 0)
         arguments = {"levels": {"a": 9, "b": 1}, "how": RAISE}
-        assert update_features(Cluster(client), arguments, Deadline(10), True) == {}
-        outcomes = update_features(Cluster(client), arguments, Deadline(10), False)
+        assert update_features(session_of(Cluster(client), Deadline(10)), arguments, True) == {}
+        outcomes = update_features(session_of(Cluster(client), Deadline(10)), arguments, False)
         assert "FEATURE_UPDATE_FAILED" in str(outcomes[Resource("feature", "a")])
         assert outcomes[Resource("feature", "b")] is None

@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 from support.fakes.scripted import SILENCE, ScriptedCluster
+from support.sessions import session_of
 
 from logctl.admin.nodes.nodes import ClusterNode, list_nodes, observe_brokers
 from logctl.client.admin.quorum import Quorum, describe_quorum, quorum_from
@@ -167,9 +168,9 @@ def test_the_state_of_a_broker_is_where_it_is_and_whether_it_is_fenced() -> None
     with ScriptedCluster(1) as scripted, Client(parse_addresses(scripted.bootstrap)) as client:
         cluster = Cluster(client)
         port = scripted.brokers[1].port
-        seen = observe_brokers(cluster, ("1", "9", "x"), Deadline(5))
+        seen = observe_brokers(session_of(cluster, Deadline(5)), ("1", "9", "x"))
         assert seen.states == {"1": {"host": "127.0.0.1", "port": port, "rack": None, "fenced": None}}
     with ScriptedCluster(1) as scripted, Client(parse_addresses(scripted.bootstrap)) as client:
         scripted.answer("DescribeCluster", with_fenced)
-        seen = observe_brokers(Cluster(client), ("1", "3"), Deadline(5))
+        seen = observe_brokers(session_of(Cluster(client), Deadline(5)), ("1", "3"))
         assert {name: (state or {})["fenced"] for name, state in seen.states.items()} == {"1": False, "3": True}

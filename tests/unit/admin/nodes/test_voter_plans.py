@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 from support.fakes.scripted import ScriptedCluster
+from support.sessions import session_of
 
 from logctl.admin.changes.operation import Plan, Risk
 from logctl.admin.changes.snapshot import Snapshot
@@ -182,7 +183,7 @@ def response(*late: int) -> DescribeQuorumResponse:
 def test_a_voter_is_looked_at_with_its_directory_and_where_it_listens() -> None:
     with ScriptedCluster(1) as scripted, Client(parse_addresses(scripted.bootstrap)) as client:
         scripted.answer("DescribeQuorum", lambda request, version: response())
-        seen = observe_voters(Cluster(client), ("2", "4"), Deadline(5))
+        seen = observe_voters(session_of(Cluster(client), Deadline(5)), ("2", "4"))
     assert seen.states == {"2": {"directory_id": directory(2), "listeners": ["CONTROLLER://two:9093"]}}
 
 
@@ -192,10 +193,10 @@ def test_the_guard_looks_again_before_the_vote_goes() -> None:
         scripted.answer("RemoveRaftVoter", lambda request, version: RemoveRaftVoterResponse())
         arguments = {"node_id": 2, "directory_id": directory(2), "listeners": []}
         with pytest.raises(Declined, match="needs 2 of 2 voters alive and has 1"):
-            remove_voter(Cluster(client), arguments, Deadline(5), False)
+            remove_voter(session_of(Cluster(client), Deadline(5)), arguments, False)
         assert scripted.brokers[1].count("RemoveRaftVoter") == 0
         arguments = {"node_id": 3, "directory_id": directory(3), "listeners": []}
-        assert remove_voter(Cluster(client), arguments, Deadline(5), False) == {voter(3): None}
+        assert remove_voter(session_of(Cluster(client), Deadline(5)), arguments, False) == {voter(3): None}
 
 
 @pytest.mark.parametrize(
@@ -206,7 +207,7 @@ def test_the_leaders_answer_about_a_new_voter(code: int, outcome: type[LogctlErr
     with ScriptedCluster(1) as scripted, Client(parse_addresses(scripted.bootstrap)) as client:
         scripted.answer("AddRaftVoter", lambda request, version: AddRaftVoterResponse(error_code=code))
         arguments = {"node_id": 4, "directory_id": directory(4), "listeners": [HERE]}
-        [error] = add_voter(Cluster(client), arguments, Deadline(5), False).values()
+        [error] = add_voter(session_of(Cluster(client), Deadline(5)), arguments, False).values()
         assert error is None if outcome is None else isinstance(error, outcome)
         [(_, _, request)] = [asked for asked in scripted.brokers[1].asked if asked[0] == "AddRaftVoter"]
         assert [(each.name, each.host, each.port) for each in request.listeners] == [("CONTROLLER", "10.0.0.4", 9093)]

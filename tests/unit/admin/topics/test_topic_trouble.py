@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 from support.fakes.scripted import SILENCE, ScriptedCluster
+from support.sessions import session_of
 
 from logctl.admin.changes.events import ItemDone, ItemFailed, Verified
 from logctl.admin.changes.executor import execute
@@ -63,10 +64,10 @@ def connected(scripted: ScriptedCluster) -> Iterator[Cluster]:
 def carried_out(cluster: Cluster, operation: Any, kinds: tuple[type, ...] = (ItemDone, ItemFailed, Verified)) -> Any:
     """What happened, one (kind, resource) after the other, and what it ended with."""
     deadline = Deadline(10.0)
-    plan = operation.plan(observe(cluster, operation.wants(), deadline))
+    plan = operation.plan(observe(session_of(cluster, deadline), operation.wants()))
     seen: list[tuple[str, str]] = []
     try:
-        for event in execute(plan, cluster, deadline, run_health_checks):
+        for event in execute(plan, session_of(cluster, deadline), run_health_checks):
             if isinstance(event, kinds):
                 resource = event.change.resource if isinstance(event, Verified) else event.resource
                 seen.append((type(event).__name__, str(resource)))
@@ -228,7 +229,7 @@ def test_each_leader_is_asked_once() -> None:
     with ScriptedCluster(1, 2, topics={"t": [1, 2, 1, 2]}) as scripted, connected(scripted) as cluster:
         Logs(scripted)
         arguments = {"cuts": [["t", number, 5] for number in range(4)]}
-        outcomes = trim(cluster, arguments, Deadline(10.0), False)
+        outcomes = trim(session_of(cluster, Deadline(10.0)), arguments, False)
         assert set(outcomes.values()) == {None}
         assert [broker.count("DeleteRecords") for broker in scripted.brokers.values()] == [1, 1]
 
@@ -261,7 +262,7 @@ def test_a_partition_without_a_leader_is_refused_at_once() -> None:
             trim_before(cluster, {"t": None}, END, Deadline(60.0))
         operation = Trim({("t", 1): 5})
         with pytest.raises(OperationFailed, match="t:1 has no leader"):
-            operation.plan(observe(cluster, operation.wants(), Deadline(60.0)))
+            operation.plan(observe(session_of(cluster, Deadline(60.0)), operation.wants()))
 
 
 # -- elections ---------------------------------------------------------------------------------------------------------
@@ -290,7 +291,7 @@ def test_the_result_of_an_election_is_reported(code: int, top: int, said: str | 
     with ScriptedCluster(1, topics={"t": [1]}) as scripted, connected(scripted) as cluster:
         scripted.answer("ElectLeaders", electing(code, top))
         arguments = {"kind": "preferred", "partitions": [["t", 0]]}
-        outcome = elect(cluster, arguments, Deadline(10.0), False)[Resource("partition", "t:0")]
+        outcome = elect(session_of(cluster, Deadline(10.0)), arguments, False)[Resource("partition", "t:0")]
         assert (outcome is None) == (said is None)
         assert said is None or said in str(outcome)
 
@@ -305,9 +306,11 @@ def test_an_election_goes_to_the_controller_even_after_it_moved() -> None:
 
         scripted.brokers[2].answer("ElectLeaders", becoming)
         operation = Elect(ElectionType.PREFERRED, {"t": None})
-        plan = operation.plan(observe(cluster, operation.wants(), Deadline(10.0)))
+        plan = operation.plan(observe(session_of(cluster, Deadline(10.0)), operation.wants()))
         scripted.controller_id = 2
-        assert [type(event) for event in execute(plan, cluster, Deadline(10.0), run_health_checks)][-1] is not None
+        assert [type(event) for event in execute(plan, session_of(cluster, Deadline(10.0)), run_health_checks)][
+            -1
+        ] is not None
         assert scripted.topics["t"] == [1]
 
 

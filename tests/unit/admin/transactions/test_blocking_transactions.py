@@ -7,6 +7,7 @@ from contextlib import contextmanager
 import pytest
 from support.fakes.scripted import ScriptedCluster
 from support.fakes.scripted_logs import ScriptedLogs
+from support.sessions import session_of
 from unit.admin.causes.test_causes import SOUND, causes, commands
 
 from logctl.admin.changes.snapshot import observe
@@ -92,7 +93,7 @@ def findings(**options):
 def test_a_user_who_may_not_see_every_id_finds_nothing_hanging_and_needs_force_to_abort():
     abort = AbortHanging("t", 0, 0)
     with unlisted_transaction(probe=errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED) as (cluster, _):
-        snapshot = observe(cluster, abort.wants(), Deadline(30))
+        snapshot = observe(session_of(cluster, Deadline(30)), abort.wants())
         found = find_hanging(cluster, [("t", 0)], 10**12, 1000, Deadline(30), None)
     assert (found.hanging, [type(error) for error in found.failures.values()]) == ([], [AccessDenied])
     with pytest.raises(AccessDenied, match="producer may be running"):

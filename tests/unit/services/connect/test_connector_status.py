@@ -100,7 +100,7 @@ def test_a_change_that_is_never_seen_times_out():
         target = ClusterTarget(services={"connect": worker.url}, broker_optional=True)
         with open_session(target, 30) as session:
             deadline = Deadline(1000, lambda: 100.0 * len(worker.requests))
-            outcomes = ACTIONS["pause"](session.cluster, {"name": "a"}, deadline, False)
+            outcomes = ACTIONS["pause"](session.until(deadline), {"name": "a"}, False)
     [error] = outcomes.values()
     assert isinstance(error, DeadlineExceeded)
     assert error.message == "connector a was not reported as paused within 1000 s: running, without tasks"
