@@ -7,18 +7,15 @@ reported with the reason, beside the others.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
+from logctl.client.admin.partition_offsets import OffsetAndTimestamp, spots_at
 from logctl.client.coordinators import newest
-from logctl.client.deadline import Backoff, Deadline
-from logctl.client.positions import TopicPartition, offsets_request, parse_time_ms
-from logctl.client.read_errors import may_pass, read_refusal
-from logctl.client.routing import Cluster, leaderless
+from logctl.client.deadline import Deadline
+from logctl.client.positions import TopicPartition, parse_time_ms
+from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed
-from logctl.wire import errors
 from logctl.wire.special_timestamps import EARLIEST, LATEST, MAX_TIMESTAMP
-
-_PATIENCE_S: Final = 5.0
 
 _WORDS: Final = {
     "latest": LATEST,
@@ -47,14 +44,6 @@ def parse_when(text: str) -> int:
     return parse_time_ms(word, f"; or {', '.join(_WORDS)}")
 
 
-class OffsetAndTimestamp(NamedTuple):
-    """An offset, and the timestamp (ms) and leader epoch of the record there; -1 where there is none."""
-
-    offset: int
-    timestamp_ms: int
-    leader_epoch: int
-
-
 class LogOffsets(NamedTuple):
     """What there is to know of one partition. `wanted`: the spot that was asked for."""
 
@@ -62,11 +51,6 @@ class LogOffsets(NamedTuple):
     latest: int
     stable: int
     wanted: OffsetAndTimestamp
-
-
-class OffsetsAndTimestamps(NamedTuple):
-    found: dict[TopicPartition, OffsetAndTimestamp]
-    failures: dict[TopicPartition, LogctlError]
 
 
 def look_up(
@@ -106,45 +90,6 @@ def _check_known(cluster: Cluster, when: int, deadline: Deadline) -> None:
             f"this cluster does not support the offset specification {word} (ListOffsets version {version}), which "
             f"needs Apache Kafka {release} or later"
         )
-
-
-def spots_at(
-    cluster: Cluster, places: Iterable[TopicPartition], timestamp: int, committed: bool, deadline: Deadline
-) -> OffsetsAndTimestamps:
-    """The spot at a timestamp, or at a special one, in each partition. Moved leaders are followed for a few seconds."""
-    spots = OffsetsAndTimestamps({}, {})
-    left = list(places)
-    patience, backoff = deadline.at_most(_PATIENCE_S), Backoff()
-    while left:
-        trouble: dict[TopicPartition, LogctlError] = {}
-        grouped = cluster.by_leader(left)
-        trouble.update({place: leaderless([place]) for place in grouped.pop(-1, [])})
-        asked = dict.fromkeys(left, timestamp)
-        requests = {node: offsets_request(led, asked, committed, deadline) for node, led in grouped.items()}
-        gathered = cluster.scatter(requests, patience)
-        for node, error in gathered.missing.items():
-            trouble.update(dict.fromkeys(grouped[node], error))
-        for response in gathered.answers.values():
-            _take(response, spots, trouble)
-        left = [place for place in left if place in trouble]
-        if left:
-            backoff.pause(patience)
-        if left and patience.expired:
-            spots.failures.update(trouble)
-            break
-        if left:
-            cluster.refresh(deadline, {topic for topic, _ in left})
-    return spots
-
-
-def _take(response: Any, spots: OffsetsAndTimestamps, trouble: dict[TopicPartition, LogctlError]) -> None:
-    for topic in response.topics:
-        for entry in topic.partitions:
-            place = topic.name, entry.partition_index
-            if entry.error_code == errors.NONE:
-                spots.found[place] = OffsetAndTimestamp(entry.offset, entry.timestamp, entry.leader_epoch)
-                continue
-            (trouble if may_pass(entry.error_code) else spots.failures)[place] = read_refusal(place, entry.error_code)
 
 
 def name_of(place: TopicPartition) -> str:

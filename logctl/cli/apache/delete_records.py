@@ -28,8 +28,8 @@ def run(given: GivenOptions) -> int:
     given.need("offset-json-file", "bootstrap-server")
     path = given.text("offset-json-file") or ""
     with connected(given, "deleteRecords") as session:
-        from logctl.admin.records.offsets import spots_at
         from logctl.admin.topics.delete_records import OffsetBeyondEnd, TrimAsListed, read_cuts
+        from logctl.client.admin.partition_offsets import spots_at
         from logctl.wire.special_timestamps import EARLIEST
 
         cuts = read_cuts(text_of(path), path)

@@ -38,7 +38,7 @@ def run(given: GivenOptions) -> int:
         raise ScriptFailure('Missing required argument "[bootstrap-server]"')
     chooses, when = _filter(given), _time(given.text("time") or "latest")
     with connected(given) as session:
-        from logctl.admin.records.offsets import spots_at
+        from logctl.client.admin.partition_offsets import spots_at
 
         topics = session.cluster.refresh(session.deadline, None).topics
         places = sorted(

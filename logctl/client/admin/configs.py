@@ -6,7 +6,7 @@ of any broker in one request.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable
 from typing import Any, Final, NamedTuple
 
 from logctl.client.capabilities import need
@@ -197,49 +197,32 @@ def _refusal(entity: Entity, result: Any) -> LogctlError | None:
     return refusal(f"cannot read the settings of {entity}", result.error_code, result.error_message)
 
 
-def ask_owners(cluster: Cluster, entities: Iterable[Entity], request: Any, deadline: Deadline) -> Gathered:
+def ask_owners(cluster: Cluster, entities: Collection[Entity], request: Any, deadline: Deadline) -> Gathered:
     """By entity: the response that describes it (shared by those of one request), or why there is none.
 
     `request` makes the message for a list of entities. Entities that any broker can describe share one request; its
     failure is raised.
     """
-    by_owner: dict[int | None, list[Entity]] = {}
+    shared = [entity for entity in entities if entity.broker is None]
+    answers = dict.fromkeys(shared, cluster.ask(request(shared), deadline)) if shared else {}
+    by_owner: dict[int, list[Entity]] = {}
     for entity in entities:
-        by_owner.setdefault(entity.broker, []).append(entity)
-    answers: dict[Any, Any] = {}
-    missing: dict[Any, LogctlError] = {}
-    for entity in by_owner.get(None, ()):
-        answers[entity] = None
-    if None in by_owner:
-        response = cluster.ask(request(by_owner.pop(None)), deadline)
-        answers = dict.fromkeys(answers, response)
-    if by_owner:
-        _ask_brokers(cluster, by_owner, request, deadline, answers, missing)
-    return Gathered(answers, missing)
-
-
-def _ask_brokers(
-    cluster: Cluster,
-    by_owner: Mapping[int | None, list[Entity]],
-    request: Any,
-    deadline: Deadline,
-    answers: dict[Any, Any],
-    missing: dict[Any, LogctlError],
-) -> None:
-    owners = {owner: entities for owner, entities in by_owner.items() if owner is not None}
-    if not owners.keys() <= cluster.brokers.keys():
+        if entity.broker is not None:
+            by_owner.setdefault(entity.broker, []).append(entity)
+    if not by_owner.keys() <= cluster.brokers.keys():
         cluster.refresh(deadline)
-    known = {owner: request(entities) for owner, entities in owners.items() if owner in cluster.brokers}
-    gathered = cluster.scatter(known, deadline)
-    for owner, entities in owners.items():
-        stranger = Unreachable(
-            f"broker {owner} is not running or does not exist", "run `logctl node list` to list the brokers"
-        )
-        for entity in entities:
-            if owner in gathered.answers:
-                answers[entity] = gathered.answers[owner]
-            else:
-                missing[entity] = gathered.missing.get(owner, stranger)
+    gathered = cluster.scatter(
+        {node: request(by_owner[node]) for node in by_owner if node in cluster.brokers}, deadline
+    )
+    missing: dict[Entity, LogctlError] = {}
+    for node, owned in by_owner.items():
+        if node in gathered.answers:
+            answers.update(dict.fromkeys(owned, gathered.answers[node]))
+        else:
+            hint = "run `logctl node list` to list the brokers"
+            stranger = Unreachable(f"broker {node} is not running or does not exist", hint)
+            missing.update(dict.fromkeys(owned, gathered.missing.get(node, stranger)))
+    return Gathered(answers, missing)
 
 
 def _config(entity: Entity, entry: Any) -> Config:

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
+from functools import partial
 from typing import Any, Final, NamedTuple
 
 from logctl.client.coordinators import GroupResult
@@ -126,11 +127,6 @@ def _streams_request(names: list[str]) -> Any:
 # -- the new protocol --------------------------------------------------------------------------------------------------
 
 
-def _read_consumer_groups(request: Any, response: Any) -> Iterable[GroupResult]:
-    for group in response.groups:
-        yield GroupResult(group.group_id, group.error_code, group.error_message, _consumer_group(group))
-
-
 def _consumer_group(group: Any) -> Group:
     members = tuple(_consumer_member(member) for member in group.members)
     return Group(
@@ -211,11 +207,6 @@ def _read_assignment(data: bytes) -> Assignment | None:
 # -- share groups ------------------------------------------------------------------------------------------------------
 
 
-def _read_share_groups(request: Any, response: Any) -> Iterable[GroupResult]:
-    for group in response.groups:
-        yield GroupResult(group.group_id, group.error_code, group.error_message, _share_group(group))
-
-
 def _share_group(group: Any) -> Group:
     members = tuple(
         Member(
@@ -231,11 +222,6 @@ def _share_group(group: Any) -> Group:
 
 
 # -- streams groups ----------------------------------------------------------------------------------------------------
-
-
-def _read_streams_groups(request: Any, response: Any) -> Iterable[GroupResult]:
-    for group in response.groups:
-        yield GroupResult(group.group_id, group.error_code, group.error_message, _streams_group(group))
 
 
 def _streams_group(group: Any) -> Group:
@@ -276,9 +262,14 @@ def _tasks(assignment: Any, sources: Mapping[str, tuple[str, ...]]) -> Assignmen
     return {topic: tuple(sorted(numbers)) for topic, numbers in held.items()}
 
 
+def _read(convert: Callable[[Any], Group], request: Message, response: Any) -> Iterable[GroupResult]:
+    for group in response.groups:
+        yield GroupResult(group.group_id, group.error_code, group.error_message, convert(group))
+
+
 KINDS: Final = (
-    GroupKind(CONSUMER, "ConsumerGroupDescribe", _consumer_request, _read_consumer_groups),
+    GroupKind(CONSUMER, "ConsumerGroupDescribe", _consumer_request, partial(_read, _consumer_group)),
     GroupKind(CLASSIC, "DescribeGroups", _classic_request, _read_classic_groups),
-    GroupKind(SHARE, "ShareGroupDescribe", _share_request, _read_share_groups),
-    GroupKind(STREAMS, "StreamsGroupDescribe", _streams_request, _read_streams_groups),
+    GroupKind(SHARE, "ShareGroupDescribe", _share_request, partial(_read, _share_group)),
+    GroupKind(STREAMS, "StreamsGroupDescribe", _streams_request, partial(_read, _streams_group)),
 )

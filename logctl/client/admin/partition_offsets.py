@@ -1,4 +1,4 @@
-"""First and last offsets of many partitions at once.
+"""First and last offsets of many partitions at once (`edges`), and their offsets at a time (`spots_at`).
 
 Theory of operation
 -------------------
@@ -20,9 +20,10 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
-from logctl.client.deadline import Deadline
+from logctl.client.deadline import Backoff, Deadline
 from logctl.client.link import Address
-from logctl.client.positions import entries_request
+from logctl.client.positions import TopicPartition, by_topic, entries_request, offsets_request
+from logctl.client.read_errors import may_pass, read_refusal
 from logctl.client.routing import Cluster, leaderless, refusal
 from logctl.common.errors import LogctlError
 from logctl.wire import errors
@@ -42,6 +43,7 @@ _ASKED: Final = {FIRST: (EARLIEST, False), END: (LATEST, False), STABLE: (LATEST
 
 Wanted = Mapping[str, Iterable[int]]
 """Topic -> partitions."""
+_PATIENCE_S: Final = 5.0
 
 
 class OffsetsByPartition:
@@ -116,9 +118,7 @@ def edges(cluster: Cluster, wanted: Wanted, deadline: Deadline, *, first: bool =
         if not again or last or deadline.expired:
             found.failures.update((f"{topic}-{number}", error) for (topic, number), error in again.items())
             break
-        pending = {}
-        for topic, number in again:
-            pending.setdefault(topic, []).append(number)
+        pending = by_topic(again)
         cluster.refresh(deadline, sorted(pending))
     found.stable.limit_to(found.end)
     return found
@@ -211,3 +211,55 @@ def _take(
                     again[topic.name, entry.partition_index] = error
                 else:
                     failures[f"{topic.name}-{entry.partition_index}"] = error
+
+
+class OffsetAndTimestamp(NamedTuple):
+    """An offset, and the timestamp (ms) and leader epoch of the record there; -1 where there is none."""
+
+    offset: int
+    timestamp_ms: int
+    leader_epoch: int
+
+
+class OffsetsAndTimestamps(NamedTuple):
+    found: dict[TopicPartition, OffsetAndTimestamp]
+    failures: dict[TopicPartition, LogctlError]
+
+
+def spots_at(
+    cluster: Cluster, places: Iterable[TopicPartition], timestamp: int, committed: bool, deadline: Deadline
+) -> OffsetsAndTimestamps:
+    """The spot at a timestamp, or at a special one, in each partition. Moved leaders are followed for a few seconds."""
+    spots = OffsetsAndTimestamps({}, {})
+    left = list(places)
+    patience, backoff = deadline.at_most(_PATIENCE_S), Backoff()
+    while left:
+        trouble: dict[TopicPartition, LogctlError] = {}
+        grouped = cluster.by_leader(left)
+        trouble.update({place: leaderless([place]) for place in grouped.pop(-1, [])})
+        asked = dict.fromkeys(left, timestamp)
+        requests = {node: offsets_request(led, asked, committed, deadline) for node, led in grouped.items()}
+        gathered = cluster.scatter(requests, patience)
+        for node, error in gathered.missing.items():
+            trouble.update(dict.fromkeys(grouped[node], error))
+        for response in gathered.answers.values():
+            _take_spots(response, spots, trouble)
+        left = [place for place in left if place in trouble]
+        if left:
+            backoff.pause(patience)
+        if left and patience.expired:
+            spots.failures.update(trouble)
+            break
+        if left:
+            cluster.refresh(deadline, {topic for topic, _ in left})
+    return spots
+
+
+def _take_spots(response: Any, spots: OffsetsAndTimestamps, trouble: dict[TopicPartition, LogctlError]) -> None:
+    for topic in response.topics:
+        for entry in topic.partitions:
+            place = topic.name, entry.partition_index
+            if entry.error_code == errors.NONE:
+                spots.found[place] = OffsetAndTimestamp(entry.offset, entry.timestamp, entry.leader_epoch)
+                continue
+            (trouble if may_pass(entry.error_code) else spots.failures)[place] = read_refusal(place, entry.error_code)
