@@ -48,7 +48,6 @@ MODES: Final = ("process", "thread")
 TIMEOUT_S: Final = 30.0
 _LOG_LINES: Final = 20
 _PLACE: Final = "logctl.embedded"
-_BROKER, _GROUP = 4, 32
 
 
 class Node:
@@ -143,15 +142,14 @@ class Node:
         self, name: str | None = None, *, partitions: int = 1, configs: Mapping[str, object] | None = None
     ) -> str:
         """Create a topic, by default with a new name, and return its name. Raises LogctlError."""
-        from logctl.wire.messages.create_topics import CreatableTopic, CreatableTopicConfig, CreateTopicsRequest
+        from logctl.client.admin.topics import TopicCreation, create_topics
 
         name = name or f"topic-{next(self._numbers)}"
-        made = [CreatableTopicConfig(key, _text(value)) for key, value in (configs or {}).items()]
-        topic = CreatableTopic(name=name, num_partitions=partitions, replication_factor=1, configs=made)
+        creation = TopicCreation(name, partitions, 1, {key: _text(value) for key, value in (configs or {}).items()})
         with self._cluster() as (cluster, deadline):
-            request = CreateTopicsRequest(topics=[topic], timeout_ms=deadline.left_ms)
-            for result in cluster.ask(request, deadline).topics:
-                _check(f"topic {name}", result.error_code, result.error_message)
+            result = create_topics(cluster, [creation], deadline, "topic {}", retry=False)[name]
+            if isinstance(result, LogctlError):
+                raise result
         return name
 
     def delete_topic(self, name: str) -> None:
@@ -227,34 +225,17 @@ class SchemaRegistry:
 
 def _delete_topics(cluster: Cluster, deadline: Deadline, names: list[str]) -> None:
     """Deleting the internal topics deletes all groups and transactions."""
-    from logctl.wire.messages.delete_topics import DeleteTopicsRequest, DeleteTopicState
+    from logctl.client.admin.topics import delete_topics
 
-    request = DeleteTopicsRequest(
-        topics=[DeleteTopicState(name=name) for name in names],
-        topic_names=names,
-        timeout_ms=deadline.left_ms,
-    )
-    for result in cluster.ask(request, deadline).responses:
-        _check(f"topic {result.name}", result.error_code, result.error_message)
+    for error in delete_topics(cluster, names, deadline, "topic {}", retry=False).values():
+        raise error
 
 
 def _reset_settings(cluster: Cluster, deadline: Deadline) -> None:
-    from logctl.wire.messages.alter_configs import AlterConfigsRequest, AlterConfigsResource
-    from logctl.wire.messages.list_config_resources import ListConfigResourcesRequest
+    from logctl.client.admin.configs import ALL_BROKERS, Entity, existing, reset_configs
 
-    made = cluster.ask(ListConfigResourcesRequest(resource_types=[_GROUP]), deadline).config_resources
-    brokers = [str(node_id) for node_id in cluster.brokers]
-    resources = [(_BROKER, name) for name in ["", *brokers]] + [(_GROUP, one.resource_name) for one in made]
-    request = AlterConfigsRequest(resources=[AlterConfigsResource(kind, name, []) for kind, name in resources])
-    for result in cluster.ask(request, deadline).responses:
-        _check(f"settings of {result.resource_name or 'all brokers'}", result.error_code, result.error_message)
-
-
-def _check(subject: str, code: int, message: str | None) -> None:
-    from logctl.client.routing import refusal
-
-    if code:
-        raise refusal(subject, code, message)
+    brokers = [Entity("broker", str(node_id)) for node_id in cluster.brokers]
+    reset_configs(cluster, [ALL_BROKERS, *brokers, *existing(cluster, "group", deadline)], deadline)
 
 
 def _text(value: object) -> str:

@@ -19,6 +19,7 @@ from typing import Final
 
 from logctl.client.admin.cluster import topic_operations
 from logctl.client.admin.configs import Entity, describe_settings
+from logctl.client.admin.topics import TopicCreation, create_topics
 from logctl.client.deadline import Backoff, Deadline, boot_time_s, now_ms
 from logctl.client.names import check_name
 from logctl.client.positions import Range, list_offsets, ranges
@@ -28,7 +29,7 @@ from logctl.client.routing import Cluster, refusal
 from logctl.client.span_reader import Portion, SpanReader, fetch_options
 from logctl.client.transaction_requests import NO_IDENTITY, TransactionRequests
 from logctl.client.transactions import TransactionalProducer
-from logctl.common.errors import Cancelled, OperationFailed, UsageError
+from logctl.common.errors import Cancelled, LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
 from logctl.wire.records import NewRecord, Record
 from logctl.wire.special_timestamps import LATEST
@@ -56,23 +57,19 @@ class TableOutdated(OperationFailed):
 
 def create_table(cluster: Cluster, topic: str, deadline: Deadline, settings: Mapping[str, str] | None = None) -> bool:
     """Create the topic unless it exists, with a replica on up to three brokers. Returns whether it was created."""
-    from logctl.wire.messages.create_topics import CreatableTopic, CreatableTopicConfig, CreateTopicsRequest
-
     check_name(topic)
     metadata = cluster.refresh(deadline, (topic,))
     if metadata.topics[0].error_code != errors.UNKNOWN_TOPIC_OR_PARTITION:
         return False
     configs = {"cleanup.policy": "compact", "unclean.leader.election.enable": "false", **(settings or {})}
     replicas = min(_REPLICAS, len(metadata.brokers))
-    wanted = CreatableTopic(topic, 1, replicas, [], [CreatableTopicConfig(*pair) for pair in configs.items()])
-    request = CreateTopicsRequest(topics=[wanted], timeout_ms=deadline.left_ms)
-    [result] = cluster.ask(request, deadline, lambda response: [response.topics[0].error_code]).topics
-    if result.error_code not in (errors.NONE, errors.TOPIC_ALREADY_EXISTS):
-        raise refusal(f"cannot create topic {topic}", result.error_code, result.error_message)
+    result = create_topics(cluster, [TopicCreation(topic, 1, replicas, configs)], deadline)[topic]
+    if isinstance(result, LogctlError) and result.kafka_name != "TOPIC_ALREADY_EXISTS":
+        raise result
     backoff = Backoff(0.01)
     while cluster.refresh(deadline, (topic,)).topics[0].error_code and not deadline.expired:
         backoff.pause(deadline)
-    return not result.error_code
+    return not isinstance(result, LogctlError)
 
 
 def check_table(cluster: Cluster, topic: str, topic_id: bytes | None, deadline: Deadline) -> float:
@@ -285,7 +282,6 @@ class TableWriter:
 def check_write_rights(cluster: Cluster, topic: str, transactional_id: str, deadline: Deadline) -> None:
     """Raises AccessDenied if a TableWriter would be refused. The present writer is not fenced: the coordinator checks
     the right first, and then refuses a transaction timeout of 0."""
-
     with suppress(OperationFailed):
         TransactionRequests(cluster, transactional_id).init_producer_id(0, NO_IDENTITY, deadline)
     operations = topic_operations(cluster, [topic], deadline)[topic]

@@ -21,18 +21,24 @@ from logctl.admin.configs.local_size import LOCAL_SIZE_SETTINGS, local_size_warn
 from logctl.admin.configs.losses import inherited, keeping, losses
 from logctl.admin.configs.setting_names import OF_BROKERS, settings_known
 from logctl.admin.contexts.session import Session
-from logctl.client.admin.configs import ALL_BROKERS, HIDDEN, Config, Entity, ask_owners
-from logctl.client.capabilities import need
+from logctl.client.admin.configs import (
+    ALL_BROKERS,
+    APPEND,
+    DELETE,
+    HIDDEN,
+    SET,
+    SUBTRACT,
+    Config,
+    Entity,
+    alter_configs,
+)
 from logctl.client.connections import Lost
 from logctl.client.deadline import Deadline
 from logctl.client.names import near_names, unknown_topics
-from logctl.client.routing import Cluster, refusal
+from logctl.client.routing import Cluster
 from logctl.common.amounts import is_byte_rate, is_small_rate, small_rate_warning
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, UsageError
 from logctl.security.secrets import Secret, looks_secret
-from logctl.wire import errors
-
-_SET, _DELETE, _APPEND, _SUBTRACT = 0, 1, 2, 3
 
 
 class Append(NamedTuple):
@@ -363,22 +369,11 @@ def alter_settings(
     cluster: Cluster, wanted: Mapping[Entity, Mapping[str, Any]], deadline: Deadline, dry: bool
 ) -> dict[Any, LogctlError | None]:
     """Send the changes of each entity, and return the outcome by resource. `dry`: the broker validates only."""
-    from logctl.wire.messages.incremental_alter_configs import AlterConfigsResource, IncrementalAlterConfigsRequest
-
-    need(cluster, "IncrementalAlterConfigs", deadline)
-
-    def request(entities: list[Entity]) -> IncrementalAlterConfigsRequest:
-        resources = [AlterConfigsResource(*one.resource, _alterations(wanted[one])) for one in entities]
-        return IncrementalAlterConfigsRequest(resources=resources, validate_only=dry)
-
-    gathered = ask_owners(cluster, wanted, request, deadline)
-    outcomes: dict[Any, LogctlError | None] = {}
-    for entity in wanted:
-        if entity in gathered.missing:
-            outcomes[Resource(*entity)] = _in_doubt(gathered.missing[entity])
-        else:
-            outcomes[Resource(*entity)] = _outcome(entity, gathered.answers[entity])
-    return outcomes
+    changes = {entity: {name: _altered(name, edits[name]) for name in edits} for entity, edits in wanted.items()}
+    refusals, missing = alter_configs(cluster, changes, deadline, validate_only=dry)
+    return {
+        Resource(*entity): _in_doubt(missing[entity]) if entity in missing else refusals[entity] for entity in wanted
+    }
 
 
 def _in_doubt(error: LogctlError) -> LogctlError:
@@ -388,37 +383,21 @@ def _in_doubt(error: LogctlError) -> LogctlError:
     return error
 
 
-def _outcome(entity: Entity, response: Any) -> LogctlError | None:
-    kind, name = entity.resource
-    result = next(one for one in response.responses if (one.resource_type, one.resource_name) == (kind, name))
-    if result.error_code == errors.NONE:
-        return None
-    if result.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
-        return unknown_topics([entity.name], ())
-    return refusal(f"cannot change {entity}", result.error_code, result.error_message)
-
-
-def _alterations(changes: Mapping[str, Any]) -> list[Any]:
-    from logctl.wire.messages.incremental_alter_configs import AlterableConfig
-
-    return [AlterableConfig(name, *_altered(name, value)) for name, value in changes.items()]
-
-
 def _altered(name: str, value: Any) -> tuple[int, str | None]:
     """(kind of change, value) as the protocol has it. Raises UsageError for a secret that a plan in a file left out."""
     if value is None:
-        return _DELETE, None
+        return DELETE, None
     if isinstance(value, Mapping):
         [(verb, entries)] = value.items()
-        return (_APPEND if verb == "append" else _SUBTRACT), ",".join(entries)
+        return (APPEND if verb == "append" else SUBTRACT), ",".join(entries)
     if isinstance(value, Secret):
-        return _SET, value.reveal()
+        return SET, value.reveal()
     if value == HIDDEN:
         raise UsageError(
             f"the plan does not contain the value of {name}: plans never store secrets",
             f"do not apply the saved plan: run the original command again, and give {name} in that command",
         )
-    return _SET, value
+    return SET, value
 
 
 ACTIONS: Final = {"change": change_settings}

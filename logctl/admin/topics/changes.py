@@ -15,13 +15,19 @@ from logctl.admin.configs.setting_names import OF_BROKERS, settings_known
 from logctl.admin.contexts.session import Session
 from logctl.admin.topics.topics import TopicSelection, no_match
 from logctl.admin.wording import counted
-from logctl.client.admin.topics import PENDING_HINT, pending_deletions
+from logctl.client.admin.topics import (
+    PENDING_HINT,
+    TopicCreation,
+    create_partitions,
+    create_topics,
+    delete_topics,
+    pending_deletions,
+)
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.names import check_name, refuse_patterns, unknown_topics
-from logctl.client.routing import Cluster, refusal
+from logctl.client.routing import Cluster
 from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageError
 from logctl.tier.names import METADATA_TOPIC, TOPIC_SWITCH
-from logctl.wire import errors
 
 # -- several at once -------------------------------------------------------------------------------------------------
 
@@ -178,30 +184,14 @@ class CreateTopic(NamedTuple):
 
 def create(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Any, Any]:
     """The action of a CreateTopic's step. `dry`: the broker validates only."""
-    from logctl.wire.messages.create_topics import (
-        CreatableReplicaAssignment,
-        CreatableTopic,
-        CreatableTopicConfig,
-        CreateTopicsRequest,
-    )
-
-    placed = enumerate(arguments["assignment"])
-    topic = CreatableTopic(
-        name=arguments["name"],
-        num_partitions=-1 if arguments["partitions"] is None else arguments["partitions"],
-        replication_factor=-1 if arguments["replication_factor"] is None else arguments["replication_factor"],
-        assignments=[CreatableReplicaAssignment(partition_index=index, broker_ids=ids) for index, ids in placed],
-        configs=[CreatableTopicConfig(name=key, value=value) for key, value in arguments["configs"].items()],
-    )
-    request = CreateTopicsRequest(topics=[topic], timeout_ms=session.deadline.left_ms, validate_only=dry)
-    response = session.cluster.ask(
-        request, session.deadline, lambda answer: [result.error_code for result in answer.topics]
-    )
-    outcomes = {Resource("topic", result.name): _outcome(result, "create") for result in response.topics}
-    for error in outcomes.values():
-        if error is not None and error.kafka_name == "TOPIC_ALREADY_EXISTS" and session.cluster.uses_zookeeper:
-            error.hint = PENDING_HINT
-    return outcomes
+    name, partitions, factor = arguments["name"], arguments["partitions"], arguments["replication_factor"]
+    counts = -1 if partitions is None else partitions, -1 if factor is None else factor
+    creation = TopicCreation(name, *counts, arguments["configs"], arguments["assignment"])
+    result = create_topics(session.cluster, [creation], session.deadline, validate_only=dry).get(name)
+    error = result if isinstance(result, LogctlError) else None
+    if error is not None and error.kafka_name == "TOPIC_ALREADY_EXISTS" and session.cluster.uses_zookeeper:
+        error.hint = PENDING_HINT
+    return {Resource("topic", name): error}
 
 
 # -- growing ---------------------------------------------------------------------------------------------------------
@@ -289,19 +279,10 @@ class AddPartitions(NamedTuple):
 
 def add_partitions(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Any, Any]:
     """The action of an AddPartitions' step. `dry`: the broker validates only."""
-    from logctl.wire.messages.create_partitions import (
-        CreatePartitionsAssignment,
-        CreatePartitionsRequest,
-        CreatePartitionsTopic,
-    )
-
-    placed = [CreatePartitionsAssignment(broker_ids=ids) for ids in arguments["assignment"]] or None
-    topic = CreatePartitionsTopic(name=arguments["name"], count=arguments["total"], assignments=placed)
-    request = CreatePartitionsRequest(topics=[topic], timeout_ms=session.deadline.left_ms, validate_only=dry)
-    response = session.cluster.ask(
-        request, session.deadline, lambda answer: [result.error_code for result in answer.results]
-    )
-    return {Resource("topic", result.name): _outcome(result, "add partitions to") for result in response.results}
+    name, assignment = arguments["name"], arguments["assignment"]
+    totals = {name: arguments["total"]}
+    failures = create_partitions(session.cluster, totals, session.deadline, assignment=assignment, validate_only=dry)
+    return {Resource("topic", name): failures.get(name)}
 
 
 # -- deleting --------------------------------------------------------------------------------------------------------
@@ -389,8 +370,6 @@ def _deletion(topic: Topic) -> Step:
 
 def delete(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Any, Any]:
     """The action of one step of DeleteTopics. Kafka cannot rehearse it."""
-    from logctl.wire.messages.delete_topics import DeleteTopicsRequest, DeleteTopicState
-
     cluster, deadline = session.cluster, session.deadline
     name = arguments["name"]
     if name == METADATA_TOPIC:
@@ -401,11 +380,8 @@ def delete(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[An
     if dry:
         return {}
     offline = _offline_holders(cluster, name, deadline) if cluster.uses_zookeeper else []
-    request = DeleteTopicsRequest(topics=[DeleteTopicState(name=name)], topic_names=[name], timeout_ms=deadline.left_ms)
-    response = cluster.ask(request, deadline, lambda answer: [result.error_code for result in answer.responses])
     resource, outcomes = Resource("topic", name), ExplainedOutcomes()
-    for result in response.responses:
-        outcomes[resource] = _outcome(result, "delete")
+    outcomes[resource] = delete_topics(cluster, [name], deadline).get(name)
     if cluster.uses_zookeeper and not any(outcomes.values()):
         if offline:
             brokers = f"broker {offline[0]} is" if len(offline) == 1 else f"brokers {', '.join(map(str, offline))} are"
@@ -429,12 +405,6 @@ def _wait_until_removed(cluster: Cluster, name: str, deadline: Deadline) -> bool
             return False
         backoff.pause(patience)
     return True
-
-
-def _outcome(result: Any, verb: str) -> LogctlError | None:
-    if result.error_code == errors.NONE:
-        return None
-    return refusal(f"cannot {verb} topic {result.name}", result.error_code, result.error_message)
 
 
 ACTIONS: Final = {"create": create, "add_partitions": add_partitions, "delete": delete}

@@ -21,14 +21,12 @@ from logctl.client.deadline import Deadline
 from logctl.client.names import is_pattern, legal, unknown_topics
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
-from logctl.wire import errors
 
 if TYPE_CHECKING:
     from logctl.admin.topics.partitions import Moves
 
 _COMMA: Final = re.compile(r",(?![^{]*\})")  # not that of a repetition: a{1,3}
 _TOPICS_PER_PAGE: Final = 400
-_PARTITIONS_PER_PAGE: Final = 2000
 
 
 class TopicSelection(NamedTuple):
@@ -198,27 +196,9 @@ def _in_parts(cluster: Cluster, listed: FoundTopics, deadline: Deadline) -> Iter
 
 def _described(cluster: Cluster, names: Iterable[str], deadline: Deadline) -> Iterator[list[Topic]]:
     """Topics with their eligible leader replicas (KIP-966), all when none is named: page by page, each topic whole."""
-    from logctl.wire.messages.describe_topic_partitions import (
-        DescribeTopicPartitionsRequest,
-        DescribeTopicPartitionsRequestCursor,
-        TopicRequest,
-    )
+    from logctl.client.admin.topics import describe_topic_partitions
 
-    request = DescribeTopicPartitionsRequest(
-        topics=[TopicRequest(name=name) for name in sorted(names)], response_partition_limit=_PARTITIONS_PER_PAGE
-    )
-    begun: Topic | None = None
-    while True:
-        response = cluster.ask(request, deadline)
-        page = [topic_from(entry) for entry in response.topics if entry.error_code == errors.NONE]
-        if begun is not None and page and page[0].name == begun.name:
-            page[0] = page[0]._replace(partitions=begun.partitions + page[0].partitions)
-        cursor = response.next_cursor
-        begun = page.pop() if cursor is not None and page and page[-1].name == cursor.topic_name else None
-        yield page
-        if cursor is None:
-            return
-        request.cursor = DescribeTopicPartitionsRequestCursor(cursor.topic_name, cursor.partition_index)
+    return (list(map(topic_from, page)) for page in describe_topic_partitions(cluster, names, deadline))
 
 
 def _select(selection: TopicSelection, snapshot: Snapshot) -> FoundTopics:

@@ -6,13 +6,14 @@ of any broker in one request.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from logctl.client.capabilities import need
 from logctl.client.connections import Gathered
 from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster, refusal
+from logctl.client.names import unknown_topics
+from logctl.client.routing import Cluster, item_codes, refusal, refusal_in
 from logctl.common.amounts import in_unit_of
 from logctl.common.errors import LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.wire import errors
@@ -40,6 +41,12 @@ _SET_ON: Final = {"topic": 1, "broker": 2, "all": 3, "broker-logger": 6, "client
 _VALUE_TYPES: Final = ("unknown", "boolean", "string", "int", "short", "long", "double", "list", "class", "password")
 _ALL_KINDS_SINCE: Final = 1
 """ListConfigResources 1 lists every kind; before, client metrics alone."""
+_TOPICS_PER_REQUEST: Final = 200
+_PARTITIONS_PER_REQUEST: Final = 5000
+"""A KRaft controller refuses a request that needs more than 10,000 metadata records."""
+SET, DELETE, APPEND, SUBTRACT = 0, 1, 2, 3
+Alterations = Mapping[str, tuple[int, str | None]]
+"""By setting: one of the four operations above, and its value."""
 
 
 class Entity(NamedTuple):
@@ -120,6 +127,14 @@ class Config(NamedTuple):
         return None if layer is None or layer.value is None else in_unit_of(self.name, layer.name, layer.value)
 
 
+class TopicSettings(NamedTuple):
+    """The effective values of a topic, and the names that are set on the topic itself."""
+
+    values: Mapping[str, str]
+    overrides: Collection[str] = ()
+    read_only: Collection[str] = ()
+
+
 def describe_settings(
     cluster: Cluster, entity: Entity, deadline: Deadline, names: Iterable[str] | None = None
 ) -> list[Config]:
@@ -140,7 +155,7 @@ def describe_each(
     if not chosen:
         return Gathered({}, {})
     need(cluster, "DescribeConfigs", deadline)
-    gathered = ask_owners(cluster, chosen, lambda owned: _describe_request(owned, wanted, detailed=True), deadline)
+    gathered = _ask_owners(cluster, chosen, lambda owned: _describe_request(owned, wanted, detailed=True), deadline)
     found: dict[Any, list[Config]] = {}
     missing = dict(gathered.missing)
     by_resource = {entity.resource: entity for entity in chosen}
@@ -182,6 +197,37 @@ def topic_overrides(entries: Iterable[Any]) -> dict[str, str]:
     return {entry.name: entry.value or "" for entry in entries if entry.config_source == _SET_ON["topic"]}
 
 
+def topic_settings(
+    cluster: Cluster, topics: Iterable[str], deadline: Deadline
+) -> dict[str, TopicSettings | LogctlError]:
+    """The settings of any number of topics, or the refusal. A topic that does not exist has no entry."""
+    results: dict[str, TopicSettings | LogctlError] = {}
+    for names in topic_chunks(dict.fromkeys(topics, 1)):
+        entries, failures = topic_configs(cluster, names, deadline)
+        results.update(failures)
+        results.update((topic, settings_from(configs)) for topic, configs in entries.items())
+    return results
+
+
+def settings_from(entries: Sequence[Any]) -> TopicSettings:
+    values = {entry.name: entry.value for entry in entries if entry.value is not None}
+    return TopicSettings(values, set(topic_overrides(entries)), {entry.name for entry in entries if entry.read_only})
+
+
+def topic_chunks(partitions_by_topic: Mapping[str, int]) -> Iterator[list[str]]:
+    """The names of the topics, in parts that fit into a request."""
+    names: list[str] = []
+    total = 0
+    for name, partitions in partitions_by_topic.items():
+        if names and (len(names) == _TOPICS_PER_REQUEST or total + partitions > _PARTITIONS_PER_REQUEST):
+            yield names
+            names, total = [], 0
+        names.append(name)
+        total += partitions
+    if names:
+        yield names
+
+
 def _describe_request(entities: Iterable[Entity], names: list[str] | None, *, detailed: bool) -> Message:
     from logctl.wire.messages.describe_configs import DescribeConfigsRequest, DescribeConfigsResource
 
@@ -197,7 +243,7 @@ def _refusal(entity: Entity, result: Any) -> LogctlError | None:
     return refusal(f"cannot read the settings of {entity}", result.error_code, result.error_message)
 
 
-def ask_owners(cluster: Cluster, entities: Collection[Entity], request: Any, deadline: Deadline) -> Gathered:
+def _ask_owners(cluster: Cluster, entities: Collection[Entity], request: Any, deadline: Deadline) -> Gathered:
     """By entity: the response that describes it (shared by those of one request), or why there is none.
 
     `request` makes the message for a list of entities. Entities that any broker can describe share one request; its
@@ -274,3 +320,58 @@ def _configured(cluster: Cluster, kind: str, deadline: Deadline) -> list[str]:
     if response.error_code:
         raise refusal("cannot list config resources", response.error_code)
     return [one.resource_name for one in response.config_resources]
+
+
+def alter_configs(
+    cluster: Cluster, changes: Mapping[Entity, Alterations], deadline: Deadline, *, validate_only: bool = False
+) -> Gathered:
+    """Change settings (KIP-339). By entity: the refusal or None, or why its broker gave no response."""
+    need(cluster, "IncrementalAlterConfigs", deadline)
+    gathered = _ask_owners(cluster, changes, lambda owned: _alter_request(owned, changes, validate_only), deadline)
+    return gathered._replace(answers={entity: _altered(entity, reply) for entity, reply in gathered.answers.items()})
+
+
+def _altered(entity: Entity, response: Any) -> LogctlError | None:
+    result = next(each for each in response.responses if (each.resource_type, each.resource_name) == entity.resource)
+    if result.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
+        return unknown_topics([entity.name], ())
+    return refusal_in(result, f"cannot change {entity}")
+
+
+def set_topic_configs(
+    cluster: Cluster,
+    values: Mapping[str, Mapping[str, str]],
+    subject: str,
+    deadline: Deadline,
+    *,
+    validate_only: bool = False,
+) -> dict[str, LogctlError]:
+    """Set values on any number of topics. Returns the refusals, which begin with `subject`; {} is the topic."""
+    changes = {Entity("topic", topic): {key: (SET, text) for key, text in values[topic].items()} for topic in values}
+    failures = {}
+    for names in topic_chunks(dict.fromkeys(values, 1)):
+        request = _alter_request([Entity("topic", name) for name in names], changes, validate_only)
+        for result in cluster.ask(request, deadline, item_codes("responses")).responses:
+            if error := refusal_in(result, subject.format(result.resource_name)):
+                failures[result.resource_name] = error
+    return failures
+
+
+def _alter_request(entities: Iterable[Entity], changes: Mapping[Entity, Alterations], validate_only: bool) -> Message:
+    from logctl.wire.messages import incremental_alter_configs as wire
+
+    resources = []
+    for entity in entities:
+        configs = [wire.AlterableConfig(name, *alteration) for name, alteration in changes[entity].items()]
+        resources.append(wire.AlterConfigsResource(*entity.resource, configs))
+    return wire.IncrementalAlterConfigsRequest(resources=resources, validate_only=validate_only)
+
+
+def reset_configs(cluster: Cluster, entities: Iterable[Entity], deadline: Deadline) -> None:
+    """Remove all that is set on the entities, with one request to any broker. Raises the first refusal."""
+    from logctl.wire.messages.alter_configs import AlterConfigsRequest, AlterConfigsResource
+
+    request = AlterConfigsRequest(resources=[AlterConfigsResource(*entity.resource, []) for entity in entities])
+    for result in cluster.ask(request, deadline).responses:
+        if error := refusal_in(result, f"settings of {result.resource_name or 'all brokers'}"):
+            raise error

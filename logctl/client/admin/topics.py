@@ -1,16 +1,18 @@
-"""Topics that are marked for deletion in ZooKeeper.
+"""Topics: create, grow, delete and describe them.
 
-Such a topic leaves the metadata at once, but its name stays taken until every broker with a replica has removed it.
-Only a request to validate its creation shows that.
+`subject` is how the refusal of a topic begins, with {} for its name. `retry`: also when the results name another
+controller or a quota.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from typing import Final
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from copy import copy
+from typing import Any, Final, NamedTuple
 
+from logctl.client.admin.configs import TopicSettings, settings_from, topic_chunks
 from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster
+from logctl.client.routing import Cluster, item_codes, refusal_in, top_level
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire import errors
 
@@ -18,17 +20,125 @@ PENDING_HINT: Final = (
     "the name of a deleted topic can be reused once every broker with a replica of the topic is running and has "
     "removed that replica"
 )
+_PARTITIONS_PER_PAGE: Final = 2000
+
+
+class TopicCreation(NamedTuple):
+    """-1 means the cluster's default. `assignment` lists the replicas of each partition."""
+
+    name: str
+    partitions: int
+    replication_factor: int
+    settings: Mapping[str, str]
+    assignment: Sequence[Sequence[int]] = ()
+
+
+class CreatedTopic(NamedTuple):
+    """`settings` has no values, and the replication factor is -1, if the cluster does not report them."""
+
+    replication_factor: int
+    settings: TopicSettings
+
+
+def create_topics(
+    cluster: Cluster,
+    creations: Iterable[TopicCreation],
+    deadline: Deadline,
+    subject: str = "cannot create topic {}",
+    *,
+    validate_only: bool = False,
+    retry: bool = True,
+) -> dict[str, CreatedTopic | LogctlError]:
+    from logctl.wire.messages import create_topics as wire
+
+    topics = {
+        name: wire.CreatableTopic(
+            name=name,
+            num_partitions=partitions,
+            replication_factor=factor,
+            assignments=[wire.CreatableReplicaAssignment(index, list(ids)) for index, ids in enumerate(assignment)],
+            configs=[wire.CreatableTopicConfig(*pair) for pair in settings.items()],
+        )
+        for name, partitions, factor, settings, assignment in creations
+    }
+    results: dict[str, CreatedTopic | LogctlError] = {}
+    for names in topic_chunks({name: topic.num_partitions for name, topic in topics.items()}):
+        request = wire.CreateTopicsRequest([topics[name] for name in names], deadline.left_ms, validate_only)
+        for result in cluster.ask(request, deadline, item_codes("topics") if retry else top_level).topics:
+            created = CreatedTopic(result.replication_factor, settings_from(result.configs or ()))
+            results[result.name] = refusal_in(result, subject.format(result.name)) or created
+    return results
 
 
 def pending_deletions(cluster: Cluster, names: Iterable[str], deadline: Deadline) -> dict[str, LogctlError]:
-    """A refusal for each topic that is marked for deletion, among `names` that the metadata lacks."""
-    from logctl.wire.messages.create_topics import CreatableTopic, CreateTopicsRequest
+    """A refusal for each topic that is marked for deletion in ZooKeeper, among `names` that the metadata lacks.
 
-    topics = [CreatableTopic(name=name, num_partitions=1, replication_factor=1) for name in names]
-    request = CreateTopicsRequest(topics=topics, timeout_ms=deadline.left_ms, validate_only=True)
-    response = cluster.ask(request, deadline, lambda answer: [result.error_code for result in answer.topics])
+    Such a name stays taken until every broker has removed its replicas. Only a validation of its creation shows that.
+    """
+    results = create_topics(cluster, [TopicCreation(name, 1, 1, {}) for name in names], deadline, validate_only=True)
     return {
-        result.name: OperationFailed(f"topic {result.name} is marked for deletion", PENDING_HINT)
-        for result in response.topics
-        if result.error_code == errors.TOPIC_ALREADY_EXISTS
+        name: OperationFailed(f"topic {name} is marked for deletion", PENDING_HINT)
+        for name, result in results.items()
+        if isinstance(result, LogctlError) and result.kafka_name == "TOPIC_ALREADY_EXISTS"
     }
+
+
+def create_partitions(
+    cluster: Cluster,
+    totals: Mapping[str, int],
+    deadline: Deadline,
+    subject: str = "cannot add partitions to topic {}",
+    *,
+    assignment: Iterable[Iterable[int]] = (),
+    validate_only: bool = False,
+) -> dict[str, LogctlError]:
+    """Grow topics to their `totals`; returns the refusals. `assignment` lists the replicas of each new partition."""
+    from logctl.wire.messages import create_partitions as wire
+
+    placed = [wire.CreatePartitionsAssignment(list(ids)) for ids in assignment] or None
+    failures = {}
+    for names in topic_chunks(totals):
+        topics = [wire.CreatePartitionsTopic(name, totals[name], placed) for name in names]
+        request = wire.CreatePartitionsRequest(topics, deadline.left_ms, validate_only)
+        for result in cluster.ask(request, deadline, item_codes("results")).results:
+            if error := refusal_in(result, subject.format(result.name)):
+                failures[result.name] = error
+    return failures
+
+
+def delete_topics(
+    cluster: Cluster,
+    names: list[str],
+    deadline: Deadline,
+    subject: str = "cannot delete topic {}",
+    *,
+    retry: bool = True,
+) -> dict[str, LogctlError]:
+    """Delete topics with one request; returns the refusals."""
+    from logctl.wire.messages.delete_topics import DeleteTopicsRequest, DeleteTopicState
+
+    topics = [DeleteTopicState(name=name) for name in names]
+    request = DeleteTopicsRequest(topics=topics, topic_names=names, timeout_ms=deadline.left_ms)
+    results = cluster.ask(request, deadline, item_codes("responses") if retry else top_level).responses
+    return {result.name: error for result in results if (error := refusal_in(result, subject.format(result.name)))}
+
+
+def describe_topic_partitions(cluster: Cluster, names: Iterable[str], deadline: Deadline) -> Iterator[list[Any]]:
+    """Topics as in Metadata, with their eligible leader replicas (KIP-966); all when none is named. Yields them page
+    by page, each topic whole, and leaves out topics with an error."""
+    from logctl.wire.messages import describe_topic_partitions as wire
+
+    request = wire.DescribeTopicPartitionsRequest([*map(wire.TopicRequest, sorted(names))], _PARTITIONS_PER_PAGE)
+    begun = None
+    while True:
+        response = cluster.ask(request, deadline)
+        page = [topic for topic in response.topics if topic.error_code == errors.NONE]
+        if begun is not None and page and page[0].name == begun.name:
+            page[0] = copy(page[0])  # a connection may return an unchanged response again
+            page[0].partitions = begun.partitions + page[0].partitions
+        cursor = response.next_cursor
+        begun = page.pop() if cursor is not None and page and page[-1].name == cursor.topic_name else None
+        yield page
+        if cursor is None:
+            return
+        request.cursor = wire.DescribeTopicPartitionsRequestCursor(cursor.topic_name, cursor.partition_index)

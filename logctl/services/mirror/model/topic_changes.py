@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
+from logctl.client.admin.configs import TopicSettings, set_topic_configs, topic_settings
+from logctl.client.admin.topics import create_partitions, create_topics
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
@@ -12,12 +14,10 @@ from logctl.services.mirror.model import topic_stops
 from logctl.services.mirror.model.control import ControlWriter
 from logctl.services.mirror.model.definition import MirroredTopic
 from logctl.services.mirror.model.progress import PartitionStop
-from logctl.services.mirror.model.topic_plan import PlannedTopic, TopicsPlan
+from logctl.services.mirror.model.topic_plan import CANNOT_CHANGE, CANNOT_CREATE, PlannedTopic, TopicsPlan
 from logctl.services.mirror.model.topic_records import StoredTopic, topic_entry
-from logctl.services.mirror.model.topic_requests import add_partitions, change_settings, create_topics, read_settings
 from logctl.services.mirror.model.topic_settings import (
     MAX_BATCH_BYTES,
-    TopicSettings,
     harm_to_copies,
     plan_settings,
     same_value,
@@ -51,7 +51,7 @@ def apply_topics(
 
 def _create(target: Cluster, plan: TopicsPlan, deadline: Deadline) -> None:
     new = [topic for topic in plan.topics.values() if topic.is_new]
-    results = create_topics(target, [topic.creation(topic.settings.changes) for topic in new], deadline)
+    results = create_topics(target, [topic.creation(topic.settings.changes) for topic in new], deadline, CANNOT_CREATE)
     for topic in new:
         result = results[topic.target]
         if isinstance(result, LogctlError):
@@ -61,7 +61,7 @@ def _create(target: Cluster, plan: TopicsPlan, deadline: Deadline) -> None:
 def _grow(target: Cluster, plan: TopicsPlan, topics: list[PlannedTopic], deadline: Deadline) -> set[str]:
     """Returns the target topics that get more partitions."""
     totals = {topic.target: topic.partitions for topic in topics if topic.target_partitions < topic.partitions}
-    failures = add_partitions(target, totals, deadline)
+    failures = create_partitions(target, totals, deadline, "cannot add partitions to topic {} on the target cluster")
     for topic in topics:
         if topic.target in failures:
             plan.is_outdated |= failures[topic.target].kafka_name == "INVALID_PARTITIONS"  # already has as many
@@ -73,7 +73,7 @@ def _grow(target: Cluster, plan: TopicsPlan, topics: list[PlannedTopic], deadlin
 def _change_settings(target: Cluster, plan: TopicsPlan, topics: list[PlannedTopic], deadline: Deadline) -> set[str]:
     """Returns the target topics that get other settings."""
     changes = {topic.target: topic.settings.changes for topic in topics if topic.settings.changes}
-    failures = change_settings(target, changes, deadline)
+    failures = set_topic_configs(target, changes, CANNOT_CHANGE, deadline)
     for topic in topics:
         if (error := failures.get(topic.target)) is None:
             continue
@@ -102,7 +102,7 @@ def _wait(target: Cluster, plan: TopicsPlan, topics: list[PlannedTopic], deadlin
     pending = {topic.target: topic for topic in topics}
     patience, backoff = deadline.at_most(min(_PROPAGATION_S, deadline.left_s / 2)), Backoff(0.01)
     while pending:
-        settings = read_settings(target, pending, deadline)
+        settings = topic_settings(target, pending, deadline)
         for metadata in target.refresh(deadline, list(pending)).topics:
             topic, present = pending[metadata.name], settings.get(metadata.name)
             if len(metadata.partitions) >= topic.partitions and isinstance(present, TopicSettings):

@@ -12,7 +12,9 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any, Final
 
+from logctl.client.admin.configs import TopicSettings, set_topic_configs, topic_settings
 from logctl.client.admin.partition_offsets import edges
+from logctl.client.admin.topics import CreatedTopic, TopicCreation, create_topics
 from logctl.client.deadline import Deadline
 from logctl.client.names import is_pattern, legal
 from logctl.client.positions import TopicPartition
@@ -26,20 +28,7 @@ from logctl.services.mirror.model.positions import read_positions
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause
 from logctl.services.mirror.model.selection import is_never_copied, is_requested, is_selected, skip_reason
 from logctl.services.mirror.model.topic_records import RecreatedSource, StoredTopic, stored_topics
-from logctl.services.mirror.model.topic_requests import (
-    CreatedTopic,
-    TopicCreation,
-    change_settings,
-    create_topics,
-    read_settings,
-)
-from logctl.services.mirror.model.topic_settings import (
-    SettingsPlan,
-    TopicSettings,
-    deleting_changes,
-    harm_to_copies,
-    plan_settings,
-)
+from logctl.services.mirror.model.topic_settings import SettingsPlan, deleting_changes, harm_to_copies, plan_settings
 from logctl.wire import errors
 from logctl.wire.primitives import ZERO_UUID
 
@@ -53,6 +42,8 @@ _REFUSED_VALUE: Final = ("INVALID_CONFIG", "POLICY_VIOLATION", "INVALID_REQUEST"
 
 _Validation = Callable[[Mapping[str, Mapping[str, str]]], Mapping[str, LogctlError]]
 """From settings by target topic to the target's refusals."""
+CANNOT_CREATE: Final = "cannot create topic {} on the target cluster"
+CANNOT_CHANGE: Final = "cannot change the settings of topic {} on the target cluster"
 
 
 @dataclass
@@ -232,7 +223,7 @@ class _TopicPlanner:
                 plan.problems.append(f"topic {name} is not copied: {reason}")
 
     def _read_source(self, selected: list[Any]) -> None:
-        settings = read_settings(self._source, [topic.name for topic in selected], self._deadline)
+        settings = topic_settings(self._source, [topic.name for topic in selected], self._deadline)
         # Settings are read by name, so they may be those of a topic that was created again meanwhile.
         latest = self._source.refresh(self._deadline, list(settings)).topics
         ids = {topic.name: topic.topic_id for topic in latest if topic.partitions}
@@ -259,7 +250,7 @@ class _TopicPlanner:
             else:
                 plan.partitions[name] = len(found[target_name(name)].partitions)
                 plan.stop(name, topic_stops.source_deleted(name, target_name(name)))
-        settings = read_settings(self._target, [name for name in names if found[name].partitions], self._deadline)
+        settings = topic_settings(self._target, [name for name in names if found[name].partitions], self._deadline)
         for topic in list(plan.topics.values()):
             metadata, present = found[topic.target], settings.get(topic.target)
             if isinstance(present, LogctlError):
@@ -318,7 +309,8 @@ class _TopicPlanner:
             elif harm := harm_to_copies(topic.source_settings.values, topic.target_settings.values):
                 self._plan.stop(topic.source, topic_stops.harmful_setting(topic.target, harm, _HAS_OTHER_RECORDS))
         self._validate(
-            topics, lambda changes: change_settings(self._target, changes, self._deadline, validate_only=True)
+            topics,
+            lambda changes: set_topic_configs(self._target, changes, CANNOT_CHANGE, self._deadline, validate_only=True),
         )
 
     def _hold_if_recreated(self, topic: PlannedTopic) -> bool:
@@ -350,7 +342,7 @@ class _TopicPlanner:
         """A validated creation without settings reports the target's defaults."""
         factor = self._definition.replication_factor
         probes = [TopicCreation(topic.target, topic.partitions, factor or -1, {}) for topic in topics]
-        results = create_topics(self._target, probes, self._deadline, validate_only=True)
+        results = create_topics(self._target, probes, self._deadline, CANNOT_CREATE, validate_only=True)
         by_target = {}
         for topic in topics:
             result = results[topic.target]
@@ -365,7 +357,7 @@ class _TopicPlanner:
 
         def validate(changes: Mapping[str, Mapping[str, str]]) -> dict[str, LogctlError]:
             creations = [by_target[name].creation(settings) for name, settings in changes.items()]
-            found = create_topics(self._target, creations, self._deadline, validate_only=True)
+            found = create_topics(self._target, creations, self._deadline, CANNOT_CREATE, validate_only=True)
             return {name: result for name, result in found.items() if isinstance(result, LogctlError)}
 
         self._validate(list(by_target.values()), validate)

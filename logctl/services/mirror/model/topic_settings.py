@@ -6,11 +6,11 @@ Settings that would refuse or restamp copied records are held back until failove
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
 from decimal import Decimal, InvalidOperation
 from typing import Final, NamedTuple
 
-from logctl.client.admin.configs import OF_A_MOVE
+from logctl.client.admin.configs import OF_A_MOVE, TopicSettings
 
 MAX_BATCH_BYTES: Final = "max.message.bytes"
 _POLICY: Final = "cleanup.policy"
@@ -29,14 +29,6 @@ _OF_BROKERS: Final = (
     *("remote.", "local.retention.", "retention.local.", "initial.retention.local.", "confluent.", "redpanda."),
 )
 """Names, and beginnings of names."""
-
-
-class TopicSettings(NamedTuple):
-    """The effective values of a topic, and the names that are set on the topic itself."""
-
-    values: Mapping[str, str]
-    overrides: Collection[str] = ()
-    read_only: Collection[str] = ()
 
 
 class SettingsPlan(NamedTuple):

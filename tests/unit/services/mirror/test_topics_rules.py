@@ -7,15 +7,11 @@ from itertools import product
 
 import pytest
 
+from logctl.client.admin.configs import TopicSettings
 from logctl.services.mirror.model.acl_rules import translate_acls
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.selection import is_selected
-from logctl.services.mirror.model.topic_settings import (
-    TopicSettings,
-    harm_to_copies,
-    plan_settings,
-    tombstone_retention_ms,
-)
+from logctl.services.mirror.model.topic_settings import harm_to_copies, plan_settings, tombstone_retention_ms
 from logctl.wire.access_control import AccessControlEntry, AclOperation, AclPermission, AclResource, PatternType
 
 ALL = MirrorDefinition("a", "a", "id", "a", "b")
