@@ -7,21 +7,20 @@ offsets can be undone by the same action: with the offset before, or None where 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.contexts.session import Session
-from logctl.admin.groups.committed import key, offsets_by_key, offsets_request
-from logctl.admin.groups.groups import describe
+from logctl.admin.groups.committed import key, offsets_by_key
 from logctl.admin.groups.lag import positions_of
-from logctl.client.admin.group_kinds import SHARE, Group
-from logctl.client.coordinators import Coordinators, GroupResult, worst_code
+from logctl.client.admin.group_kinds import Group
+from logctl.client.admin.groups import delete_group, describe
+from logctl.client.admin.offsets import alter_offsets, delete_offsets
+from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
-from logctl.client.positions import TopicPartition, by_topic
-from logctl.client.routing import Cluster, refusal
-from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
-from logctl.wire import errors
+from logctl.client.positions import TopicPartition
+from logctl.client.routing import Cluster
 
 Offsets = Mapping[TopicPartition, int | None]
 """TopicPartition -> offset, None for no position."""
@@ -80,89 +79,18 @@ def set_offsets(session: Session, arguments: Mapping[str, Any], dry: bool) -> di
             from logctl.admin.groups.live_reset import reset_live_group
 
             return reset_live_group(coordinators, group, arguments["before"], set_to, deadline)
-        error = _ask(coordinators, group, offsets_request(cluster, group, arguments.get("type"), set_to), deadline)
+        error = alter_offsets(coordinators, group, arguments.get("type"), set_to, deadline)
     if forgotten and error is None:
-        drop = _forget_share if arguments.get("type") == SHARE else _forget
-        error = drop(coordinators, group, forgotten, deadline)
+        error = delete_offsets(coordinators, group, arguments.get("type"), forgotten, deadline)
     return {Resource("group", group): error}
 
 
 def delete(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Any, Any]:
     """Arguments: `group`. Kafka cannot rehearse it."""
-    from logctl.wire.messages.delete_groups import DeleteGroupsRequest
-
     if dry:
         return {}
-
-    def read(request: Any, response: Any) -> Iterable[GroupResult]:
-        return (GroupResult(result.group_id, result.error_code, None, True) for result in response.results)
-
-    def request(names: list[str]) -> Any:
-        return DeleteGroupsRequest(groups_names=names)
-
     group = arguments["group"]
-    answers = Coordinators(session.cluster).ask(
-        [group], request, read, session.deadline, final=(errors.GROUP_ID_NOT_FOUND, errors.NON_EMPTY_GROUP)
-    )
-    if answers.refused.get(group) == errors.NON_EMPTY_GROUP:
-        message = f"group {group} was not deleted: it has members again; stop its consumers first"
-        return {Resource("group", group): OperationFailed(message)}
-    return {Resource("group", group): _lost_or(answers.failures.get(group))}
-
-
-def _lost_or(failure: LogctlError | None) -> LogctlError | None:
-    """A request without a response may have been carried out; the verification finds out."""
-    if isinstance(failure, Unreachable | DeadlineExceeded):
-        raise DeadlineExceeded(
-            f"{failure.message}; whether the change to the group was applied is unknown", failure.hint
-        ) from failure
-    return failure
-
-
-def _ask(coordinators: Coordinators, group: str, request: Any, deadline: Deadline) -> LogctlError | None:
-    """Send a request that is answered by topic and partition."""
-
-    def read(_: Any, response: Any) -> Iterable[GroupResult]:
-        yield GroupResult(group, worst_code(response), getattr(response, "error_message", None), response)
-
-    answers = coordinators.ask([group], lambda names: request, read, deadline, final=tuple(errors.ERRORS))
-    code = answers.refused.get(group, errors.NONE)
-    if code == errors.GROUP_SUBSCRIBED_TO_TOPIC:
-        return OperationFailed(
-            f"offsets cannot be deleted while group {group} is subscribed to their topic: stop its members first"
-        )
-    if code:
-        return refusal(f"committed offsets of group {group}", code)
-    return _lost_or(answers.failures.get(group))
-
-
-def _forget(
-    coordinators: Coordinators, group: str, places: Sequence[TopicPartition], deadline: Deadline
-) -> LogctlError | None:
-    from logctl.wire.messages.offset_delete import (
-        OffsetDeleteRequest,
-        OffsetDeleteRequestPartition,
-        OffsetDeleteRequestTopic,
-    )
-
-    topics = [
-        OffsetDeleteRequestTopic(topic, [OffsetDeleteRequestPartition(number) for number in numbers])
-        for topic, numbers in by_topic(places).items()
-    ]
-    return _ask(coordinators, group, OffsetDeleteRequest(group_id=group, topics=topics), deadline)
-
-
-def _forget_share(
-    coordinators: Coordinators, group: str, places: Sequence[TopicPartition], deadline: Deadline
-) -> LogctlError | None:
-    """Offsets of share groups are deleted by topic; the plan ensures that all partitions of the topic are named."""
-    from logctl.wire.messages.delete_share_group_offsets import (
-        DeleteShareGroupOffsetsRequest,
-        DeleteShareGroupOffsetsRequestTopic,
-    )
-
-    topics = [DeleteShareGroupOffsetsRequestTopic(topic) for topic in by_topic(places)]
-    return _ask(coordinators, group, DeleteShareGroupOffsetsRequest(group_id=group, topics=topics), deadline)
+    return {Resource("group", group): delete_group(Coordinators(session.cluster), group, session.deadline)}
 
 
 ACTIONS: Final = {"set_offsets": set_offsets, "delete": delete}

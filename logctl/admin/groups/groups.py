@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import fnmatch
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, Final, NamedTuple
+from typing import Any, NamedTuple
 
 from logctl.client.admin.coordinator_faults import (
     OFFSETS_TOPIC,
@@ -12,23 +12,14 @@ from logctl.client.admin.coordinator_faults import (
     leaders_of,
     listing_failures,
 )
-from logctl.client.admin.group_kinds import KINDS, Group
-from logctl.client.coordinators import Coordinators, newest
+from logctl.client.admin.group_kinds import Group
+from logctl.client.admin.groups import GroupOverview, describe, list_broker_groups
+from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.names import is_pattern, near_names
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire import errors
-
-
-class GroupOverview(NamedTuple):
-    """A group as its coordinator lists it. `state` is empty if the cluster is too old to report it."""
-
-    name: str
-    kind: str
-    state: str
-    protocol_type: str
-    coordinator: int
 
 
 class GroupSelection(NamedTuple):
@@ -78,36 +69,28 @@ def list_groups(cluster: Cluster, selection: GroupSelection, deadline: Deadline)
 def served_groups(cluster: Cluster, selection: GroupSelection, deadline: Deadline) -> FoundGroups:
     """The groups selected, of every broker; a broker that does not answer is named among the failures. Raises when none
     does."""
-    from logctl.wire.messages.list_groups import ListGroupsRequest
-
     pending = set(cluster.refresh(deadline).brokers)
     groups: dict[str, GroupOverview] = {}
     failures: dict[str, LogctlError] = {}
     backoff = Backoff()
     while pending:
-        gathered = cluster.scatter(dict.fromkeys(pending, ListGroupsRequest()), deadline.at_most(deadline.left_s / 2))
+        gathered = list_broker_groups(cluster, pending, deadline.at_most(deadline.left_s / 2))
         if not (groups or failures):
             gathered.some()
         loading = set()
-        for node_id, response in gathered.answers.items():
-            if response.error_code == errors.COORDINATOR_LOAD_IN_PROGRESS and not deadline.expired:
+        for node_id, listed in gathered.answers.items():
+            if listed.error_code == errors.COORDINATOR_LOAD_IN_PROGRESS and not deadline.expired:
                 loading.add(node_id)
-            elif response.error_code:
+            elif listed.error_code:
                 subject = f"cannot list the groups of broker {node_id}"
-                failures[f"broker {node_id}"] = refusal(subject, response.error_code)
+                failures[f"broker {node_id}"] = refusal(subject, listed.error_code)
             else:
-                found = (_listed(entry, node_id) for entry in response.groups)
-                groups.update((group.name, group) for group in found if selection.includes(group))
+                groups.update((group.name, group) for group in listed.groups if selection.includes(group))
         failures.update(_silent(gathered.missing))
         pending = loading
         if pending:
             backoff.pause(deadline)
     return FoundGroups([groups[name] for name in sorted(groups)], failures, cluster.cluster_id)
-
-
-def _listed(entry: Any, node_id: int) -> GroupOverview:
-    kind = entry.group_type or "classic"  # brokers that report no type (before 3.8) have no other
-    return GroupOverview(entry.group_id, kind, entry.group_state, entry.protocol_type, node_id)
 
 
 def group_names(cluster: Cluster, deadline: Deadline) -> tuple[str, ...]:
@@ -155,40 +138,6 @@ def meant(
     if not (selection.states or selection.kinds):
         listed.update({name: None for name in exact if name not in listed})
     return listed, dict(found.failures)
-
-
-_NOT_OF_THIS_KIND: Final = (errors.GROUP_ID_NOT_FOUND, errors.UNSUPPORTED_VERSION)
-"""The second is the error of a cluster without the feature for this type of groups: it has no such groups."""
-
-
-class GroupDescriptions(NamedTuple):
-    """By name: what was described, why not, and the names that no coordinator knows."""
-
-    groups: dict[str, Group]
-    failures: dict[str, LogctlError]
-    unknown: list[str]
-
-
-def describe(
-    coordinators: Coordinators, wanted: Mapping[str, GroupOverview | None], deadline: Deadline
-) -> GroupDescriptions:
-    """Ask the coordinators about each name by the API of its type; by one after the other where that is not known."""
-    groups: dict[str, Group] = {}
-    failures: dict[str, LogctlError] = {}
-    missed: list[str] = []
-    open_still = [name for name, listed in wanted.items() if listed is None]
-    for kind in KINDS:
-        of_kind = [name for name, listed in wanted.items() if listed is not None and listed.kind.lower() == kind.name]
-        if not (of_kind or open_still) or newest(coordinators.cluster, kind.api, deadline) < 0:
-            missed += of_kind
-            continue
-        answers = coordinators.ask([*of_kind, *open_still], kind.request, kind.read, deadline, final=_NOT_OF_THIS_KIND)
-        for name, group in answers.found.items():
-            groups[name] = group._replace(coordinator=coordinators.of[name])
-        failures.update(answers.failures)
-        # A group listed a moment ago may have changed its type since: then the other types are asked about it too.
-        open_still = list(answers.refused)
-    return GroupDescriptions(groups, failures, [*open_still, *missed])
 
 
 def _explain_unknown(

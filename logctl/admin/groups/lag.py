@@ -22,20 +22,14 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from logctl.admin.groups.groups import (
-    FoundGroups,
-    GroupDescriptions,
-    GroupOverview,
-    GroupSelection,
-    describe,
-    meant,
-    unknown_group,
-)
+from logctl.admin.groups.groups import FoundGroups, GroupSelection, meant, unknown_group
 from logctl.admin.groups.groups import list_groups as list_all
 from logctl.client.admin.group_kinds import IDLE_STATES, SHARE, Group, Member
+from logctl.client.admin.groups import GroupDescriptions, GroupOverview, describe
+from logctl.client.admin.offsets import fetch_entries, fetch_share_starts
 from logctl.client.admin.partition_offsets import Edges, edges
 from logctl.client.capabilities import lacking
-from logctl.client.coordinators import Coordinators, GroupResult, newest
+from logctl.client.coordinators import Coordinators, newest
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, Metadata, refusal
@@ -48,7 +42,6 @@ if TYPE_CHECKING:
     from logctl.admin.records.sample import Span
     from logctl.admin.transactions.open import OpenTransaction
 
-FIRST_FETCH_OF_MANY: Final = 8
 FEW: Final = 200
 """So many lagging partitions are looked into without being asked to."""
 
@@ -219,44 +212,16 @@ def positions_of(
     cluster = coordinators.cluster
     shares = [name for name, group in groups.items() if group.kind == SHARE]
     others = [name for name, group in groups.items() if group.kind != SHARE]
-    found = _commits_of(coordinators, others, failures, deadline, learnt or _Learnt(cluster, failures, deadline))
+    fetched = fetch_entries(coordinators, others, deadline)
+    failures.update(fetched.failures)
+    found = _named(cluster, fetched.found, learnt or _Learnt(cluster, failures, deadline))
     if shares and newest(cluster, "DescribeShareGroupOffsets", deadline) < 0:
         failures.update(dict.fromkeys(shares, lacking("DescribeShareGroupOffsets")))
     elif shares:
-        starts = coordinators.ask(shares, _starts_of, _read_starts, deadline)
+        starts = fetch_share_starts(coordinators, shares, deadline)
         failures.update(starts.failures)
         found.update(starts.found)
     return found
-
-
-def _commits_of(
-    coordinators: Coordinators,
-    names: Iterable[str],
-    failures: dict[str, LogctlError],
-    deadline: Deadline,
-    learnt: _Learnt,
-) -> dict[str, Entries]:
-    """What groups have committed, by group and topic; entries without an offset are left out."""
-    together = newest(coordinators.cluster, "OffsetFetch", deadline) >= FIRST_FETCH_OF_MANY
-    fetched = coordinators.ask(names, _offsets_of, read_offsets, deadline, together=together)
-    failures.update(fetched.failures)
-    return _named(coordinators.cluster, fetched.found, learnt)
-
-
-def _offsets_of(names: list[str]) -> Any:
-    """Both shapes in one: up to version 7 a request is about one group."""
-    from logctl.wire.messages.offset_fetch import OffsetFetchRequest, OffsetFetchRequestGroup
-
-    groups = [OffsetFetchRequestGroup(group_id=name, topics=None) for name in names]
-    return OffsetFetchRequest(group_id=names[0], topics=None, groups=groups)
-
-
-def read_offsets(request: Any, response: Any) -> Iterable[GroupResult]:
-    if response.groups:
-        for group in response.groups:
-            yield GroupResult(group.group_id, group.error_code, None, group.topics)
-    else:
-        yield GroupResult(request.group_id, response.error_code, None, response.topics)
 
 
 class _Learnt:
@@ -303,25 +268,6 @@ def _named(cluster: Cluster, found: Mapping[str, Any], learnt: _Learnt) -> dict[
 
 def _committed(entries: list[Any]) -> list[Any]:
     return [entry for entry in entries if entry.committed_offset >= 0 and not entry.error_code]
-
-
-def _starts_of(names: list[str]) -> Any:
-    from logctl.wire.messages.describe_share_group_offsets import (
-        DescribeShareGroupOffsetsRequest,
-        DescribeShareGroupOffsetsRequestGroup,
-    )
-
-    return DescribeShareGroupOffsetsRequest(
-        groups=[DescribeShareGroupOffsetsRequestGroup(group_id=name, topics=None) for name in names]
-    )
-
-
-def _read_starts(request: Any, response: Any) -> Iterable[GroupResult]:
-    for group in response.groups:
-        topics = {
-            topic.topic_name: [entry for entry in topic.partitions if not entry.error_code] for topic in group.topics
-        }
-        yield GroupResult(group.group_id, group.error_code, group.error_message, topics)
 
 
 # -- both together -----------------------------------------------------------------------------------------------------

@@ -11,8 +11,8 @@ from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral
 
 if TYPE_CHECKING:
-    from logctl.admin.groups.groups import GroupOverview
     from logctl.client.admin.group_kinds import Group, Member
+    from logctl.client.admin.groups import GroupOverview
 
 
 class ListedGroup(TypedDict):

@@ -13,16 +13,17 @@ from typing import Final
 
 from logctl.admin.changes.events import ExplainedOutcomes
 from logctl.admin.changes.snapshot import Resource
-from logctl.admin.groups.committed import key, offsets_by_key, offsets_request
-from logctl.admin.groups.groups import describe, unknown_group
+from logctl.admin.groups.committed import key, offsets_by_key
+from logctl.admin.groups.groups import unknown_group
 from logctl.admin.groups.lag import positions_of
-from logctl.admin.groups.members import leave_code, leave_request
 from logctl.client.admin.group_kinds import Group
-from logctl.client.coordinators import Coordinators, worst_code
+from logctl.client.admin.groups import describe
+from logctl.client.admin.offsets import remove_members_and_commit
+from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import refusal
-from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed
+from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire import errors
 
 _ATTEMPTS: Final = 20
@@ -42,7 +43,7 @@ def reset_live_group(
     for _ in range(_ATTEMPTS):
         group = _described(coordinators, name, deadline)
         due = _due(coordinators, group, before, wanted, deadline)
-        code = _remove_and_commit(coordinators, group, due, deadline) if due else errors.NONE
+        code = remove_members_and_commit(coordinators, group, due, deadline) if due else errors.NONE
         if code == errors.NONE:
             return _outcomes(name, wanted, due)
         deadline.pause(_PAUSE_S)
@@ -61,20 +62,6 @@ def _described(coordinators: Coordinators, name: str, deadline: Deadline) -> Gro
     if name not in described.groups:
         raise described.failures.get(name) or unknown_group(name, ())
     return described.groups[name]
-
-
-def _remove_and_commit(coordinators: Coordinators, group: Group, offsets: Offsets, deadline: Deadline) -> int:
-    """The error code of the commit; if the commit failed because a removal was refused, the code of that refusal."""
-    cluster, address = coordinators.cluster, coordinators.of[group.name].address
-    requests = [leave_request(entry.kind, group.name, entry.member_id, entry.instance_id) for entry in group.members]
-    requests.append(offsets_request(cluster, group.name, group.kind, offsets))
-    gathered = cluster.client.scatter({number: (address, request) for number, request in enumerate(requests)}, deadline)
-    for error in gathered.missing.values():
-        message = f"{error.message}; it is unknown whether the offsets of group {group.name} were reset"
-        raise DeadlineExceeded(message, error.hint) from error
-    *removals, commit = (gathered.answers[number] for number in range(len(requests)))
-    refusals = (code for code in map(leave_code, removals) if code not in (errors.NONE, errors.UNKNOWN_MEMBER_ID))
-    return worst_code(commit) and next(refusals, worst_code(commit))
 
 
 def _due(

@@ -12,20 +12,19 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
-from logctl.admin.groups.groups import describe, unknown_group
-from logctl.client.admin.group_kinds import CLASSIC, CONSUMER, SHARE, Member
-from logctl.client.coordinators import Coordinators, GroupResult
+from logctl.admin.groups.groups import unknown_group
+from logctl.client.admin.group_kinds import Member
+from logctl.client.admin.groups import describe, remove_member
+from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable, UsageError
-from logctl.wire import errors
+from logctl.common.errors import OperationFailed, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
 
 WAIT_AT_MOST_S: Final = 300.0
 _LOOK_EVERY_S: Final = 0.5
-_LEAVES: Final = -1
 _OF_GROUP: Final = " of group "
 
 
@@ -136,49 +135,10 @@ def remove(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[An
     if dry:
         return {}
     group, member = arguments["group"], arguments["member"]
-
-    def read(_: Any, response: Any) -> Iterable[GroupResult]:
-        yield GroupResult(group, leave_code(response), getattr(response, "error_message", None), True)
-
-    request = leave_request(arguments["type"], group, member, arguments["instance"])
-    gone_already = (errors.UNKNOWN_MEMBER_ID, errors.GROUP_ID_NOT_FOUND)
-    answers = Coordinators(session.cluster).ask(
-        [group], lambda names: request, read, session.deadline, final=gone_already
+    error = remove_member(
+        Coordinators(session.cluster), arguments["type"], group, member, arguments["instance"], session.deadline
     )
-    failure = answers.failures.get(group)
-    if isinstance(failure, Unreachable | DeadlineExceeded):
-        raise DeadlineExceeded(
-            f"{failure.message}; it is unknown whether the member was removed from group {group}", failure.hint
-        ) from failure
-    return {member_resource(member, group): failure}
-
-
-def leave_code(response: Any) -> int:
-    """The first error in the response to a `leave_request`."""
-    codes = [response.error_code, *(member.error_code for member in getattr(response, "members", ()))]
-    return next(filter(None, codes), errors.NONE)
-
-
-def leave_request(kind: str, group: str, member: str, instance: str | None) -> Any:
-    """The request with which a member leaves."""
-    if kind == CLASSIC:
-        from logctl.wire.messages.leave_group import LeaveGroupRequest, MemberIdentity
-
-        leaving = MemberIdentity(member_id=member, group_instance_id=instance, reason="removed with logctl")
-        return LeaveGroupRequest(group_id=group, member_id=member, members=[leaving])
-    if kind == CONSUMER:
-        from logctl.wire.messages.consumer_group_heartbeat import ConsumerGroupHeartbeatRequest
-
-        return ConsumerGroupHeartbeatRequest(
-            group_id=group, member_id=member, member_epoch=_LEAVES, instance_id=instance
-        )
-    if kind == SHARE:
-        from logctl.wire.messages.share_group_heartbeat import ShareGroupHeartbeatRequest
-
-        return ShareGroupHeartbeatRequest(group_id=group, member_id=member, member_epoch=_LEAVES)
-    from logctl.wire.messages.streams_group_heartbeat import StreamsGroupHeartbeatRequest
-
-    return StreamsGroupHeartbeatRequest(group_id=group, member_id=member, member_epoch=_LEAVES, instance_id=instance)
+    return {member_resource(member, group): error}
 
 
 ACTIONS: Final = {"remove": remove}

@@ -17,10 +17,10 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Final
 
-from logctl.admin.groups.groups import describe
 from logctl.admin.groups.lag import positions_of
 from logctl.admin.groups.operations import is_live, live_group
 from logctl.client.admin.group_kinds import Group
+from logctl.client.admin.groups import describe
 from logctl.client.consumer import Consumer
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline

@@ -33,9 +33,9 @@ from logctl.admin.groups.operations import (
     positions,
     state_of_group,
 )
-from logctl.admin.groups.pending import pending_offsets
 from logctl.admin.wording import counted
 from logctl.client.admin.group_kinds import SHARE
+from logctl.client.admin.offsets import pending_offsets
 from logctl.client.deadline import Deadline
 from logctl.client.names import near_names, unknown_topics
 from logctl.client.positions import Range, TopicPartition, list_offsets, ranges

@@ -20,11 +20,12 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import SnapshotRequest, observe_topics
-from logctl.admin.groups.groups import GroupOverview, GroupSelection, describe, meant
+from logctl.admin.groups.groups import GroupSelection, meant
 from logctl.admin.groups.lag import Entries, positions_of
 from logctl.admin.streams.instances import has_stream_threads
 from logctl.admin.streams.ownership import GroupEvidence, Ownership, TopicOwner, generated_by, possible_ids, role_of
 from logctl.client.admin.group_kinds import CLASSIC, STREAMS, Group
+from logctl.client.admin.groups import GroupOverview, describe
 from logctl.client.coordinators import Coordinators
 from logctl.client.names import is_pattern, legal, near_names
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed

@@ -17,8 +17,8 @@ from logctl.common.errors import Unreachable
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
-    from logctl.admin.groups.groups import GroupOverview
     from logctl.admin.runner import ChangeRun
+    from logctl.client.admin.groups import GroupOverview
 
 PATIENCE_S: Final = 60.0
 """default.api.timeout.ms of Apache's clients: so long they wait for a broker that is not up yet, and for an answer."""

@@ -69,13 +69,14 @@ def group_coordinator_faults(
 def _probe(
     cluster: Cluster, leaders: Mapping[int, int | None], skipped: Collection[int], deadline: Deadline
 ) -> CoordinatorFaults:
-    from logctl.wire.messages.describe_groups import DescribeGroupsRequest
+
+    from logctl.client.admin.group_kinds import describe_classic_request
 
     groups: dict[int, list[str]] = {}
     for number, leader in sorted(leaders.items()):
         if leader is not None and leader in cluster.brokers and leader not in skipped:
             groups.setdefault(leader, []).append(_probe_ids(len(leaders))[number])
-    requests = {broker: DescribeGroupsRequest(groups=ids) for broker, ids in groups.items()}
+    requests = {broker: describe_classic_request(ids) for broker, ids in groups.items()}
     gathered = cluster.scatter(requests, deadline.at_most(deadline.left_s / 2))
     faults: CoordinatorFaults = {}
     for broker, response in sorted(gathered.answers.items()):

@@ -106,7 +106,7 @@ def _consumer_request(names: list[str]) -> Any:
     return ConsumerGroupDescribeRequest(group_ids=names)
 
 
-def _classic_request(names: list[str]) -> Any:
+def describe_classic_request(names: list[str]) -> Any:
     from logctl.wire.messages.describe_groups import DescribeGroupsRequest
 
     return DescribeGroupsRequest(groups=names)
@@ -162,10 +162,10 @@ def _read_classic_groups(request: Any, response: Any) -> Iterable[GroupResult]:
     for group in response.groups:
         dead = group.error_code == errors.NONE and group.group_state == "Dead" and not group.members
         code = errors.GROUP_ID_NOT_FOUND if dead else group.error_code
-        yield GroupResult(group.group_id, code, group.error_message, _classic_group(group))
+        yield GroupResult(group.group_id, code, group.error_message, classic_group(group))
 
 
-def _classic_group(group: Any) -> Group:
+def classic_group(group: Any) -> Group:
     members = tuple(_classic_member(member, group.protocol_type) for member in group.members)
     state, kind = group.group_state, group.protocol_type
     return Group(group.group_id, CLASSIC, state, kind, group.protocol_data, NOWHERE, members)
@@ -269,7 +269,7 @@ def _read(convert: Callable[[Any], Group], request: Message, response: Any) -> I
 
 KINDS: Final = (
     GroupKind(CONSUMER, "ConsumerGroupDescribe", _consumer_request, partial(_read, _consumer_group)),
-    GroupKind(CLASSIC, "DescribeGroups", _classic_request, _read_classic_groups),
+    GroupKind(CLASSIC, "DescribeGroups", describe_classic_request, _read_classic_groups),
     GroupKind(SHARE, "ShareGroupDescribe", _share_request, partial(_read, _share_group)),
     GroupKind(STREAMS, "StreamsGroupDescribe", _streams_request, partial(_read, _streams_group)),
 )

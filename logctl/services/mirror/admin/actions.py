@@ -8,6 +8,7 @@ from typing import Any, Final
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted
+from logctl.client.admin.offsets import Failures, fetch_offsets
 from logctl.client.deadline import Backoff, Deadline, now_ms
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
@@ -28,7 +29,6 @@ from logctl.services.mirror.admin.states import (
     write_stage,
 )
 from logctl.services.mirror.model.control import ControlReader, ControlWriter, MirrorControl, MirrorPhase, fence_slots
-from logctl.services.mirror.model.group_offsets import Failures, fetch_offsets
 from logctl.services.mirror.model.group_sync import GroupTranslation, commit_groups, plan_groups
 from logctl.services.mirror.model.names import check_mirror_name
 

@@ -11,6 +11,7 @@ from logctl.admin.listings.listing import Listing, View
 from logctl.admin.listings.units import size_text
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.log_dirs import describe_log_dirs
+from logctl.client.admin.offsets import fetch_offsets
 from logctl.client.admin.partition_offsets import edges
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
@@ -21,7 +22,7 @@ from logctl.services.mirror.model.acls import plan_acls
 from logctl.services.mirror.model.control import MirrorControl, read_control
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.failback import first_positions, records_left_out
-from logctl.services.mirror.model.group_offsets import explain_denials, fetch_offsets, group_states, has_members
+from logctl.services.mirror.model.group_offsets import explain_denials, group_states, has_members
 from logctl.services.mirror.model.group_rules import is_followed
 from logctl.services.mirror.model.positions import read_positions
 from logctl.services.mirror.model.progress import CopyPosition

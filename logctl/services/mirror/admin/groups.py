@@ -7,10 +7,10 @@ from functools import partial
 from typing import Final, NamedTuple
 
 from logctl.admin.contexts.session import Session
-from logctl.admin.groups.pending import pending_offsets
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import duration_text
 from logctl.admin.wording import counted, listed
+from logctl.client.admin.offsets import fetch_offsets, pending_offsets
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster
@@ -20,7 +20,7 @@ from logctl.services.mirror.admin.listing import MIRROR_GROUPS, ListedMirrorGrou
 from logctl.services.mirror.admin.partition_progress import partition_label
 from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.definition import MirrorDefinition
-from logctl.services.mirror.model.group_offsets import fetch_offsets, group_states
+from logctl.services.mirror.model.group_offsets import group_states
 from logctl.services.mirror.model.group_rules import is_followed
 from logctl.services.mirror.model.group_sync import GroupTranslation, GroupVerdict, plan_groups
 from logctl.services.mirror.model.selection import matches

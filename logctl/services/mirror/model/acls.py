@@ -12,6 +12,7 @@ from collections.abc import Iterable
 from typing import Final, NamedTuple
 
 from logctl.client.admin.acls import create_acls, delete_acls, describe_acls
+from logctl.client.admin.groups import list_broker_groups
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import LogctlError, OperationFailed
@@ -32,7 +33,6 @@ from logctl.services.mirror.model.instance_status import MirrorProblem
 from logctl.services.mirror.model.names import HEARTBEATS_TOPIC, checkpoints_topic, state_topics
 from logctl.services.mirror.model.topic_plan import TopicsPlan
 from logctl.wire.access_control import EVERY_NAME, AccessControlEntry, AclResource, PatternType
-from logctl.wire.messages.list_groups import ListGroupsRequest
 
 _MADE: Final = "acl/made/"
 _AT_FAILOVER: Final = "acl/failover/"
@@ -251,13 +251,13 @@ def _groups(source: Cluster, definition: MirrorDefinition, deadline: Deadline) -
 
 def _list_groups(cluster: Cluster, side: str, deadline: Deadline) -> list[str]:
     """An incomplete list would delete ACLs, so a broker that does not answer is an error."""
-    gathered = cluster.scatter(dict.fromkeys(cluster.brokers, ListGroupsRequest()), deadline)
+    gathered = list_broker_groups(cluster, cluster.brokers, deadline)
     for error in gathered.missing.values():
         raise error
-    for response in gathered.answers.values():
-        if response.error_code:
-            raise refusal(f"cannot list the {side} cluster's groups to copy their ACLs", response.error_code)
-    return [group.group_id for response in gathered.answers.values() for group in response.groups]
+    for listed in gathered.answers.values():
+        if listed.error_code:
+            raise refusal(f"cannot list the {side} cluster's groups to copy their ACLs", listed.error_code)
+    return [group.name for listed in gathered.answers.values() for group in listed.groups]
 
 
 def _change(target: Cluster, verb: str, acls: Iterable[AccessControlEntry], deadline: Deadline) -> None:

@@ -24,7 +24,8 @@ from functools import cached_property
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
-from logctl.client.coordinators import Coordinators, GroupResult
+from logctl.client.admin.groups import describe_classic
+from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Backoff, Deadline, now_ms
 from logctl.client.positions import Range, TopicPartition, by_topic, ranges
 from logctl.client.producer import ProduceOptions, Producer
@@ -273,16 +274,9 @@ def fence_slots(cluster: Cluster, name: str, deadline: Deadline) -> MirrorContro
 
 def running_instances(cluster: Cluster, name: str, deadline: Deadline) -> list[str]:
     """The members of the mirror's group. An instance that has died is a member until its session expires."""
-    from logctl.wire.messages.describe_groups import DescribeGroupsRequest
-
     group = names.mirror_group(name)
-    answers = Coordinators(cluster).ask(
-        [group],
-        lambda groups: DescribeGroupsRequest(groups=groups),
-        lambda _, response: [GroupResult(group, response.groups[0].error_code, None, response.groups[0].members)],
-        deadline,
-        final=(errors.GROUP_ID_NOT_FOUND,),
-    )
+    answers = describe_classic(Coordinators(cluster), [group], deadline, final=(errors.GROUP_ID_NOT_FOUND,))
     for failure in answers.failures.values():
         raise failure
-    return sorted(member.group_instance_id or member.member_id for member in answers.found.get(group, ()))
+    members = answers.found[group].members if group in answers.found else ()
+    return sorted(member.instance_id or member.member_id for member in members)

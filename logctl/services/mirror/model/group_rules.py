@@ -6,9 +6,10 @@ from collections.abc import Sequence
 from enum import Enum
 from typing import Final, NamedTuple
 
+from logctl.client.admin.offsets import OffsetAndMetadata
 from logctl.client.positions import TopicPartition
 from logctl.services.mirror.model.definition import MirrorDefinition
-from logctl.services.mirror.model.group_offsets import OffsetAndMetadata, has_members, named_groups
+from logctl.services.mirror.model.group_offsets import has_members, named_groups
 from logctl.services.mirror.model.group_records import GroupRecord
 from logctl.services.mirror.model.instance_status import MirrorProblem
 from logctl.services.mirror.model.names import GROUP_PREFIX

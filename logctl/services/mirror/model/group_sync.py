@@ -14,21 +14,14 @@ from collections.abc import Callable
 from functools import partial
 from typing import NamedTuple
 
+from logctl.client.admin.offsets import Failures, OffsetAndMetadata, OffsetsByGroup, commit_offsets, fetch_offsets
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.services.mirror.model.control import ControlReader, ControlWriter, MirrorControl
 from logctl.services.mirror.model.definition import MirrorDefinition
-from logctl.services.mirror.model.group_offsets import (
-    Failures,
-    OffsetAndMetadata,
-    OffsetsByGroup,
-    commit_offsets,
-    explain_denials,
-    fetch_offsets,
-    group_states,
-)
+from logctl.services.mirror.model.group_offsets import explain_denials, group_states
 from logctl.services.mirror.model.group_records import (
     GroupPartition,
     GroupRecord,

@@ -9,8 +9,8 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final, Literal
 
 from logctl.admin.changes.snapshot import Topic, topics_of
-from logctl.admin.groups.groups import describe
 from logctl.admin.topics.service_topics import local_service_topics, service_content
+from logctl.client.admin.groups import describe
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import now_ms
 from logctl.client.names import unknown_topics

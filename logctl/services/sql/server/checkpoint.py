@@ -22,6 +22,7 @@ from collections.abc import Mapping
 from enum import Enum
 from typing import Any, Final, NamedTuple
 
+from logctl.client.admin.offsets import OffsetAndMetadata
 from logctl.client.positions import TopicPartition
 from logctl.services.sql.model.continuous.replay import StateFingerprint
 
@@ -72,11 +73,6 @@ class QueryCheckpoint(NamedTuple):
         return {key: found.derived_offset for key, found in self.partitions.items() if found.derived_offset >= 0}
 
 
-class CommittedOffset(NamedTuple):
-    offset: int
-    metadata: str
-
-
 class NewerCheckpoint(ValueError):
     """A later version of logctl has written the checkpoint."""
 
@@ -89,7 +85,7 @@ def shortened(reason: str) -> str:
     return reason if len(reason) <= _REASON_CHARACTERS else reason[: _REASON_CHARACTERS - 3] + "..."
 
 
-def offsets_of(checkpoint: QueryCheckpoint) -> dict[TopicPartition, CommittedOffset]:
+def offsets_of(checkpoint: QueryCheckpoint) -> dict[TopicPartition, OffsetAndMetadata]:
     """The checkpoint as the group's offsets."""
     head, offsets = min(checkpoint.partitions), {}
     for partition, progress in checkpoint.partitions.items():
@@ -97,11 +93,11 @@ def offsets_of(checkpoint: QueryCheckpoint) -> dict[TopicPartition, CommittedOff
         if partition == head:
             fields |= {**checkpoint._asdict(), "partitions": len(checkpoint.partitions)}
             fields["totals"] = checkpoint.totals._asdict()
-        offsets[partition] = CommittedOffset(progress.offset, json.dumps(fields, separators=(",", ":")))
+        offsets[partition] = OffsetAndMetadata(progress.offset, json.dumps(fields, separators=(",", ":")))
     return offsets
 
 
-def checkpoint_of(offsets: Mapping[TopicPartition, CommittedOffset]) -> QueryCheckpoint | None:
+def checkpoint_of(offsets: Mapping[TopicPartition, OffsetAndMetadata]) -> QueryCheckpoint | None:
     """None if an offset is missing, or if another program has written one. Raises NewerCheckpoint."""
     try:
         documents = {partition: json.loads(found.metadata) for partition, found in offsets.items()}
@@ -127,7 +123,7 @@ def checkpoint_of(offsets: Mapping[TopicPartition, CommittedOffset]) -> QueryChe
     return checkpoint if is_whole and checkpoint.offsets == {key: at.offset for key, at in offsets.items()} else None
 
 
-def committed_partitions_count(offsets: Mapping[TopicPartition, CommittedOffset]) -> int:
+def committed_partitions_count(offsets: Mapping[TopicPartition, OffsetAndMetadata]) -> int:
     """The number of partitions that the checkpoint has; 0 if it is not known."""
     try:
         return int(json.loads(offsets[min(offsets)].metadata)["partitions"])

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from logctl.client.coordinators import Coordinators, GroupMetadata, GroupResult, worst_code
+from logctl.client.admin.offsets import OffsetAndMetadata, stable_offsets
+from logctl.client.coordinators import GroupMetadata
 from logctl.client.deadline import Deadline, now_ms
-from logctl.client.positions import TopicPartition, by_topic
+from logctl.client.positions import TopicPartition
 from logctl.client.producer import ProduceOptions
 from logctl.client.routing import Cluster, refusal
 from logctl.client.transactions import DEFAULT_TIMEOUT_MS, TransactionalProducer
@@ -15,7 +16,6 @@ from logctl.common.errors import OperationFailed
 from logctl.services.sql.model.definitions import QueryDefinition
 from logctl.services.sql.model.formats.encoding import topic_partition
 from logctl.services.sql.server.checkpoint import (
-    CommittedOffset,
     NewerCheckpoint,
     QueryCheckpoint,
     checkpoint_of,
@@ -24,12 +24,6 @@ from logctl.services.sql.server.checkpoint import (
 )
 from logctl.services.sql.server.problems import QueryFailed
 from logctl.wire import errors
-from logctl.wire.messages.offset_fetch import (
-    OffsetFetchRequest,
-    OffsetFetchRequestGroup,
-    OffsetFetchRequestTopic,
-    OffsetFetchRequestTopics,
-)
 from logctl.wire.primitives import uuid_text
 from logctl.wire.records import NewRecord
 
@@ -74,7 +68,7 @@ class QueryCommitter:
         self._cluster = cluster
         self._query = query
         self._lifetime = lifetime
-        self._committed: dict[TopicPartition, CommittedOffset] = {}
+        self._committed: dict[TopicPartition, OffsetAndMetadata] = {}
         self._renewal = Deadline(0.0)
         timeout_ms = min(max(DEFAULT_TIMEOUT_MS, waiting_records // 2), _MAX_TRANSACTION_MS)
         options = ProduceOptions(timeout_s=TIMEOUT_S)
@@ -86,20 +80,7 @@ class QueryCommitter:
 
     def read_checkpoint(self, partitions: Sequence[TopicPartition]) -> QueryCheckpoint | None:
         """None if the offsets are missing or were changed by another program."""
-        group = self._query.group_id
-        request = _offsets_request(self._cluster, group, partitions)
-        answers = Coordinators(self._cluster).ask([group], lambda _: request, _offsets_result, self._deadline())
-        for failure in answers.failures.values():
-            raise failure
-        names = {topic_id: name for name, topic_id in self._cluster.topic_ids.items()}
-        self._committed = {
-            (topic.name or names[topic.topic_id], entry.partition_index): CommittedOffset(
-                entry.committed_offset, entry.metadata or ""
-            )
-            for topic in answers.found[group]
-            for entry in topic.partitions
-            if entry.committed_offset >= 0
-        }
+        self._committed = stable_offsets(self._cluster, self._query.group_id, partitions, self._deadline())
         if committed_partitions_count(self._committed) > len(partitions):
             raise OperationFailed("the query has read partitions that the broker's metadata does not list yet")
         try:
@@ -155,26 +136,9 @@ class QueryCommitter:
             add(record, number, partitions[record.key])
         self._transactions.flush()
 
-    def _send_offsets(self, offsets: Mapping[TopicPartition, CommittedOffset]) -> None:
+    def _send_offsets(self, offsets: Mapping[TopicPartition, OffsetAndMetadata]) -> None:
         self._transactions.send_offsets(
             GroupMetadata(self._query.group_id),
             {partition: found.offset for partition, found in offsets.items()},
             {partition: found.metadata for partition, found in offsets.items()},
         )
-
-
-def _offsets_request(cluster: Cluster, group: str, partitions: Sequence[TopicPartition]) -> OffsetFetchRequest:
-    """With the fields of all versions."""
-    numbers = by_topic(partitions).items()
-    topics = [OffsetFetchRequestTopics(name, cluster.topic_ids[name], wanted) for name, wanted in numbers]
-    return OffsetFetchRequest(
-        group_id=group,
-        topics=[OffsetFetchRequestTopic(name, wanted) for name, wanted in numbers],
-        groups=[OffsetFetchRequestGroup(group_id=group, topics=topics)],
-        require_stable=True,
-    )
-
-
-def _offsets_result(request: Any, response: Any) -> Iterator[GroupResult]:
-    found = response.groups[0] if response.groups else response
-    yield GroupResult(request.group_id, worst_code(found), None, found.topics)

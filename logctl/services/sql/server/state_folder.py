@@ -24,6 +24,7 @@ from urllib.parse import quote
 
 import duckdb
 
+from logctl.client.admin.offsets import OffsetAndMetadata
 from logctl.common.errors import OperationFailed
 from logctl.common.fsync import fsync
 from logctl.common.process_lock import take_lock
@@ -31,7 +32,6 @@ from logctl.local.local_nodes import write_private
 from logctl.services.sql.model.database import open_database
 from logctl.services.sql.model.duckdb_faults import DuckDbFault
 from logctl.services.sql.server.checkpoint import (
-    CommittedOffset,
     NewerCheckpoint,
     PartitionProgress,
     QueryCheckpoint,
@@ -186,7 +186,7 @@ class QueryStore:
         """As it was when the database was opened."""
         entries = json.loads(self._offsets)
         try:
-            return checkpoint_of({(topic, number): CommittedOffset(*found) for topic, number, found in entries})
+            return checkpoint_of({(topic, number): OffsetAndMetadata(*found) for topic, number, found in entries})
         except NewerCheckpoint:
             return None
 

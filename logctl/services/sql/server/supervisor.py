@@ -13,7 +13,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from logctl.client.coordinators import Coordinators, GroupResult
+from logctl.client.admin.groups import delete_group
+from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
 from logctl.client.election import ElectionResult, GroupElection
 from logctl.client.routing import Cluster
@@ -27,7 +28,6 @@ from logctl.services.sql.server.problems import GRANT_ADVICE
 from logctl.services.sql.server.state_folder import claimed_folder, instance_name, remove_other_queries
 from logctl.services.sql.server.tables import DefinedQueries, DefinitionsFollower, StatusTable
 from logctl.services.sql.server.worker import QuerySettings, QueryWorker, WorkerHost
-from logctl.wire.messages.delete_groups import DeleteGroupsRequest
 
 _TURN_S: Final = 0.1
 _RETRY_S: Final = 0.5
@@ -240,12 +240,7 @@ class QuerySupervisor:
     def _delete_group(self, group: str) -> None:
         """Without the right to delete the group, its offsets expire."""
         with suppress(LogctlError):
-            Coordinators(self._cluster).ask(
-                [group],
-                lambda groups: DeleteGroupsRequest(groups),
-                lambda _, response: [GroupResult(group, response.results[0].error_code, None, None)],
-                self._deadline(),
-            )
+            delete_group(Coordinators(self._cluster), group, self._deadline())
 
     def close(self) -> None:
         self._lifetime.cancel()

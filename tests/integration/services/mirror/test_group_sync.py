@@ -9,6 +9,7 @@ from support.clients.live_groups import dead_member
 from support.clusters.mirrors import PATIENCE_S, cluster_pair
 from support.ports import free_port
 
+from logctl.client.admin.offsets import OffsetAndMetadata, commit_offsets, fetch_offsets
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.producer import ProduceOptions
@@ -18,7 +19,6 @@ from logctl.common.errors import DeadlineExceeded
 from logctl.services.mirror.model import names
 from logctl.services.mirror.model.control import ControlWriter, MirrorPhase, create_state_topics
 from logctl.services.mirror.model.definition import MirrorDefinition
-from logctl.services.mirror.model.group_offsets import OffsetAndMetadata, commit_offsets, fetch_offsets
 from logctl.services.mirror.model.group_records import group_records
 from logctl.services.mirror.model.group_sync import GroupActiveOnTarget, commit_groups, plan_groups
 from logctl.services.mirror.model.instance_status import InstanceStatus, PartitionStatus, status_records

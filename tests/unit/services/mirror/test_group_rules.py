@@ -4,9 +4,9 @@ import random
 
 import pytest
 
+from logctl.client.admin.offsets import OffsetAndMetadata
 from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.definition import MirrorDefinition
-from logctl.services.mirror.model.group_offsets import OffsetAndMetadata
 from logctl.services.mirror.model.group_records import GroupRecord, changed_entries, group_records
 from logctl.services.mirror.model.group_rules import (
     GroupTranslation,

@@ -9,13 +9,13 @@ import pytest
 from support.command_runner import run_command
 
 from logctl.admin.topics.service_topics import service_content
+from logctl.client.admin.offsets import OffsetAndMetadata
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.continuous.replay import StateFingerprint
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition
 from logctl.services.sql.model.status import STATUS_TOPIC, QueryStatus, parse_status, status_record
 from logctl.services.sql.server.chains import QueryChains
 from logctl.services.sql.server.checkpoint import (
-    CommittedOffset,
     NewerCheckpoint,
     PartitionProgress,
     QueryCheckpoint,
@@ -56,12 +56,12 @@ def test_offsets_that_another_program_has_changed_are_no_checkpoint(partition: t
     offset, metadata = offsets.pop(partition)
     assert checkpoint_of(offsets) is None
     for changed in [(offset, ""), (offset, "[]"), (offset, "null"), (offset + 1, metadata)]:
-        assert checkpoint_of({**offsets, partition: CommittedOffset(*changed)}) is None
+        assert checkpoint_of({**offsets, partition: OffsetAndMetadata(*changed)}) is None
 
 
 def test_a_checkpoint_of_a_later_version_is_not_taken_for_lost() -> None:
     with pytest.raises(NewerCheckpoint):
-        checkpoint_of({("a", 0): CommittedOffset(1, '{"version": 2}')})
+        checkpoint_of({("a", 0): OffsetAndMetadata(1, '{"version": 2}')})
 
 
 @pytest.mark.parametrize(

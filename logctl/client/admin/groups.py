@@ -1,0 +1,167 @@
+"""Groups: list, describe and delete them, and remove their members."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, Final, NamedTuple
+
+from logctl.client.admin.group_kinds import (
+    CLASSIC,
+    CONSUMER,
+    KINDS,
+    SHARE,
+    Group,
+    classic_group,
+    describe_classic_request,
+)
+from logctl.client.connections import Gathered
+from logctl.client.coordinators import CoordinatorAnswers, Coordinators, GroupResult, newest
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
+from logctl.wire import errors
+from logctl.wire.schema import Message
+
+_NOT_OF_THIS_KIND: Final = (errors.GROUP_ID_NOT_FOUND, errors.UNSUPPORTED_VERSION)
+"""The second is the error of a cluster without the feature for this type of groups: it has no such groups."""
+_LEAVES: Final = -1
+
+
+class GroupOverview(NamedTuple):
+    """A group as its coordinator lists it. `state` is empty if the cluster is too old to report it."""
+
+    name: str
+    kind: str
+    state: str
+    protocol_type: str
+    coordinator: int
+
+
+class GroupDescriptions(NamedTuple):
+    """By name: what was described, why not, and the names that no coordinator knows."""
+
+    groups: dict[str, Group]
+    failures: dict[str, LogctlError]
+    unknown: list[str]
+
+
+class ListedGroups(NamedTuple):
+    """A broker's groups. A broker that is still loading may list some groups together with an error."""
+
+    groups: list[GroupOverview]
+    error_code: int
+
+
+def list_broker_groups(cluster: Cluster, brokers: Iterable[int], deadline: Deadline) -> Gathered:
+    """The `ListedGroups` of each broker that answers."""
+    from logctl.wire.messages.list_groups import ListGroupsRequest
+
+    gathered = cluster.scatter(dict.fromkeys(brokers, ListGroupsRequest()), deadline)
+    for node_id, response in gathered.answers.items():
+        gathered.answers[node_id] = ListedGroups(
+            [_listed(entry, node_id) for entry in response.groups], response.error_code
+        )
+    return gathered
+
+
+def _listed(entry: Any, node_id: int) -> GroupOverview:
+    kind = entry.group_type or "classic"  # brokers that report no type (before 3.8) have no other
+    return GroupOverview(entry.group_id, kind, entry.group_state, entry.protocol_type, node_id)
+
+
+def describe(
+    coordinators: Coordinators, wanted: Mapping[str, GroupOverview | None], deadline: Deadline
+) -> GroupDescriptions:
+    """Ask the coordinators about each name by the API of its type; by one after the other where that is not known."""
+    groups: dict[str, Group] = {}
+    failures: dict[str, LogctlError] = {}
+    missed: list[str] = []
+    open_still = [name for name, listed in wanted.items() if listed is None]
+    for kind in KINDS:
+        of_kind = [name for name, listed in wanted.items() if listed is not None and listed.kind.lower() == kind.name]
+        if not (of_kind or open_still) or newest(coordinators.cluster, kind.api, deadline) < 0:
+            missed += of_kind
+            continue
+        answers = coordinators.ask([*of_kind, *open_still], kind.request, kind.read, deadline, final=_NOT_OF_THIS_KIND)
+        for name, group in answers.found.items():
+            groups[name] = group._replace(coordinator=coordinators.of[name])
+        failures.update(answers.failures)
+        # A group listed a moment ago may have changed its type since: then the other types are asked about it too.
+        open_still = list(answers.refused)
+    return GroupDescriptions(groups, failures, [*open_still, *missed])
+
+
+def describe_classic(
+    coordinators: Coordinators, groups: Iterable[str], deadline: Deadline, final: Sequence[int] = ()
+) -> CoordinatorAnswers:
+    """The `Group` of each name, by DescribeGroups alone. Old brokers describe an unknown group as dead."""
+
+    def read(_: Message, response: Any) -> Iterable[GroupResult]:
+        return (GroupResult(group.group_id, group.error_code, None, classic_group(group)) for group in response.groups)
+
+    return coordinators.ask(groups, describe_classic_request, read, deadline, final=final)
+
+
+def delete_group(coordinators: Coordinators, group: str, deadline: Deadline) -> LogctlError | None:
+    """Returns the refusal; a group that does not exist is no error. Raises DeadlineExceeded for an unknown outcome."""
+    from logctl.wire.messages.delete_groups import DeleteGroupsRequest
+
+    def read(_: Message, response: Any) -> Iterable[GroupResult]:
+        return (GroupResult(result.group_id, result.error_code, None, True) for result in response.results)
+
+    final = errors.GROUP_ID_NOT_FOUND, errors.NON_EMPTY_GROUP
+    answers = coordinators.ask([group], DeleteGroupsRequest, read, deadline, final=final)
+    if answers.refused.get(group) == errors.NON_EMPTY_GROUP:
+        return OperationFailed(f"group {group} was not deleted: it has members again; stop its consumers first")
+    return certain(answers.failures.get(group))
+
+
+def certain(
+    failure: LogctlError | None, doubt: str = "whether the change to the group was applied is unknown"
+) -> LogctlError | None:
+    """Returns the failure of a change. Raises DeadlineExceeded with `doubt` if the change may have been applied."""
+    if isinstance(failure, Unreachable | DeadlineExceeded):
+        raise DeadlineExceeded(f"{failure.message}; {doubt}", failure.hint) from failure
+    return failure
+
+
+def remove_member(
+    coordinators: Coordinators, kind: str, group: str, member: str, instance: str | None, deadline: Deadline
+) -> LogctlError | None:
+    """Returns the refusal; a member that is gone is no error. Raises DeadlineExceeded for an unknown outcome."""
+
+    def read(_: Message, response: Any) -> Iterable[GroupResult]:
+        yield GroupResult(group, leave_code(response), getattr(response, "error_message", None), True)
+
+    request = leave_request(kind, group, member, instance)
+    gone_already = (errors.UNKNOWN_MEMBER_ID, errors.GROUP_ID_NOT_FOUND)
+    answers = coordinators.ask([group], lambda names: request, read, deadline, final=gone_already)
+    return certain(answers.failures.get(group), f"it is unknown whether the member was removed from group {group}")
+
+
+def leave_code(response: Any) -> int:
+    """The first error in the response to a `leave_request`."""
+    codes = [response.error_code, *(member.error_code for member in getattr(response, "members", ()))]
+    return next(filter(None, codes), errors.NONE)
+
+
+def leave_request(kind: str, group: str, member: str, instance: str | None) -> Any:
+    """The request with which a member leaves."""
+    if kind == CLASSIC:
+        from logctl.wire.messages.leave_group import LeaveGroupRequest, MemberIdentity
+
+        leaving = MemberIdentity(member_id=member, group_instance_id=instance, reason="removed with logctl")
+        return LeaveGroupRequest(group_id=group, member_id=member, members=[leaving])
+    if kind == CONSUMER:
+        from logctl.wire.messages.consumer_group_heartbeat import ConsumerGroupHeartbeatRequest
+
+        return ConsumerGroupHeartbeatRequest(
+            group_id=group, member_id=member, member_epoch=_LEAVES, instance_id=instance
+        )
+    if kind == SHARE:
+        from logctl.wire.messages.share_group_heartbeat import ShareGroupHeartbeatRequest
+
+        return ShareGroupHeartbeatRequest(group_id=group, member_id=member, member_epoch=_LEAVES)
+    from logctl.wire.messages.streams_group_heartbeat import StreamsGroupHeartbeatRequest
+
+    return StreamsGroupHeartbeatRequest(group_id=group, member_id=member, member_epoch=_LEAVES, instance_id=instance)

@@ -1,0 +1,261 @@
+"""The offsets of groups, from outside the groups: fetch, commit and delete them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from functools import partial
+from typing import Any, Final, NamedTuple
+
+from logctl.client.admin.group_kinds import SHARE, Group
+from logctl.client.admin.groups import certain, leave_code, leave_request
+from logctl.client.coordinators import CoordinatorAnswers, Coordinators, GroupResult, commit_request, newest, worst_code
+from logctl.client.deadline import Deadline
+from logctl.client.positions import TopicPartition, by_topic
+from logctl.client.routing import Cluster, refusal
+from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed
+from logctl.wire import errors
+from logctl.wire.schema import Message
+
+_GROUPS_AT_ONCE: Final = 500
+_FIRST_FETCH_OF_MANY: Final = 8
+_HAS_MEMBERS: Final = (
+    errors.UNKNOWN_MEMBER_ID,
+    errors.ILLEGAL_GENERATION,
+    errors.REBALANCE_IN_PROGRESS,
+    errors.STALE_MEMBER_EPOCH,
+)
+
+
+Failures = dict[str, LogctlError]
+"""By `group NAME`, `broker N` or `topic NAME`."""
+
+
+class OffsetAndMetadata(NamedTuple):
+    offset: int
+    metadata: str = ""
+
+
+OffsetsByGroup = dict[str, dict[TopicPartition, OffsetAndMetadata]]
+
+
+def fetch_entries(
+    coordinators: Coordinators, groups: Iterable[str], deadline: Deadline, final: Sequence[int] = ()
+) -> CoordinatorAnswers:
+    """All offsets of each group, as the topics of the response: cheaper than `fetch_offsets` for many partitions."""
+    together = newest(coordinators.cluster, "OffsetFetch", deadline) >= _FIRST_FETCH_OF_MANY
+    return coordinators.ask(groups, _fetch_request, _fetch_results, deadline, final=final, together=together)
+
+
+def fetch_offsets(
+    cluster: Cluster, groups: Sequence[str], failures: Failures, deadline: Deadline, known: Coordinators | None = None
+) -> OffsetsByGroup:
+    """Groups that could not be read are missing, and named in `failures`."""
+    coordinators, final = known or Coordinators(cluster), (errors.GROUP_ID_NOT_FOUND,)
+    answers = in_parts(groups, lambda part: fetch_entries(coordinators, part, deadline, final), failures)
+    ids = {topic.topic_id for topics in answers.found.values() for topic in topics if not topic.name}
+    named = cluster.refresh(deadline, (), sorted(ids)).topics if ids else []
+    names = {topic.topic_id: topic.name for topic in named if not topic.error_code}
+    return {group: _offsets(answers.found.get(group, ()), names) for group in (*answers.refused, *answers.found)}
+
+
+def stable_offsets(
+    cluster: Cluster, group: str, partitions: Sequence[TopicPartition], deadline: Deadline
+) -> dict[TopicPartition, OffsetAndMetadata]:
+    """A group's offsets in these partitions, whose topics must be in the cluster's metadata. Raises the refusal, also
+    while an open transaction has sent one of the offsets."""
+
+    def read(_: Message, response: Any) -> Iterator[GroupResult]:
+        result = response.groups[0] if response.groups else response
+        yield GroupResult(group, worst_code(result), None, result.topics)
+
+    request = _fetch_request([group], {group: partitions}, cluster.topic_ids)
+    answers = Coordinators(cluster).ask([group], lambda _: request, read, deadline)
+    for failure in answers.failures.values():
+        raise failure
+    return _offsets(answers.found[group], {topic_id: name for name, topic_id in cluster.topic_ids.items()})
+
+
+def _offsets(topics: Iterable[Any], names: Mapping[bytes, str]) -> dict[TopicPartition, OffsetAndMetadata]:
+    return {
+        (name, entry.partition_index): OffsetAndMetadata(entry.committed_offset, entry.metadata or "")
+        for topic in topics
+        if (name := topic.name or names.get(topic.topic_id))
+        for entry in topic.partitions
+        if entry.committed_offset >= 0 and not entry.error_code
+    }
+
+
+def pending_offsets(
+    cluster: Cluster, places: Mapping[str, Sequence[TopicPartition]], deadline: Deadline
+) -> frozenset[tuple[str, TopicPartition]]:
+    """Group and partition of each pending offset among the `places` of each group. The topics must be in the cluster's
+    metadata. Groups that cannot be read are left out, and brokers before Apache Kafka 3.0 are not asked."""
+    groups = [group for group, partitions in places.items() if partitions]
+    if not groups or newest(cluster, "OffsetFetch", deadline) < _FIRST_FETCH_OF_MANY:
+        return frozenset()
+    # The partitions are named: a request for all offsets omits partitions that have only a pending offset.
+    request = partial(_fetch_request, partitions=places, topic_ids=cluster.topic_ids)
+    answers = Coordinators(cluster).ask(groups, request, _fetch_results, deadline)
+    names = {topic_id: name for name, topic_id in cluster.topic_ids.items()}
+    return frozenset(
+        (group, (topic.name or names[topic.topic_id], partition.partition_index))
+        for group, topics in answers.found.items()
+        for topic in topics
+        for partition in topic.partitions
+        if partition.error_code == errors.UNSTABLE_OFFSET_COMMIT
+    )
+
+
+def _fetch_request(
+    groups: list[str], partitions: Mapping[str, Sequence[TopicPartition]] = {}, topic_ids: Mapping[str, bytes] = {}
+) -> Message:
+    """The request for all offsets of the groups, or for the stable offsets of each group's `partitions`. It has the
+    fields of all versions: up to version 7 a request is about one group."""
+    from logctl.wire.messages import offset_fetch as wire
+
+    entries = [wire.OffsetFetchRequestGroup(group_id=group, topics=None) for group in groups]
+    request = wire.OffsetFetchRequest(group_id=groups[0], topics=None, groups=entries, require_stable=bool(partitions))
+    for entry in entries if partitions else ():
+        topics = by_topic(partitions[entry.group_id]).items()
+        entry.topics = [
+            wire.OffsetFetchRequestTopics(name, topic_ids.get(name, bytes(16)), ids) for name, ids in topics
+        ]
+        request.topics = [wire.OffsetFetchRequestTopic(*topic) for topic in topics]
+    return request
+
+
+def _fetch_results(request: Any, response: Any) -> Iterator[GroupResult]:
+    if not response.groups:
+        yield GroupResult(request.group_id, response.error_code, None, response.topics)
+    for group in response.groups:
+        yield GroupResult(group.group_id, group.error_code, None, group.topics)
+
+
+def fetch_share_starts(coordinators: Coordinators, groups: Iterable[str], deadline: Deadline) -> CoordinatorAnswers:
+    """By share group and topic: the response's entries with the start offsets."""
+    from logctl.wire.messages import describe_share_group_offsets as wire
+
+    def request(names: list[str]) -> Message:
+        return wire.DescribeShareGroupOffsetsRequest(
+            [wire.DescribeShareGroupOffsetsRequestGroup(name, None) for name in names]
+        )
+
+    return coordinators.ask(groups, request, _read_starts, deadline)
+
+
+def _read_starts(request: Any, response: Any) -> Iterable[GroupResult]:
+    for group in response.groups:
+        topics = {
+            topic.topic_name: [entry for entry in topic.partitions if not entry.error_code] for topic in group.topics
+        }
+        yield GroupResult(group.group_id, group.error_code, group.error_message, topics)
+
+
+def commit_offsets(
+    cluster: Cluster, offsets: OffsetsByGroup, failures: Failures, deadline: Deadline, known: Coordinators | None = None
+) -> set[str]:
+    """Returns the groups whose coordinator refused because they have members. No leader epoch is committed: the
+    source's epochs mean nothing on the target."""
+    if offsets:  # requests name topics by id, and the ids may not have been read over this connection
+        cluster.refresh(deadline, sorted({topic for wanted in offsets.values() for topic, _ in wanted}))
+
+    def request(groups: list[str]) -> Any:
+        wanted = offsets[groups[0]]
+        made = commit_request(cluster, groups[0], {place: found.offset for place, found in wanted.items()})
+        for topic in made.topics:
+            for entry in topic.partitions:
+                entry.committed_metadata = wanted[topic.name, entry.partition_index].metadata
+        return made
+
+    def results(request: Any, response: Any) -> list[GroupResult]:
+        return [GroupResult(request.group_id, worst_code(response), None, None)]
+
+    coordinators = known or Coordinators(cluster)
+    ask = partial(
+        coordinators.ask, request=request, read=results, deadline=deadline, final=_HAS_MEMBERS, together=False
+    )
+    return set(in_parts(list(offsets), ask, failures).refused)
+
+
+def in_parts(
+    groups: Sequence[str], ask: Callable[[Sequence[str]], CoordinatorAnswers], failures: Failures
+) -> CoordinatorAnswers:
+    """Ask about any number of groups, a part at a time. Their failures are added to `failures`."""
+    answers = CoordinatorAnswers({}, {}, {})
+    for start in range(0, len(groups), _GROUPS_AT_ONCE):
+        part = ask(groups[start : start + _GROUPS_AT_ONCE])
+        answers.found.update(part.found)
+        answers.refused.update(part.refused)
+        failures.update((f"group {group}", error) for group, error in part.failures.items())
+    return answers
+
+
+def alter_offsets(
+    coordinators: Coordinators, group: str, kind: str | None, offsets: Mapping[TopicPartition, int], deadline: Deadline
+) -> LogctlError | None:
+    """Set offsets without being a member, which the coordinator allows while the group is empty."""
+    return _change(coordinators, group, _alter_request(coordinators.cluster, group, kind, offsets), deadline)
+
+
+def _alter_request(cluster: Cluster, group: str, kind: str | None, offsets: Mapping[TopicPartition, int]) -> Any:
+    if kind != SHARE:
+        return commit_request(cluster, group, offsets)
+    from logctl.wire.messages import alter_share_group_offsets as wire
+
+    topics = [
+        wire.AlterShareGroupOffsetsRequestTopic(
+            topic, [wire.AlterShareGroupOffsetsRequestPartition(number, offsets[topic, number]) for number in numbers]
+        )
+        for topic, numbers in by_topic(offsets).items()
+    ]
+    return wire.AlterShareGroupOffsetsRequest(group_id=group, topics=topics)
+
+
+def delete_offsets(
+    coordinators: Coordinators, group: str, kind: str | None, partitions: Iterable[TopicPartition], deadline: Deadline
+) -> LogctlError | None:
+    """Delete a group's offsets in these partitions; those of a share group in the whole topics."""
+    from logctl.wire.messages import delete_share_group_offsets as share
+    from logctl.wire.messages import offset_delete as wire
+
+    if kind == SHARE:
+        names = [share.DeleteShareGroupOffsetsRequestTopic(topic) for topic in by_topic(partitions)]
+        return _change(coordinators, group, share.DeleteShareGroupOffsetsRequest(group, names), deadline)
+    topics = [
+        wire.OffsetDeleteRequestTopic(topic, [wire.OffsetDeleteRequestPartition(number) for number in numbers])
+        for topic, numbers in by_topic(partitions).items()
+    ]
+    return _change(coordinators, group, wire.OffsetDeleteRequest(group, topics), deadline)
+
+
+def _change(coordinators: Coordinators, group: str, request: Any, deadline: Deadline) -> LogctlError | None:
+    """Send a request that is answered by topic and partition."""
+
+    def read(_: Any, response: Any) -> Iterable[GroupResult]:
+        yield GroupResult(group, worst_code(response), getattr(response, "error_message", None), response)
+
+    answers = coordinators.ask([group], lambda names: request, read, deadline, final=tuple(errors.ERRORS))
+    code = answers.refused.get(group, errors.NONE)
+    if code == errors.GROUP_SUBSCRIBED_TO_TOPIC:
+        return OperationFailed(
+            f"offsets cannot be deleted while group {group} is subscribed to their topic: stop its members first"
+        )
+    if code:
+        return refusal(f"committed offsets of group {group}", code)
+    return certain(answers.failures.get(group))
+
+
+def remove_members_and_commit(
+    coordinators: Coordinators, group: Group, offsets: Mapping[TopicPartition, int], deadline: Deadline
+) -> int:
+    """The error code of the commit; if the commit failed because a removal was refused, the code of that refusal."""
+    cluster, address = coordinators.cluster, coordinators.of[group.name].address
+    requests = [leave_request(entry.kind, group.name, entry.member_id, entry.instance_id) for entry in group.members]
+    requests.append(_alter_request(cluster, group.name, group.kind, offsets))
+    gathered = cluster.client.scatter({number: (address, request) for number, request in enumerate(requests)}, deadline)
+    for error in gathered.missing.values():
+        message = f"{error.message}; it is unknown whether the offsets of group {group.name} were reset"
+        raise DeadlineExceeded(message, error.hint) from error
+    *removals, commit = (gathered.answers[number] for number in range(len(requests)))
+    refusals = (code for code in map(leave_code, removals) if code not in (errors.NONE, errors.UNKNOWN_MEMBER_ID))
+    return worst_code(commit) and next(refusals, worst_code(commit))
