@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import pytest
-from logctl.client.admin.partition_offsets import edges
 from support.fakes.scripted import ScriptedCluster
 from support.fakes.scripted_logs import ScriptedLogs
 
+from logctl.client.admin.partition_offsets import edges
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster

@@ -5,12 +5,12 @@ from __future__ import annotations
 from types import SimpleNamespace
 
 import pytest
-from logctl.client.admin.partition_offsets import OffsetsByPartition
 
 from logctl.admin.groups.lag import GroupLag, PartitionLag
 from logctl.admin.groups.lag_listing import catch_up_text
 from logctl.admin.groups.lag_window import Window
 from logctl.client.admin.group_kinds import CLASSIC, NOWHERE, Group, Member
+from logctl.client.admin.partition_offsets import OffsetsByPartition
 from logctl.wire.stored.consumer_protocol_subscription import ConsumerProtocolSubscription as Subscription
 
 READER = Member("m-1", None, "desk", "/h", {"t": (0, 1)})

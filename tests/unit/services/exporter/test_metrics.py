@@ -9,7 +9,6 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
-from logctl.client.admin.partition_offsets import Edges, OffsetsByPartition
 from support.clients.scrape import Scrape
 from support.command_runner import run_command
 from support.fakes.scripted import ScriptedCluster
@@ -19,6 +18,7 @@ from support.ports import free_port
 from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.groups.lag import PartitionLag
 from logctl.client.admin.group_kinds import NOWHERE, Group, Member
+from logctl.client.admin.partition_offsets import Edges, OffsetsByPartition
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
