@@ -3,11 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from functools import partial
+from typing import Final
 
 
-def counted(number: int, noun: str) -> str:
+def counted(number: int, noun: str, separator: str = ",") -> str:
     """(1, 'topic') -> '1 topic', (1200, 'topic') -> '1,200 topics'."""
-    return f"{number:,} {noun}" if number == 1 else f"{number:,} {noun}s"
+    return f"{number:{separator}} {noun}{'' if number == 1 else 's'}"
+
+
+counted_plain: Final = partial(counted, separator="")
+"""(1200, 'topic') -> '1200 topics'."""
 
 
 def listed(names: Iterable[object], shown: int = 3) -> str:

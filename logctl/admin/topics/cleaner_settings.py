@@ -27,7 +27,7 @@ from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
 from logctl.admin.configs.changes import change_settings
 from logctl.admin.listings.units import size_text
 from logctl.admin.topics.superseded import KeySample, sample_keys
-from logctl.admin.wording import counted
+from logctl.admin.wording import counted_plain
 from logctl.client.admin.configs import Entity, describe_each, describe_settings
 from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.deadline import Deadline
@@ -155,7 +155,7 @@ def _why_not_smaller(topic: str, sample: KeySample | None, sizes: LogSizes) -> t
         unread = "logctl could not read records to check for repeated keys"
         return f"{unread}; the topic may be compacted already, and {_NOT_CLEANED}", None
     if not sample.superseded:
-        unique = f"logctl found no repeated key in the topic's last {counted(sample.records, 'record')}"
+        unique = f"logctl found no repeated key in the topic's last {counted_plain(sample.records, 'record')}"
         return f"{unique}, so there may be nothing to remove", None
     reason = (
         f"{sample.superseded:,} of the topic's last {sample.records:,} records are superseded by a newer record with "
