@@ -20,7 +20,6 @@ from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
 _RESPONSE_BYTES_MAX: Final = 256 << 20
 _CANCEL_CHECK_S: Final = 0.2
 _GATEWAY_STATUSES: Final = (502, 503, 504)
-_UNTRUSTED: Final = "the server's certificate is not trusted"
 LOOPBACK: Final = ("localhost", "127.0.0.1", "::1")
 
 
@@ -115,6 +114,7 @@ class JsonService:
         all_headers = {**typed, **self._headers, **(headers or {})}
         pending = [self.url, *(url for url in self.urls if url != self.url)]
         failures: list[str] = []
+        is_untrusted = False
         while pending:
             url, was_kept = pending.pop(0), self._has_open_connection()
             share = 1 / (len(pending) + 1)
@@ -131,6 +131,7 @@ class JsonService:
                     pending.insert(0, url)
                 else:
                     failures.append(f"{url}: {reason}")
+                    is_untrusted |= isinstance(error.__cause__ or error, ssl.SSLCertVerificationError)
                 continue
             if not (repeatable and pending and answer[0] in _GATEWAY_STATUSES):
                 self.url = url
@@ -138,7 +139,7 @@ class JsonService:
             self.close()
             failures.append(f"{url}: {answer[0]} {answer[1]}")
         hint = f"check the URL, and that {self.name} is running"
-        if self._trust_hint and any(_UNTRUSTED in failure for failure in failures):
+        if self._trust_hint and is_untrusted:
             hint = f"{self._trust_hint}; the certificate must name the URL's host"
         raise Unreachable(f"{self.name} cannot be reached at {'; '.join(failures)}", hint)
 
@@ -154,7 +155,7 @@ class JsonService:
             self._connection = HttpConnection(url, self._tls, timeout_s)
             self._connection.http.connect()
         except (OSError, HTTPException, ValueError) as error:
-            raise _NotSent(_failure_text(error, deadline)) from None
+            raise _NotSent(_failure_text(error, deadline)) from error
         return self._connection
 
     def _response(self, status: int, reason: str, data: bytes) -> JsonResponse:
@@ -242,7 +243,7 @@ def _failure_text(error: Exception, deadline: TimeLimit) -> str:
     if isinstance(error, TimeoutError):
         return f"no response {deadline.limit}"
     if isinstance(error, ssl.SSLCertVerificationError):
-        return f"{_UNTRUSTED} ({error.verify_message})"
+        return f"the server's certificate is not trusted ({error.verify_message})"
     if isinstance(error, ssl.SSLError):
         return f"TLS failed ({error.reason or error})"
     if isinstance(error, OSError):
