@@ -24,6 +24,10 @@ class LogctlError(Exception):
         self.where = where
         self.hint = hint
 
+    def with_hint(self) -> str:
+        """Return the message and the hint on one line."""
+        return f"{self.message}; {self.hint}" if self.hint else self.message
+
 
 class OperationFailed(LogctlError):
     """The cluster refused, or what was asked for was not observed afterwards."""
@@ -71,3 +75,8 @@ class AccessDenied(LogctlError):
 
 class StalePlan(LogctlError):
     """The world moved between the preview and the change."""
+
+
+def unexpected(bug: BaseException) -> OperationFailed:
+    """Return the failure to show for an exception that a thread did not expect."""
+    return OperationFailed(f"unexpected internal error: {type(bug).__name__}: {bug}")

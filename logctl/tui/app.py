@@ -457,7 +457,7 @@ class DashboardApp(App[None], inherit_bindings=False):
         self._status.show_notice(StatusNotice(sentence, error))
 
     def say_error(self, error: LogctlError) -> None:
-        self.say(f"{error.message}; {error.hint}" if error.hint else error.message, error=True)
+        self.say(error.with_hint(), error=True)
 
     def recording_failed(self, sentence: str) -> None:
         """Nothing more can be recorded."""

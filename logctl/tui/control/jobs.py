@@ -34,7 +34,14 @@ from logctl.admin.changes.state_check import ended_sentence
 from logctl.admin.changes.undo import has_undo
 from logctl.admin.contexts.session import FrontEnd, Session
 from logctl.admin.runner import Answer, ChangeRun
-from logctl.common.errors import Cancelled, DeadlineExceeded, LogctlError, OperationFailed, PartialFailure, Unreachable
+from logctl.common.errors import (
+    Cancelled,
+    DeadlineExceeded,
+    LogctlError,
+    PartialFailure,
+    Unreachable,
+    unexpected,
+)
 from logctl.tui.control.checklist import Checklist, ChecklistRun
 from logctl.tui.control.effects import MoveEffect, PlanEffect, amount, effect_of
 from logctl.tui.control.error_hints import hint_of
@@ -210,7 +217,7 @@ class Job:
         except LogctlError as error:
             self._fail(error)
         except Exception as bug:
-            self._end(JobState.FAILED, OperationFailed(f"unexpected internal error: {type(bug).__name__}: {bug}"))
+            self._end(JobState.FAILED, unexpected(bug))
 
     def _fail(self, error: LogctlError) -> None:
         """A request that a cancellation cuts short ends like a request to a broker that does not answer."""

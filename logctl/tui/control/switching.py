@@ -17,7 +17,7 @@ from textual.widgets import Input, Static
 from logctl.admin.contexts.session import FrontEnd
 from logctl.admin.contexts.target import ClusterTarget, resolve_connection
 from logctl.admin.listings.text import neutral
-from logctl.common.errors import Cancelled, LogctlError, OperationFailed
+from logctl.common.errors import Cancelled, LogctlError, unexpected
 from logctl.tui.data.cluster import ShownCluster
 from logctl.tui.dialogs.dialog import Dialog
 
@@ -54,8 +54,7 @@ def _reach(app: DashboardApp, context: str) -> None:
     except LogctlError as error:
         app.call_later(_refused, app, context, error)
     except Exception as bug:
-        unexpected = OperationFailed(f"unexpected internal error: {type(bug).__name__}: {bug}")
-        app.call_later(_refused, app, context, unexpected)
+        app.call_later(_refused, app, context, unexpected(bug))
     else:
         app.call_later(_answered, app, context, cluster, warnings)
 

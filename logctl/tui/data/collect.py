@@ -25,7 +25,7 @@ from functools import cached_property
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from logctl.common.errors import LogctlError, OperationFailed
+from logctl.common.errors import LogctlError, unexpected
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -263,7 +263,7 @@ class _Worker:
     def _failed(self, error: Exception) -> None:
         self.failures += 1
         if not isinstance(error, LogctlError):
-            error = OperationFailed(f"unexpected internal error: {type(error).__name__}: {error}")
+            error = unexpected(error)
         diagnose, session = self.source.diagnose, self._session
         cause = diagnose(session, error) if diagnose is not None and session is not None else None
         self._newest = self._newest._replace(error=error, cause=cause)

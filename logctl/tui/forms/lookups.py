@@ -9,7 +9,7 @@ from contextlib import ExitStack
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from logctl.admin.changes.guard import READ_ONLY
-from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
+from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable, unexpected
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -80,7 +80,7 @@ class LookupWorker:
                 except LogctlError as error:
                     result = error
                 except Exception as bug:
-                    result = OperationFailed(f"unexpected internal error: {type(bug).__name__}: {bug}")
+                    result = unexpected(bug)
                 if session is None or not session.deadline.cancelled:
                     self._deliver(lookup.key, result)
                 if isinstance(result, DeadlineExceeded | Unreachable):

@@ -40,7 +40,7 @@ from logctl.admin.records.record_view import record_view
 from logctl.admin.records.search import parse_search
 from logctl.client.names import check_name
 from logctl.client.positions import END, Position, PositionKind, parse_position
-from logctl.common.errors import Cancelled, LogctlError, OperationFailed
+from logctl.common.errors import Cancelled, LogctlError, unexpected
 from logctl.tui.records.record_rows import add_fields, row
 
 if TYPE_CHECKING:
@@ -319,7 +319,7 @@ class TopicBrowsing:
             self.changed()
             return
         if not isinstance(error, LogctlError):
-            error = OperationFailed(f"unexpected internal error: {type(error).__name__}: {error}")
+            error = unexpected(error)
         self.error = error
         self.is_running = self.is_following = False
         self.changed()

@@ -97,7 +97,7 @@ class EditorScreen(Dialog[RecordDraft]):
         except UsageError as error:
             is_untouched = draft.value.form in (JSON, SCHEMA) and not draft.value.text
             self._show("#about", ("", ""))
-            self._show("#editor-problem", ("" if is_untouched else _sentence(error), ALERT))
+            self._show("#editor-problem", ("" if is_untouched else error.with_hint(), ALERT))
             return
         self._show("#about", self._about(value))
         self._show("#editor-problem", ("", ""))
@@ -148,7 +148,7 @@ class EditorScreen(Dialog[RecordDraft]):
             field = converted(getattr(self._draft, part), form, one_line=part == "key", original=original)
         except UsageError as error:
             cast("Select[str]", event.select).value = self._forms[part]
-            self._show("#editor-problem", (_sentence(error), ALERT))
+            self._show("#editor-problem", (error.with_hint(), ALERT))
             return
         self._forms[part] = form
         if part == "key":
@@ -162,7 +162,7 @@ class EditorScreen(Dialog[RecordDraft]):
             self._draft.target()
             self._source.edited(self._draft)
         except UsageError as error:
-            self._show("#editor-problem", (_sentence(error), ALERT))
+            self._show("#editor-problem", (error.with_hint(), ALERT))
         else:
             self.dismiss(self._draft)
 
@@ -188,7 +188,3 @@ def _area(field: DraftField, name: str, placeholder: str) -> TextArea:
         placeholder=field.locked or placeholder,
         disabled=bool(field.locked),
     )
-
-
-def _sentence(error: UsageError) -> str:
-    return f"{error.message}; {error.hint}" if error.hint else error.message

@@ -110,7 +110,7 @@ class RecordsPane(Vertical):
         try:
             browsing = view.browsing = TopicBrowsing(view.topic, view.partition, app.cluster, app.collector)
         except LogctlError as error:
-            yield Static(neutral(f"{error.message}; {error.hint}" if error.hint else error.message), markup=False)
+            yield Static(neutral(error.with_hint()), markup=False)
             return
         browsing.changed = lambda: cast(None, self.post_message(self.PageChanged()))
         yield RecordTable(browsing)

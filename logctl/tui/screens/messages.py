@@ -311,7 +311,7 @@ class Messages(ResourceView):
     def _refusal(self, error: LogctlError) -> str:
         if error.kafka_name == "TOPIC_AUTHORIZATION_FAILED":
             return f"not permitted: reading records needs the read permission on topic {self.topic}"
-        return f"{error.message}; {error.hint}" if error.hint else error.message
+        return error.with_hint()
 
     def command(self) -> str:
         from logctl.tui.records.record_commands import page_command

@@ -9,7 +9,7 @@ from decimal import Decimal
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.listings.text import neutral
-from logctl.common.errors import LogctlError, OperationFailed, UsageError
+from logctl.common.errors import LogctlError, UsageError, unexpected
 from logctl.services.sql.admin.answer import SqlAnswer, SqlOptions
 from logctl.services.sql.admin.result_values import is_number_type, unique_names, value_text
 from logctl.tui.data.collect import Item
@@ -72,8 +72,7 @@ class AdhocRun:
                 self._ask(self._session)
         except Exception as error:  # the screen shows it
             if not self._cancelled.is_set():
-                unexpected = OperationFailed(f"unexpected internal error: {type(error).__name__}: {error}")
-                self.error = error if isinstance(error, LogctlError) else unexpected
+                self.error = error if isinstance(error, LogctlError) else unexpected(error)
         self.is_stopped = self._cancelled.is_set() and not self.is_cut
         self.took_s = time.monotonic() - started_s
         self._session = self._answer = None

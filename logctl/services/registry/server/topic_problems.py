@@ -53,7 +53,3 @@ def missing_right(error: LogctlError, topic: str, group: str, transactional_id: 
         return None
     message = f"the schema registry's Kafka login needs {rights[cause.kafka_name]}: {cause.message}"
     return AccessDenied(message, _GRANT_HINT)
-
-
-def with_hint(error: LogctlError) -> str:
-    return f"{error.message}; {error.hint}" if error.hint else error.message

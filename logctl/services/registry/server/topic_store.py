@@ -314,14 +314,16 @@ class TopicStore:
         if isinstance(error, RecordsLost):
             error.hint = EXPORT_HINT
         if error is not None:
-            self._log_once("topic", "warning", f"The schema registry refuses writes: {with_hint(error)}")
+            self._log_once("topic", "warning", f"The schema registry refuses writes: {error.with_hint()}")
         elif self._logged.pop("topic", None):
             self._log("topic", f"The schema registry can use topic {self.settings.topic} for writes again")
         self.topic_error = error
 
     def require_usable_topic(self) -> None:
         if self.topic_error is not None:
-            raise RegistryError(Code.STORE_FAILED, f"The schema registry refuses writes: {with_hint(self.topic_error)}")
+            raise RegistryError(
+                Code.STORE_FAILED, f"The schema registry refuses writes: {self.topic_error.with_hint()}"
+            )
 
     # -- the election ------------------------------------------------------------------------------------------------
 
