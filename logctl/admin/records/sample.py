@@ -18,15 +18,17 @@ from typing import Any, Final, NamedTuple
 
 from logctl.client.aborted import batches_read
 from logctl.client.deadline import Backoff, Deadline
+from logctl.client.fetch_session import FetchCursor, FetchOptions, fetch_once
 from logctl.client.positions import TopicPartition
 from logctl.client.read_errors import may_pass, read_refusal
-from logctl.client.routing import Cluster, leaderless, refusal
+from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed
 from logctl.wire.errors import WireError
 from logctl.wire.records import BatchHeader, Record, check_batch, unchecked_records
 
 _FIRST_BYTES: Final = 64 << 10
 _MOST_BYTES: Final = 16 << 20
+_FETCH: Final = FetchOptions(_MOST_BYTES, _FIRST_BYTES, committed=True)
 _GROWTH: Final = 8
 _PATIENCE_S: Final = 5.0
 
@@ -103,71 +105,22 @@ def _round(
     cluster: Cluster, pending: dict[TopicPartition, _Open], seen: SampledPartitions, deadline: Deadline
 ) -> dict[TopicPartition, LogctlError]:
     """Ask each leader once; answers what went wrong and may go right in a moment."""
-    trouble: dict[TopicPartition, LogctlError] = {}
-    grouped = cluster.by_leader(pending)
-    for place in grouped.pop(-1, []):
-        trouble[place] = leaderless([place])
-    requests = {node: _request(cluster, places, pending) for node, places in grouped.items()}
-    gathered = cluster.scatter(requests, deadline.at_most(deadline.left_s / 2))
-    for node, error in gathered.missing.items():
-        trouble.update(dict.fromkeys(grouped[node], error))
-    for node, response in gathered.answers.items():
-        if response.error_code:
-            trouble.update(dict.fromkeys(grouped[node], refusal("cannot read records", response.error_code)))
+    cursors = [FetchCursor(partition, sample.reached, max_bytes=sample.bytes) for partition, sample in pending.items()]
+    cursors.sort(key=lambda cursor: -cursor.max_bytes)
+    answers, trouble, _ = fetch_once(cluster, cursors, _FETCH, deadline.at_most(deadline.left_s / 2))
+    for partition, answer in answers.items():
+        sample, code = pending[partition], answer.error_code
+        if code:
+            (trouble if may_pass(code) else seen.failures)[partition] = read_refusal(partition, code, sample.reached)
         else:
-            _take(cluster, response, pending, seen, trouble)
-    return trouble
-
-
-def _request(cluster: Cluster, places: list[TopicPartition], pending: Mapping[TopicPartition, _Open]) -> Any:
-    from logctl.wire.messages.fetch import FetchPartition, FetchRequest, FetchTopic
-
-    topics: dict[str, list[Any]] = {}
-    for place in sorted(places, key=lambda place: -pending[place].bytes):
-        one = pending[place]
-        entry = FetchPartition(partition=place[1], fetch_offset=one.reached, partition_max_bytes=one.bytes)
-        topics.setdefault(place[0], []).append(entry)
-    return FetchRequest(
-        max_wait_ms=0,
-        min_bytes=0,
-        max_bytes=_MOST_BYTES,
-        isolation_level=1,
-        topics=[
-            FetchTopic(topic=name, topic_id=cluster.topic_ids.get(name, bytes(16)), partitions=entries)
-            for name, entries in topics.items()
-        ],
-    )
-
-
-def _take(
-    cluster: Cluster,
-    response: Any,
-    pending: dict[TopicPartition, _Open],
-    seen: SampledPartitions,
-    trouble: dict[TopicPartition, LogctlError],
-) -> None:
-    names = {topic_id: name for name, topic_id in cluster.topic_ids.items()}
-    for topic in response.responses:
-        name = topic.topic or names.get(topic.topic_id, "")
-        for answer in topic.partitions:
-            place = name, answer.partition_index
-            one = pending.get(place)
-            if one is None:
-                continue
-            if answer.error_code:
-                error = read_refusal(place, answer.error_code, one.reached)
-                if may_pass(answer.error_code):
-                    trouble[place] = error
-                else:
-                    seen.failures[place] = error
-                    del pending[place]
-                continue
             try:
-                _read(one, answer)
+                _read(sample, answer)
             except WireError as error:
-                unreadable = OperationFailed(f"{_where(place)} cannot be read at offset {one.reached}: {error}")
-                seen.failures[place] = unreadable
-                del pending[place]
+                message = f"{_where(partition)} cannot be read at offset {sample.reached}: {error}"
+                seen.failures[partition] = OperationFailed(message)
+        if partition in seen.failures:
+            del pending[partition]
+    return trouble
 
 
 def _read(one: _Open, answer: Any) -> None:
