@@ -10,12 +10,12 @@ from collections.abc import Iterator, Mapping
 from typing import Final
 
 from logctl.client.deadline import Deadline
+from logctl.client.fetch_session import FetchCursor, FetchOptions, fetch_once
 from logctl.client.link import Link
 from logctl.client.message_sets import is_message
-from logctl.client.positions import TopicPartition, by_topic
+from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.services.mirror.model.progress import CopyPosition
-from logctl.wire.messages.fetch import FetchPartition, FetchRequest, FetchTopic
 from logctl.wire.primitives import ZERO_UUID
 from logctl.wire.records import DELETE_HORIZON, HEADER_BYTES, BatchHeader, read_header
 
@@ -52,7 +52,7 @@ class SourceHistory:
                 continue
             link = source.client.connection(source.address(node))
             offsets = {one: positions[one].source_offset - 1 for one in partitions if self._passed.get(one) is not link}
-            for partition, header in self._first_headers(node, offsets, deadline):
+            for partition, header in self._first_headers(offsets, deadline):
                 position = positions[partition]
                 if is_other_batch(header, position.source_offset, position.source_checksum):
                     found.add(partition)
@@ -61,33 +61,19 @@ class SourceHistory:
         return found
 
     def _first_headers(
-        self, node: int, offsets: Mapping[TopicPartition, int], deadline: Deadline
+        self, offsets: Mapping[TopicPartition, int], deadline: Deadline
     ) -> Iterator[tuple[TopicPartition, BatchHeader]]:
         """A broker sends the first partition's batch whatever its size, so each request makes progress."""
         left, max_bytes = dict(offsets), _FIRST_PARTITION_BYTES
-        names = {self._source.topic_ids.get(topic): topic for topic, _ in offsets}
         while left:
-            count = len(left)
-            for response in self._source.scatter({node: self._request(left, max_bytes)}, deadline).answers.values():
-                for topic in response.responses:
-                    for answer in topic.partitions:
-                        partition = topic.topic or names[topic.topic_id], answer.partition_index
-                        has_header = len(answer.records or b"") >= HEADER_BYTES
-                        if has_header and not is_message(answer.records):
-                            yield partition, read_header(answer.records)
-                        if has_header or answer.error_code:
-                            del left[partition]
+            count, cursors = len(left), [FetchCursor(partition, offset) for partition, offset in left.items()]
+            fetched = fetch_once(self._source, cursors, FetchOptions(_RESPONSE_BYTES, max_bytes), deadline)
+            for partition, answer in fetched.answers.items():
+                has_header = len(answer.records or b"") >= HEADER_BYTES
+                if has_header and not is_message(answer.records):
+                    yield partition, read_header(answer.records)
+                if has_header or answer.error_code:
+                    del left[partition]
             if len(left) == count:
                 return
             max_bytes = _PARTITION_BYTES
-
-    def _request(self, offsets: Mapping[TopicPartition, int], max_bytes: int) -> FetchRequest:
-        topics = []
-        for name, numbers in by_topic(offsets).items():
-            entries = [
-                FetchPartition(partition=number, fetch_offset=offsets[name, number], partition_max_bytes=max_bytes)
-                for number in numbers
-            ]
-            topic_id = self._source.topic_ids.get(name, ZERO_UUID)
-            topics.append(FetchTopic(topic=name, topic_id=topic_id, partitions=entries))
-        return FetchRequest(max_bytes=_RESPONSE_BYTES, topics=topics)

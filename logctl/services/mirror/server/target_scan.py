@@ -8,12 +8,11 @@ from typing import Any, Final, NamedTuple
 
 from logctl.client.aborted import batches_read
 from logctl.client.deadline import Deadline
-from logctl.client.positions import TopicPartition, by_topic
+from logctl.client.fetch_session import FetchCursor, FetchOptions, fetch_once
+from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.wire import errors
 from logctl.wire.errors import WireError
-from logctl.wire.messages.fetch import FetchPartition, FetchRequest, FetchTopic
-from logctl.wire.primitives import ZERO_UUID
 from logctl.wire.records import read_header
 
 _RESPONSE_BYTES: Final = 4 << 20
@@ -102,21 +101,16 @@ def scan_ranges(
 
 def _fetch(cluster: Cluster, scans: Mapping[TopicPartition, _RangeScan], deadline: Deadline) -> list[TopicPartition]:
     """One round of requests. Returns the partitions whose leaders answered without an error."""
-    requests = {}
-    for node, partitions in cluster.by_leader(scans).items():
-        for is_behind in (False, True):
-            chosen = [place for place in partitions if scans[place].is_behind_stable == is_behind]
-            if chosen and node >= 0:
-                requests[node, is_behind] = cluster.address(node), _request(cluster, chosen, scans, not is_behind)
-    names = {cluster.topic_ids.get(topic): topic for topic, _ in scans}
-    answered = []
-    for response in cluster.client.scatter(requests, deadline).answers.values():
-        for topic in response.responses:
-            for answer in topic.partitions:
-                partition = topic.topic or names.get(topic.topic_id, ""), answer.partition_index
-                if partition in scans and _take(scans[partition], answer):
-                    answered.append(partition)
-    return answered
+    answers: dict[TopicPartition, Any] = {}
+    for is_behind in (False, True):
+        cursors = [
+            FetchCursor(partition, scan.fetch_offset, max_bytes=min(_PARTITION_BYTES, scan.max_bytes))
+            for partition, scan in scans.items()
+            if scan.is_behind_stable == is_behind
+        ]
+        options = FetchOptions(_RESPONSE_BYTES, _PARTITION_BYTES, committed=not is_behind)
+        answers |= fetch_once(cluster, cursors, options, deadline).answers
+    return [partition for partition, answer in answers.items() if _take(scans[partition], answer)]
 
 
 def _take(scan: _RangeScan, answer: Any) -> bool:
@@ -129,20 +123,3 @@ def _take(scan: _RangeScan, answer: Any) -> bool:
     except WireError:
         return False
     return True
-
-
-def _request(
-    cluster: Cluster, partitions: list[TopicPartition], scans: Mapping[TopicPartition, _RangeScan], committed: bool
-) -> FetchRequest:
-    topics = []
-    for name, numbers in by_topic(partitions).items():
-        entries = [
-            FetchPartition(
-                partition=number,
-                fetch_offset=scans[name, number].fetch_offset,
-                partition_max_bytes=min(_PARTITION_BYTES, scans[name, number].max_bytes),
-            )
-            for number in numbers
-        ]
-        topics.append(FetchTopic(topic=name, topic_id=cluster.topic_ids.get(name, ZERO_UUID), partitions=entries))
-    return FetchRequest(max_bytes=_RESPONSE_BYTES, isolation_level=int(committed), topics=topics)
