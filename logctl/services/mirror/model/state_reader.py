@@ -7,17 +7,18 @@ from typing import Any, Final
 
 from logctl.client.aborted import batches_read
 from logctl.client.deadline import Backoff, Deadline
+from logctl.client.fetch_session import FetchCursor, FetchOptions, fetch_once
 from logctl.client.positions import ranges
-from logctl.client.routing import Cluster, leaderless, refusal
-from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
+from logctl.client.routing import Cluster, refusal
+from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable
 from logctl.wire import errors
 from logctl.wire.errors import WireError
-from logctl.wire.primitives import ZERO_UUID
 from logctl.wire.records import Record, iter_records, read_header
 
 _FETCH_BYTES: Final = 1 << 20
 _WAIT_MS: Final = 100
 _REQUEST_S: Final = 10.0
+_RETRIABLE: Final = frozenset(info.name for info in errors.ERRORS.values() if info.retriable)
 
 
 class UnreadableMirrorState(OperationFailed):
@@ -32,13 +33,15 @@ class UnreadableMirrorState(OperationFailed):
 
 
 class NewestValues:
-    """The newest committed value of each key of a compacted topic with one partition."""
+    """The newest committed value of each key of a compacted topic with one partition. A new leader may have lost
+    records, so the topic is then read again from its beginning."""
 
     def __init__(self, cluster: Cluster, topic: str) -> None:
         self.topic = topic
         self.values: dict[bytes, bytes] = {}
         self._cluster = cluster
-        self._topic_id: bytes | None = None
+        self._origin: tuple[bytes | None, int] | None = None
+        """The topic id and the leader epoch under which the values were read."""
         self._position = 0
 
     def catch_up(self, deadline: Deadline, patience_s: float | None) -> None:
@@ -50,16 +53,17 @@ class NewestValues:
         end: int | None = None
         patience: Deadline | None = None
         while True:
+            options = FetchOptions(_FETCH_BYTES, _FETCH_BYTES, _WAIT_MS if patience else 0, committed=True)
             try:
-                answer = _fetch(self._cluster, self.topic, self._position, True, _WAIT_MS if patience else 0, deadline)
+                answer = _fetch(self._cluster, self.topic, self._position, options, deadline)
             except DeadlineExceeded as error:
                 raise self._unfinished(deadline, patience is not None) from error
-            topic_id = self._cluster.topic_ids.get(self.topic)
-            if answer.error_code or self._topic_id not in (None, topic_id):
+            origin = self._cluster.topic_ids.get(self.topic), self._cluster.leaders[self.topic, 0].epoch
+            if answer.error_code or self._origin not in (None, origin):
                 first = ranges(self._cluster, [(self.topic, 0)], False, deadline)[self.topic, 0].first
-                self.values, self._position, self._topic_id, end = {}, first, topic_id, None
+                self.values, self._position, self._origin, end = {}, first, origin, None
                 continue
-            self._topic_id = topic_id
+            self._origin = origin
             end = answer.high_watermark if end is None else end
             self._absorb(answer)
             if self._position >= answer.last_stable_offset:
@@ -87,7 +91,7 @@ class NewestValues:
 
 def records_at(cluster: Cluster, topic: str, offset: int, deadline: Deadline) -> list[Record]:
     """The records of the first batch that ends at or after `offset`, whatever the outcome of its transaction."""
-    answer = _fetch(cluster, topic, offset, False, 0, deadline, max_bytes=1)
+    answer = _fetch(cluster, topic, offset, FetchOptions(max_bytes=1, partition_bytes=1), deadline)
     return [record for record, _ in _records(topic, answer) if record is not None]
 
 
@@ -102,45 +106,28 @@ def _records(topic: str, answer: Any) -> Iterator[tuple[Record | None, int]]:
         raise UnreadableMirrorState(topic, f"a record batch is damaged ({error})") from error
 
 
-def _fetch(
-    cluster: Cluster,
-    topic: str,
-    offset: int,
-    committed: bool,
-    wait_ms: int,
-    deadline: Deadline,
-    max_bytes: int = _FETCH_BYTES,
-) -> Any:
+def _fetch(cluster: Cluster, topic: str, offset: int, options: FetchOptions, deadline: Deadline) -> Any:
     """The leader's response for partition 0. The only error code that it may have is OFFSET_OUT_OF_RANGE."""
-    from logctl.wire.messages.fetch import FetchPartition, FetchRequest, FetchTopic
-
-    backoff, is_stale = Backoff(), (topic, 0) not in cluster.leaders
+    partition, subject = (topic, 0), f"topic {topic}"
+    cursor, backoff, is_stale = FetchCursor(partition, offset), Backoff(), partition not in cluster.leaders
     while True:
         if is_stale:
             code = cluster.refresh(deadline, (topic,)).topics[0].error_code
             if code not in (errors.NONE, errors.LEADER_NOT_AVAILABLE):
-                raise refusal(f"topic {topic}", code)
-        [node] = cluster.by_leader([(topic, 0)])
-        wanted = FetchPartition(partition=0, fetch_offset=offset, partition_max_bytes=max_bytes)
-        topics = [FetchTopic(topic=topic, topic_id=cluster.topic_ids.get(topic, ZERO_UUID), partitions=[wanted])]
-        request = FetchRequest(
-            max_wait_ms=wait_ms, min_bytes=1, max_bytes=max_bytes, isolation_level=int(committed), topics=topics
-        )
-        failure: LogctlError = leaderless([(topic, 0)])
-        try:
-            if node >= 0:
-                response = cluster.client.ask(cluster.address(node), request, deadline.at_most(_REQUEST_S))
-                answers = [answer for found in response.responses for answer in found.partitions]
-                # A quota withholds the records, and the response has no partition or an empty one.
-                is_withheld = not answers or (response.throttle_time_ms and not answers[0].records)
-                code = response.error_code or (errors.REQUEST_TIMED_OUT if is_withheld else answers[0].error_code)
-                if code in (errors.NONE, errors.OFFSET_OUT_OF_RANGE):
-                    return answers[0]
-                failure = refusal(f"topic {topic}", code)
-                if not errors.describe(code).retriable:
-                    raise failure
-        except (Unreachable, DeadlineExceeded) as error:
-            failure = error
+                raise refusal(subject, code)
+        has_leader = -1 not in cluster.by_leader([partition])
+        cursor.checked_epoch = cluster.leaders[partition].epoch if has_leader else None
+        fetched = fetch_once(cluster, [cursor], options, deadline.at_most(_REQUEST_S), subject)
+        if (failure := fetched.failures.get(partition)) is None:
+            answer = fetched.answers.get(partition)
+            is_withheld = answer is None or (fetched.is_throttled and not answer.records)
+            code = errors.REQUEST_TIMED_OUT if is_withheld else fetched.answers[partition].error_code
+            if code in (errors.NONE, errors.OFFSET_OUT_OF_RANGE):
+                return answer
+            failure = refusal(subject, code)
+        is_away = not has_leader or isinstance(failure, Unreachable | DeadlineExceeded)
+        if not is_away and failure.kafka_name not in _RETRIABLE:
+            raise failure
         backoff.pause(deadline)
         if deadline.expired:
             raise failure
