@@ -158,7 +158,7 @@ class GroupMember:
         epoch, self._epoch = self._epoch, _NO_EPOCH
         self.assignment, self._next_heartbeat = set(), None
         if isinstance(self._membership, ClassicMembership):
-            self._leave_classic(self._membership, deadline)
+            self._ask_classic(leave_request(self.metadata), deadline)
         elif epoch > _JOIN_EPOCH:
             self._send_consumer_heartbeat(deadline)
         self._member_id = ""
@@ -233,60 +233,64 @@ class GroupMember:
 
     def _join_classic(self, membership: ClassicMembership, deadline: Deadline) -> None:
         """After an error in `_REJOIN` the next heartbeat fails, and joins again."""
-        from logctl.wire.messages.join_group import JoinGroupRequest, JoinGroupRequestProtocol
-
-        request = JoinGroupRequest(
-            group_id=self._group,
-            session_timeout_ms=membership.session_timeout_ms,
-            rebalance_timeout_ms=membership.session_timeout_ms,
-            member_id=self._member_id,
-            group_instance_id=membership.instance_id,
-            protocol_type=membership.protocol_type,
-            protocols=[JoinGroupRequestProtocol(membership.protocol_name, b"")],
-        )
+        request = join_request(self.metadata, membership, membership.session_timeout_ms)
         response = self._ask(request, deadline, _REJOIN)
         if response.error_code == errors.INCONSISTENT_GROUP_PROTOCOL:
             other = first_member(self._coordinators, self._group, deadline.at_most(_CLASSIC_REQUEST_TIMEOUT_S))
             if other not in ("", membership.instance_id):
                 raise GroupOccupied(self._group, other)
-            self._leave_classic(membership, deadline)  # after a failover, this member may be kept without its protocol
+            # After a failover, this member may be kept without its protocol.
+            self._ask_classic(leave_request(self.metadata), deadline)
         if response.error_code:
             self._member_id = ""
         else:
             self._member_id, self._epoch = response.member_id, response.generation_id
-            self._sync_classic(membership, deadline)
+            self._ask_classic(sync_request(self.metadata, membership, {self._member_id: b""}), deadline)
         self._next_heartbeat = Deadline(membership.heartbeat_interval_s)
-
-    def _sync_classic(self, membership: ClassicMembership, deadline: Deadline) -> None:
-        from logctl.wire.messages.sync_group import SyncGroupRequest, SyncGroupRequestAssignment
-
-        request = SyncGroupRequest(
-            self._group,
-            self._epoch,
-            self._member_id,
-            membership.instance_id,
-            membership.protocol_type,
-            membership.protocol_name,
-            assignments=[SyncGroupRequestAssignment(self._member_id, b"")],
-        )
-        self._ask_classic(request, deadline)
 
     def _heartbeat_classic(self, membership: ClassicMembership, deadline: Deadline) -> None:
-        from logctl.wire.messages.heartbeat import HeartbeatRequest
-
-        request = HeartbeatRequest(self._group, self._epoch, self._member_id, membership.instance_id)
         self._next_heartbeat = Deadline(membership.heartbeat_interval_s)
-        if self._ask_classic(request, deadline).error_code:
+        if self._ask_classic(heartbeat_request(self.metadata), deadline).error_code:
             self._join_classic(membership, deadline)
-
-    def _leave_classic(self, membership: ClassicMembership, deadline: Deadline) -> None:
-        from logctl.wire.messages.leave_group import LeaveGroupRequest, MemberIdentity
-
-        identity = MemberIdentity(member_id=self._member_id, group_instance_id=membership.instance_id)
-        self._ask_classic(LeaveGroupRequest(self._group, member_id=self._member_id, members=[identity]), deadline)
 
     def _ask_classic(self, request: Message, deadline: Deadline) -> Any:
         return self._ask(request, deadline.at_most(_CLASSIC_REQUEST_TIMEOUT_S), _REJOIN)
+
+
+def join_request(member: GroupMetadata, membership: ClassicMembership, rebalance_timeout_ms: int) -> Message:
+    from logctl.wire.messages.join_group import JoinGroupRequest, JoinGroupRequestProtocol
+
+    return JoinGroupRequest(
+        group_id=member.group_id,
+        session_timeout_ms=membership.session_timeout_ms,
+        rebalance_timeout_ms=rebalance_timeout_ms,
+        member_id=member.member_id,
+        group_instance_id=member.instance_id,
+        protocol_type=membership.protocol_type,
+        protocols=[JoinGroupRequestProtocol(membership.protocol_name, b"")],
+    )
+
+
+def sync_request(member: GroupMetadata, membership: ClassicMembership, assignments: Mapping[str, bytes]) -> Message:
+    """`assignments`: by member id; only those of the group's leader count."""
+    from logctl.wire.messages.sync_group import SyncGroupRequest, SyncGroupRequestAssignment
+
+    identity = member.group_id, member.generation, member.member_id, member.instance_id
+    entries = [SyncGroupRequestAssignment(*entry) for entry in assignments.items()]
+    return SyncGroupRequest(*identity, membership.protocol_type, membership.protocol_name, entries)
+
+
+def heartbeat_request(member: GroupMetadata) -> Message:
+    from logctl.wire.messages.heartbeat import HeartbeatRequest
+
+    return HeartbeatRequest(member.group_id, member.generation, member.member_id, member.instance_id)
+
+
+def leave_request(member: GroupMetadata) -> Message:
+    from logctl.wire.messages.leave_group import LeaveGroupRequest, MemberIdentity
+
+    identity = MemberIdentity(member_id=member.member_id, group_instance_id=member.instance_id)
+    return LeaveGroupRequest(member.group_id, member_id=member.member_id, members=[identity])
 
 
 def first_member(coordinators: Coordinators, group: str, deadline: Deadline) -> str:

@@ -20,9 +20,16 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from logctl.client.coordinators import Coordinators
+from logctl.client.coordinators import Coordinators, GroupMetadata
 from logctl.client.deadline import Deadline
-from logctl.client.group_member import ask_coordinator
+from logctl.client.group_member import (
+    ClassicMembership,
+    ask_coordinator,
+    heartbeat_request,
+    join_request,
+    leave_request,
+    sync_request,
+)
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed
@@ -30,10 +37,6 @@ from logctl.local.local_nodes import write_private
 from logctl.services.mirror.model.control import ControlWriter, fence_slots
 from logctl.services.mirror.model.names import MAX_SLOTS, mirror_group
 from logctl.wire import errors
-from logctl.wire.messages.heartbeat import HeartbeatRequest
-from logctl.wire.messages.join_group import JoinGroupRequest, JoinGroupRequestProtocol
-from logctl.wire.messages.leave_group import LeaveGroupRequest, MemberIdentity
-from logctl.wire.messages.sync_group import SyncGroupRequest, SyncGroupRequestAssignment
 
 _PROTOCOL_TYPE: Final = "logctl-mirror"
 _PROTOCOL: Final = "slots-1"
@@ -89,7 +92,7 @@ def is_current(coordinators: Coordinators, mirror: str, assignment: SlotAssignme
 
 
 def _heartbeat(coordinators: Coordinators, group: str, assignment: SlotAssignment, deadline: Deadline) -> int:
-    request = HeartbeatRequest(group, assignment.generation, assignment.member_id, assignment.instance)
+    request = heartbeat_request(GroupMetadata(group, assignment.member_id, assignment.generation, assignment.instance))
     return int(ask_coordinator(coordinators, group, request, deadline, _NOT_CURRENT).error_code)
 
 
@@ -126,10 +129,11 @@ class MirrorMembership:
             except LogctlError as error:
                 self.error = None if lifetime.cancelled else error
             lifetime.pause(interval_s if self.assignment or self.error else 0.01)
-        identity = MemberIdentity(member_id=self._member_id, group_instance_id=self.instance)
         with suppress(LogctlError):
-            request = LeaveGroupRequest(self._group, member_id=self._member_id, members=[identity])
-            ask_coordinator(coordinators, self._group, request, Deadline(_LEAVE_S), _NOT_CURRENT)
+            ask_coordinator(coordinators, self._group, leave_request(self._member()), Deadline(_LEAVE_S), _NOT_CURRENT)
+
+    def _member(self, generation: int = -1) -> GroupMetadata:
+        return GroupMetadata(self._group, self._member_id, generation, self.instance)
 
     def _turn(self, coordinators: Coordinators, lifetime: Deadline) -> None:
         session_end_s = time.monotonic() + self._session_timeout_s
@@ -149,24 +153,15 @@ class MirrorMembership:
         """Returns the error code that asks for another attempt."""
         rebalance_s = self._session_timeout_s + _FENCE_S
         timeout_s = 2 * (rebalance_s + _REQUEST_S)  # a coordinator gets half of the time
-        request = JoinGroupRequest(
-            group_id=self._group,
-            session_timeout_ms=int(self._session_timeout_s * 1000),
-            rebalance_timeout_ms=int(rebalance_s * 1000),
-            member_id=self._member_id,
-            group_instance_id=self.instance,
-            protocol_type=_PROTOCOL_TYPE,
-            protocols=[JoinGroupRequestProtocol(_PROTOCOL, b"")],
-        )
+        membership = ClassicMembership(_PROTOCOL_TYPE, _PROTOCOL, self.instance, int(self._session_timeout_s * 1000))
+        request = join_request(self._member(), membership, int(rebalance_s * 1000))
         joined = ask_coordinator(coordinators, self._group, request, Deadline(timeout_s, whole=lifetime), _NOT_CURRENT)
         if joined.error_code:
             return int(joined.error_code)
-        self._member_id, assignments = joined.member_id, []
+        self._member_id, assignments = joined.member_id, {}
         if joined.leader == joined.member_id and not joined.skip_assignment:
             assignments = self._assign(coordinators.cluster, joined.members, Deadline(_FENCE_S, whole=lifetime))
-        sync = SyncGroupRequest(
-            self._group, joined.generation_id, self._member_id, self.instance, _PROTOCOL_TYPE, _PROTOCOL, assignments
-        )
+        sync = sync_request(self._member(joined.generation_id), membership, assignments)
         synced = ask_coordinator(coordinators, self._group, sync, Deadline(timeout_s, whole=lifetime), _NOT_CURRENT)
         if not synced.error_code:
             slot, members = self._parse(bytes(synced.assignment))
@@ -174,7 +169,7 @@ class MirrorMembership:
             self._on_change()
         return int(synced.error_code)
 
-    def _assign(self, cluster: Cluster, members: Iterable[Any], deadline: Deadline) -> list[SyncGroupRequestAssignment]:
+    def _assign(self, cluster: Cluster, members: Iterable[Any], deadline: Deadline) -> dict[str, bytes]:
         ordered = sorted((member.group_instance_id or member.member_id, member.member_id) for member in members)
         if fence_slots(cluster, self._mirror, deadline).definition is None:
             raise OperationFailed(
@@ -182,12 +177,10 @@ class MirrorMembership:
             )
         ControlWriter(cluster, self._mirror).write_slots(range(min(len(ordered), MAX_SLOTS)), deadline)
         instances = [instance for instance, _ in ordered]
-        return [
-            SyncGroupRequestAssignment(
-                member_id, json.dumps({"slot": slot if slot < MAX_SLOTS else None, "members": instances}).encode()
-            )
+        return {
+            member_id: json.dumps({"slot": slot if slot < MAX_SLOTS else None, "members": instances}).encode()
             for slot, (_, member_id) in enumerate(ordered)
-        ]
+        }
 
     def _parse(self, assignment: bytes) -> tuple[int | None, tuple[str, ...]]:
         try:
