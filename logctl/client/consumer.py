@@ -72,7 +72,7 @@ class Consumer(SpanReader):
         self.waits_for_partitions = False
         """Go on without a partition: some may come."""
         self._options = options
-        self.is_member = False
+        self._is_assigned = False
         self._first_partitions: set[TopicPartition] = set()
         self._metadata_age = Deadline(METADATA_MAX_AGE_S)
         self._idle = Deadline(options.idle_s or 0.0)
@@ -94,7 +94,7 @@ class Consumer(SpanReader):
         self, partitions: Sequence[TopicPartition], offsets: Mapping[TopicPartition, int], deadline: Deadline
     ) -> None:
         """As `take`; from now on the consumer adds no partition by itself, because a group assigns them."""
-        self.is_member = True
+        self._is_assigned = True
         if partitions:
             self.take(partitions, offsets, deadline)
 
@@ -175,7 +175,7 @@ class Consumer(SpanReader):
                 if is_internal(entry) or not (options.wants_topic and options.wants_topic(entry.name)):
                     continue
                 self.topics += (entry.name,)
-            for number in () if self.is_member else range(len(entry.partitions)):
+            for number in () if self._is_assigned else range(len(entry.partitions)):
                 is_chosen = options.partitions is None or number in options.partitions
                 if is_chosen and (entry.name, number) not in self._cursors:
                     self.add({(entry.name, number): (0, None)})
@@ -254,7 +254,7 @@ class Consumer(SpanReader):
     def _on_recreated(self, cursor: FetchCursor, topic_id: bytes) -> None:
         """Raises TopicCreatedAgain where the topic was to be read up to an end. A group keeps its offsets."""
         topic = cursor.partition[0]
-        if self.is_member:
+        if self._is_assigned:
             self.add({cursor.partition: (cursor.offset, cursor.stop)})
             return
         if self._options.stop is not None:

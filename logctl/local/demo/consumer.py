@@ -41,7 +41,7 @@ class DemoConsumer:
     def __init__(self, cluster: Cluster, group: DemoGroup) -> None:
         self._cluster, self._group = cluster, group
         self._consumer = Consumer(cluster, group.topics, ConsumeOptions(stop=None, timeout_s=_TIMEOUT_S))
-        self._consumer.waits_for_partitions = self._consumer.is_member = True
+        self._consumer.waits_for_partitions = True
         membership = ConsumerMembership(lambda: group.topics, self._take, self._drop, self._drop)
         self._member = GroupMember(Coordinators(cluster), group.name, membership)
         self._processed: dict[TopicPartition, float] = {}
@@ -53,6 +53,7 @@ class DemoConsumer:
         """Until `stopped` is set, or a batch job is done. Raises LogctlError."""
         self._stopped = stopped
         self._consumer.partitions(Deadline(_TIMEOUT_S))
+        self._consumer.assign([], {}, Deadline(_TIMEOUT_S))
         self._consumer.on_turn = self._turn
         try:
             self._member.join(Deadline(_TIMEOUT_S))
@@ -69,7 +70,7 @@ class DemoConsumer:
         for failure in seen.failures.values():
             raise failure
         committed = positions(seen.states.get(self._group.name))
-        self._consumer.take(sorted(partitions), committed, deadline)
+        self._consumer.assign(sorted(partitions), committed, deadline)
         self._processed |= {partition: committed.get(partition, 0) for partition in partitions}
 
     def _drop(self, partitions: set[TopicPartition]) -> None:
