@@ -1,11 +1,17 @@
-"""Compares this checkout with a commit: command start-up, node start-up, and broker CPU per record.
+"""Compares this checkout with a commit: start-up, and the CPU time of the broker, the record commands and the mirror.
 
-    .venv/bin/python tests/bench/against_commit.py COMMIT [--pairs 6] [--seconds 1.5]
+    .venv/bin/python tests/bench/against_commit.py COMMIT [--pairs 6] [--seconds 1.5] [--only records mirror]
+
+  node       from the start of a node to its first answer
+  commands   CPU time of short commands
+  broker     broker CPU per record, under the loads of compare.py
+  records    CPU per record of `record produce` and `record consume`, less their start-up, as in record_commands.py
+  mirror     CPU per GB of `mirror run` for large and for small batches, as in mirror.py; both use the same two nodes
 
 Both versions run with this interpreter and its packages. Each measurement runs in pairs whose order alternates, after
 one pair that warms caches up. A ratio is this checkout divided by the commit within one pair, so below 1 is better.
-The table shows medians, with the range in brackets: a range of ratios that includes 1 shows no difference. The loads
-are those of compare.py, without flushing. It takes about two minutes.
+The table shows medians, with the range in brackets: a range of ratios that includes 1 shows no difference. The nodes
+do not flush. All measurements together take about four minutes.
 """
 
 from __future__ import annotations
@@ -23,15 +29,19 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT), str(ROOT / "tests")]
 
-from bench import admin, compare  # noqa: E402
+from bench import admin, compare, mirror, record_commands  # noqa: E402
 from bench.brokers import COMMON, FLUSH, OurNode, starting_s  # noqa: E402
 from bench.table import spread  # noqa: E402
+from support.clusters.mirrors import MirrorSide  # noqa: E402
 from support.ports import free_port  # noqa: E402
 
+MEASUREMENTS = ("node", "commands", "broker", "records", "mirror")
 COMMANDS = ("--version", "--help", "topic list", "record consume --help", "playbook list")
 LOADS = {"produce": "produce", "singles": "produce, one record a request", "consume": "consume"}
 START_UP_PAIRS_FACTOR = 3
 FILL_BYTES_PER_S = 200_000_000
+RECORDS = 400_000
+MIRROR_SIZES = argparse.Namespace(mib=192, records=200_000, partitions=1000)
 
 
 def main() -> None:
@@ -44,15 +54,23 @@ def main() -> None:
         for node in nodes:
             running.callback(node.stop)
         print(f"| measurement | {options.commit} | this checkout | ratio |\n| --- | --- | --- | --- |")
-        print_pairs("node start to first answer: ms", restart_ms, nodes, start_up_pairs)
-        for node in nodes:
+        if "node" in options.only:
+            print_pairs("node start to first answer: ms", restart_ms, nodes, start_up_pairs)
+        else:
+            for node in nodes:
+                node.start()
+        for node in nodes if {"commands", "broker"} & set(options.only) else ():
             compare.create(node, compare.FILLED)
             compare.load(node, "fill", compare.FILLED, "--total", str(int(options.seconds * FILL_BYTES_PER_S)))
-        for command in COMMANDS:
+        for command in COMMANDS if "commands" in options.only else ():
             print_pairs(f"logctl {command}: CPU ms", partial(command_cpu_ms, command), nodes, start_up_pairs)
-        for load, title in LOADS.items():
+        for load, title in LOADS.items() if "broker" in options.only else ():
             measure = partial(record_cpu_us, load, options.seconds)
             print_pairs(f"{title}: broker CPU µs/record", measure, nodes, options.pairs)
+        if "records" in options.only:
+            print_record_commands(nodes, Path(scratch), options.pairs)
+        for part in ("large", "small") if "mirror" in options.only else ():
+            print_mirror(part, nodes, options.pairs)
 
 
 def parse() -> argparse.Namespace:
@@ -60,6 +78,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("commit")
     parser.add_argument("--pairs", type=int, default=6, help="pairs of each load; start-ups get three times as many")
     parser.add_argument("--seconds", type=float, default=1.5, help="duration of each load")
+    parser.add_argument("--only", nargs="+", choices=MEASUREMENTS, default=MEASUREMENTS, help="what to measure")
     return parser.parse_args()
 
 
@@ -97,6 +116,38 @@ def command_cpu_ms(command: str, node: OurNode) -> float:
 def record_cpu_us(load: str, seconds: float, node: OurNode) -> float:
     run = compare.run_once(node, compare.Row(load, load), seconds)
     return run.cpu_s / run.result["records"] * 1e6
+
+
+def print_record_commands(nodes: Sequence[OurNode], directory: Path, pairs: int) -> None:
+    record_commands.write_inputs(directory, RECORDS)
+    benches = {node.port: record_commands.Bench(node.address, directory, RECORDS, node.program) for node in nodes}
+    for bench in benches.values():
+        for source in ("one", "distinct"):
+            bench.cpu_s(record_commands.PEER, "produce", source)  # fills the topics that are consumed
+
+    def cpu_us(job: str, node: OurNode) -> float:
+        whole_s, start_up_s = (benches[node.port].cpu_s("logctl", job, source) for source in ("distinct", "one"))
+        return (whole_s - start_up_s) / RECORDS * 1e6
+
+    for title, job in record_commands.START_UPS.items():
+        print_pairs(f"logctl record {title}: CPU µs/record", partial(cpu_us, job), nodes, pairs)
+
+
+def print_mirror(part: str, nodes: Sequence[OurNode], pairs: int) -> None:
+    load, sides = mirror.load_of(part, MIRROR_SIZES), [MirrorSide(node.address) for node in nodes]
+    with ExitStack() as running:
+        copies = {
+            node.port: running.enter_context(
+                mirror.our_copy(node.directory, *sides, load, f"{part}-{number}", node.program)
+            )
+            for number, node in enumerate(nodes)
+        }
+        source, target = (running.enter_context(side.cluster()) for side in sides)
+
+        def cpu_s_per_gb(node: OurNode) -> float:
+            return mirror.copy_round(source, target, copies[node.port], load).cpu_s_per_gb
+
+        print_pairs(f"logctl mirror run, {part} batches: CPU s/GB", cpu_s_per_gb, nodes, pairs)
 
 
 if __name__ == "__main__":

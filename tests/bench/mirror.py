@@ -23,7 +23,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from itertools import cycle, islice
 from pathlib import Path
@@ -50,6 +50,7 @@ from logctl.wire.records import NewRecord, build_batch  # noqa: E402
 
 PARTS = ("large", "lz4", "small", "steady")
 OURS, THEIRS = "logctl", "MirrorMaker 2"
+LOGCTL = (sys.executable, "-m", "logctl")
 VALUE_BYTES = 200
 LARGE_RECORDS = 2400
 STEADY_REQUESTS_PER_S = 50
@@ -164,14 +165,22 @@ def measure(load: Load, folder: Path, options: argparse.Namespace) -> tuple[dict
 
 
 @contextmanager
-def our_copy(folder: Path, source: MirrorSide, target: MirrorSide, load: Load) -> Iterator[Copy]:
-    source.create("ours", load.partitions, TOPIC_SETTINGS)
-    command = [sys.executable, "-m", "logctl", "mirror", "run", "--from", source.address, "--to", target.address]
-    command += ["--mirror", "bench", "--topic", "ours"]
+def our_copy(
+    folder: Path,
+    source: MirrorSide,
+    target: MirrorSide,
+    load: Load,
+    name: str = "ours",
+    program: Sequence[str] = LOGCTL,
+) -> Iterator[Copy]:
+    """`name` is that of the topic and of the mirror."""
+    source.create(name, load.partitions, TOPIC_SETTINGS)
+    command = [*program, "mirror", "run", "--from", source.address, "--to", target.address]
+    command += ["--mirror", name, "--topic", name]
     log, environment = folder / "mirror.log", {**os.environ, "XDG_STATE_HOME": str(folder / "state")}
     with log.open("wb") as output, subprocess.Popen(command, env=environment, stdout=output, stderr=output) as process:
         try:
-            yield Copy(process, "ours", "ours", "bench", log)
+            yield Copy(process, name, name, name, log)
         finally:
             process.kill()
 

@@ -16,7 +16,7 @@ import subprocess
 import sys
 import tempfile
 from collections import defaultdict
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from importlib.metadata import version
 from pathlib import Path
 
@@ -48,11 +48,17 @@ def write_input(path: Path, keys: Iterable[int]) -> None:
         file.writelines(b"customer-%d:%b\n" % (key, chance.choice(values)) for key in keys)
 
 
-class Bench:
-    """`directory` holds the inputs `one`, `few` and `distinct`."""
+def write_inputs(directory: Path, count: int) -> None:
+    write_input(directory / "one", [0])
+    write_input(directory / "few", (number % 100 for number in range(count)))
+    write_input(directory / "distinct", range(count))
 
-    def __init__(self, address: str, directory: Path, count: int) -> None:
-        self.address, self.directory = address, directory
+
+class Bench:
+    """`directory` holds the inputs `one`, `few` and `distinct`. `program` starts logctl."""
+
+    def __init__(self, address: str, directory: Path, count: int, program: Sequence[str]) -> None:
+        self.address, self.directory, self.program = address, directory, program
         self.counts = {"one": 1, "few": count, "distinct": count}
         self.admin = AdminClient({"bootstrap.servers": address})
         self.checked: set[tuple[str, str, str]] = set()
@@ -67,7 +73,7 @@ class Bench:
             "values": ["consume", topic],
             "pairs": ["consume", topic, "--format", r"%k:%s\n"],
         }
-        return [sys.executable, "-m", "logctl", "record", *words[job], "--bootstrap-server", self.address]
+        return [*self.program, "record", *words[job], "--bootstrap-server", self.address]
 
     def cpu_s(self, side: str, job: str, source: str) -> float:
         """Each side writes a topic of its own, and both read the peer's."""
@@ -114,13 +120,11 @@ def main() -> None:
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="logctl-bench-") as name:
         directory = Path(name)
-        write_input(directory / "one", [0])
-        write_input(directory / "few", (number % 100 for number in range(options.records)))
-        write_input(directory / "distinct", range(options.records))
+        write_inputs(directory, options.records)
         node = broker("logctl", directory / "node", "os")
         try:
             node.start()
-            samples = Bench(node.address, directory, options.records).measure(options.rounds)
+            samples = Bench(node.address, directory, options.records, node.program).measure(options.rounds)
         finally:
             node.stop()
     print(f"{options.records:,} records, {PARTITIONS} partitions, {options.rounds} rounds, {PEER} {version(PEER)}\n")
