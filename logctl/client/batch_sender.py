@@ -233,7 +233,12 @@ class BatchSender(ABC, Generic[BatchT]):
 
     def _judge(self, lane: Lane[BatchT], code: int, result: Any) -> SendFailure:
         """`result` is None if the response omits the partition."""
-        error = refusal(partition_text(lane.partition), code, None if result is None else result.error_message)
+        error = refusal(
+            partition_text(lane.partition),
+            code,
+            None if result is None else result.error_message,
+            name=lane.partition[0],
+        )
         return SendFailure(error, may_be_appended=code not in NOT_YET, is_final=not errors.describe(code).retriable)
 
     # -- sending -----------------------------------------------------------------------------------------------------

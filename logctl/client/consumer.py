@@ -272,7 +272,7 @@ def partition_counts(cluster: Cluster, topics: Sequence[str], deadline: Deadline
         raise unknown_topics(missing, [topic.name for topic in cluster.refresh(deadline, None).topics])
     for topic in described:
         if topic.error_code not in (errors.NONE, errors.LEADER_NOT_AVAILABLE):
-            raise refusal(f"topic {topic.name}", topic.error_code)
+            raise refusal(f"topic {topic.name}", topic.error_code, name=topic.name)
     return {topic.name: len(topic.partitions) for topic in described}
 
 

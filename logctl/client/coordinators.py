@@ -95,7 +95,9 @@ class Coordinators:
             for result in self._scatter(asked, read, answers, again, deadline):
                 if result.code in COME_AGAIN:
                     self.of.pop(result.group_id, None)
-                    again[result.group_id] = refusal(f"group {result.group_id}", result.code, result.message)
+                    again[result.group_id] = refusal(
+                        f"group {result.group_id}", result.code, result.message, name=result.group_id
+                    )
                 else:
                     _take(result, answers, final)
             limit = failover if any(isinstance(error, Unreachable) for error in again.values()) else patience
@@ -166,7 +168,7 @@ def find_coordinators(
         results = {key: cluster.ask(find_request(key_type, [key]), deadline, lambda response: ()) for key in keys}
     brokers, noun = {}, "group" if key_type == GROUP else "transactional id"
     for key, result in results.items():
-        if error := refusal_in(result, f"cannot find the coordinator of {noun} {key}"):
+        if error := refusal_in(result, f"cannot find the coordinator of {noun} {key}", name=key):
             (again if result.error_code in COME_AGAIN else failures)[key] = error
         else:
             brokers[key] = ClusterBroker(result.node_id, Address(result.host, result.port), None)
@@ -179,7 +181,9 @@ def _take(result: GroupResult, answers: CoordinatorAnswers, final: Sequence[int]
     elif result.code in final:
         answers.refused[result.group_id] = result.code
     else:
-        answers.failures[result.group_id] = refusal(f"group {result.group_id}", result.code, result.message)
+        answers.failures[result.group_id] = refusal(
+            f"group {result.group_id}", result.code, result.message, name=result.group_id
+        )
 
 
 def worst_code(response: Any) -> int:

@@ -151,7 +151,7 @@ class GroupMember:
             self.heartbeat(deadline)
             code = send()
         if code:
-            raise refusal(f"cannot commit offsets of group {self._group}", code)
+            raise refusal(f"cannot commit offsets of group {self._group}", code, name=self._group)
 
     def leave(self, deadline: Deadline) -> None:
         """Leave at once, so that the group need not wait for the session to expire. No callback is called."""
@@ -194,7 +194,9 @@ class GroupMember:
             self._join_consumer(membership, deadline)
             return
         if response.error_code:
-            raise refusal(f"group {self._group} cannot be joined", response.error_code, response.error_message)
+            raise refusal(
+                f"group {self._group} cannot be joined", response.error_code, response.error_message, name=self._group
+            )
         self._member_id, self._epoch = response.member_id or self._member_id, response.member_epoch
         self._subscribed = topics
         self._next_heartbeat = Deadline(response.heartbeat_interval_ms / 1000)

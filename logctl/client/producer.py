@@ -185,7 +185,7 @@ class Producer(BatchSender[Batch]):
                 raise unknown_topics([self.topic], names)
             self.created = near_names(self.topic, names)
         if found.error_code not in (errors.NONE, errors.LEADER_NOT_AVAILABLE):
-            raise refusal(f"topic {self.topic}", found.error_code)
+            raise refusal(f"topic {self.topic}", found.error_code, name=self.topic)
         identity = self._new_identity(deadline)
         self._lanes = [OpenLane((self.topic, number), identity) for number in range(len(found.partitions))]
         self._place(None, partition)
@@ -387,7 +387,7 @@ class Producer(BatchSender[Batch]):
     def _judge(self, lane: Lane[Batch], code: int, result: Any) -> SendFailure:
         may_be_appended = result is not None and code in _PERHAPS_APPENDED
         is_final = not (may_be_appended or code in _NOT_APPENDED)
-        return SendFailure(refusal(partition_text(lane.partition), code), may_be_appended, is_final)
+        return SendFailure(refusal(partition_text(lane.partition), code, name=self.topic), may_be_appended, is_final)
 
     def _settle(self) -> None:
         for outcome in self.collect():
@@ -417,7 +417,7 @@ class Producer(BatchSender[Batch]):
         """Returns what is sent in place of a refused batch, and counts the other records."""
         lane, code, result = refused
         batch, where = lane.queue[0], partition_text(lane.partition)
-        error = refusal(where, code, refused.message)
+        error = refusal(where, code, refused.message, name=self.topic)
         if result is None:
             self._fail_batch(batch, f"write unconfirmed: the produce response omits {where}")
         elif code in TOO_LARGE and batch.count > 1:

@@ -71,6 +71,6 @@ def read_refusal(partition: tuple[str, int], code: int, offset: int | None = Non
     """Faults of the storage name the offset, and the commands that show their cause."""
     topic, subject = partition[0], partition_text(partition)
     if code not in STORAGE_FAULTS:
-        return refusal(subject, code)
+        return refusal(subject, code, name=topic)
     hint = f"run `logctl cluster health` to look for storage faults; for a tiered topic, `logctl tier status {topic}`"
     return refusal(subject if offset is None else f"{subject}, offset {offset}", code, STORAGE_FAULTS[code], hint)

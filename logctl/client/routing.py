@@ -381,8 +381,8 @@ _DENIED: Final = frozenset(
 ) | {errors.SASL_AUTHENTICATION_FAILED, errors.DELEGATION_TOKEN_AUTHORIZATION_FAILED}
 
 
-def refusal(subject: str, code: int, message: str | None = None, hint: str = "") -> LogctlError:
-    """The error that a broker's code means to an operator: `subject: NAME: sentence`."""
+def refusal(subject: str, code: int, message: str | None = None, hint: str = "", *, name: str = "") -> LogctlError:
+    """Return the error for a broker's code: `subject: NAME: sentence`. `name`: of the topic or group in `subject`."""
     info = errors.describe(code)
     sentence = f"{subject}: {info.name}: {message or info.meaning}"
     kind: type[LogctlError] = OperationFailed
@@ -393,10 +393,11 @@ def refusal(subject: str, code: int, message: str | None = None, hint: str = "")
     error = kind(sentence, hint)
     error.kafka_name = info.name
     error.kafka_message = message or info.meaning
+    error.resource_name = name
     return error
 
 
-def refusal_in(result: Any, subject: str, accepted: int = errors.NONE) -> LogctlError | None:
+def refusal_in(result: Any, subject: str, accepted: int = errors.NONE, *, name: str = "") -> LogctlError | None:
     """The refusal in a response, or in one of its results; None for no error, and for the `accepted` code."""
     code = result.error_code
-    return None if code in (errors.NONE, accepted) else refusal(subject, code, result.error_message)
+    return None if code in (errors.NONE, accepted) else refusal(subject, code, result.error_message, name=name)

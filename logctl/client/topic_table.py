@@ -95,7 +95,7 @@ def check_table(cluster: Cluster, topic: str, topic_id: bytes | None, deadline: 
 def _count_partitions(cluster: Cluster, topic: str, topic_id: bytes | None, deadline: Deadline) -> int:
     [found] = cluster.refresh(deadline, (topic,)).topics
     if found.error_code:
-        raise refusal(f"topic {topic}", found.error_code)
+        raise refusal(f"topic {topic}", found.error_code, name=topic)
     _check_topic_id(cluster, topic, topic_id)
     return len(found.partitions)
 
@@ -286,7 +286,7 @@ def check_write_rights(cluster: Cluster, topic: str, transactional_id: str, dead
         TransactionRequests(cluster, transactional_id).init_producer_id(0, NO_IDENTITY, deadline)
     operations = topic_operations(cluster, [topic], deadline)[topic]
     if operations > 0 and not operations & _WRITE_BIT:
-        raise refusal(f"topic {topic}", errors.TOPIC_AUTHORIZATION_FAILED)
+        raise refusal(f"topic {topic}", errors.TOPIC_AUTHORIZATION_FAILED, name=topic)
 
 
 def end_with_record(cluster: Cluster, topic: str, key: bytes, deadline: Deadline) -> None:

@@ -11,11 +11,12 @@ from __future__ import annotations
 
 class LogctlError(Exception):
     """The base of all failures that an operator sees. `message` is `reason` after `where`, if that names a line, a
-    setting or the like. `hint` may be empty. `kafka_name` and `kafka_message` are Kafka's name of the error and the
-    broker's sentence, when a broker gave them."""
+    setting or the like. `hint` may be empty. When a broker refused a request, `kafka_name` and `kafka_message` are
+    Kafka's name of the error and the broker's sentence, and `resource_name` is the topic or group, where known."""
 
     kafka_name = ""
     kafka_message = ""
+    resource_name = ""
 
     def __init__(self, message: str, hint: str = "", *, where: str = "") -> None:
         self.message = f"{where}: {message}" if where else message

@@ -240,7 +240,7 @@ def _refusal(entity: Entity, result: Any) -> LogctlError | None:
         return None
     if result.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
         return OperationFailed(f"{entity} does not exist", "run `logctl topic list` to list the topics")
-    return refusal(f"cannot read the settings of {entity}", result.error_code, result.error_message)
+    return refusal(f"cannot read the settings of {entity}", result.error_code, result.error_message, name=entity.name)
 
 
 def _ask_owners(cluster: Cluster, entities: Collection[Entity], request: Any, deadline: Deadline) -> Gathered:

@@ -206,7 +206,7 @@ def _take(
         for entry in topic.partitions:
             if entry.error_code not in (errors.NONE, errors.UNKNOWN_TOPIC_OR_PARTITION):
                 subject = f"cannot read the offsets of partition {entry.partition_index} of topic {topic.name}"
-                error = refusal(subject, entry.error_code)
+                error = refusal(subject, entry.error_code, name=topic.name)
                 if errors.describe(entry.error_code).retriable:
                     again[topic.name, entry.partition_index] = error
                 else:

@@ -66,7 +66,7 @@ def create_topics(
         request = wire.CreateTopicsRequest([topics[name] for name in names], deadline.left_ms, validate_only)
         for result in cluster.ask(request, deadline, item_codes("topics") if retry else top_level).topics:
             created = CreatedTopic(result.replication_factor, settings_from(result.configs or ()))
-            results[result.name] = refusal_in(result, subject.format(result.name)) or created
+            results[result.name] = refusal_in(result, subject.format(result.name), name=result.name) or created
     return results
 
 
@@ -101,7 +101,7 @@ def create_partitions(
         topics = [wire.CreatePartitionsTopic(name, totals[name], placed) for name in names]
         request = wire.CreatePartitionsRequest(topics, deadline.left_ms, validate_only)
         for result in cluster.ask(request, deadline, item_codes("results")).results:
-            if error := refusal_in(result, subject.format(result.name)):
+            if error := refusal_in(result, subject.format(result.name), name=result.name):
                 failures[result.name] = error
     return failures
 
@@ -120,7 +120,11 @@ def delete_topics(
     topics = [DeleteTopicState(name=name) for name in names]
     request = DeleteTopicsRequest(topics=topics, topic_names=names, timeout_ms=deadline.left_ms)
     results = cluster.ask(request, deadline, item_codes("responses") if retry else top_level).responses
-    return {result.name: error for result in results if (error := refusal_in(result, subject.format(result.name)))}
+    return {
+        result.name: error
+        for result in results
+        if (error := refusal_in(result, subject.format(result.name), name=result.name))
+    }
 
 
 def describe_topic_partitions(cluster: Cluster, names: Iterable[str], deadline: Deadline) -> Iterator[list[Any]]:

@@ -151,7 +151,7 @@ class ControlReader:
         found = self._metadata(deadline)
         is_missing = found.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION
         if found.error_code and not is_missing:
-            raise refusal(f"cannot read the mirror's state in topic {self._topic}", found.error_code)
+            raise refusal(f"cannot read the mirror's state in topic {self._topic}", found.error_code, name=self._topic)
         if self._topic_id is not None and (is_missing or found.topic_id != self._topic_id):
             raise RecordsLost(f"topic {self._topic} was deleted, and with it the state of mirror {self.control.name}")
         if is_missing:
@@ -220,7 +220,7 @@ class ControlWriter:
     def _open(self, deadline: Deadline) -> Producer:
         [found] = self._cluster.refresh(deadline, (self._topic,)).topics
         if found.error_code:  # the producer would ask the broker to create the topic
-            raise refusal(f"cannot write the mirror's state to topic {self._topic}", found.error_code)
+            raise refusal(f"cannot write the mirror's state to topic {self._topic}", found.error_code, name=self._topic)
         options = ProduceOptions(compression="gzip", timeout_s=deadline.timeout_s)
         producer = Producer(self._cluster, self._topic, options, now_ms)
         producer.open(deadline)

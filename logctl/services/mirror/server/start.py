@@ -50,11 +50,11 @@ def explained(error: LogctlError, mirror: str) -> LogctlError:
         error.hint = "choose a --session-timeout that the target cluster's brokers allow"
     elif error.kafka_name == "INCONSISTENT_GROUP_PROTOCOL":
         error.hint = f"stop the other programs that use group {group}, or give the mirror another name with --mirror"
-    elif error.kafka_name == "GROUP_AUTHORIZATION_FAILED" and group in error.message:
+    elif error.kafka_name == "GROUP_AUTHORIZATION_FAILED" and error.resource_name == group:
         error.hint = f"{grant} Read on group {group}"
     elif error.kafka_name == "TRANSACTIONAL_ID_AUTHORIZATION_FAILED":
         error.hint = f"{grant} Write on the transactional ids with the prefix '{group}.'"
-    elif isinstance(error, AccessDenied) and topics in error.message:
+    elif isinstance(error, AccessDenied) and error.resource_name.startswith(topics):
         error.hint = f"{grant} Create, Read, Write and DescribeConfigs on the topics with the prefix '{topics}'"
     return error
 

@@ -78,7 +78,7 @@ def _state_refusal(topic: str, code: int, message: str | None) -> LogctlError:
         "grant the mirror's user READ and WRITE on the mirror's state topics on the target cluster, "
         "and undo any change to these topics' settings"
     )
-    return refusal(f"state topic {topic} on the target cluster", code, message, hint)
+    return refusal(f"state topic {topic} on the target cluster", code, message, hint, name=topic)
 
 
 def _batches(records: list[NewRecord]) -> Iterator[OutgoingBatch]:

@@ -55,7 +55,7 @@ def _check_exists(topic: Any, query: QueryDefinition, role: str) -> None:
             f"run `logctl query terminate {query.id}`, or create {role} topic {topic.name} and then restart the query",
         )
     if topic.error_code:
-        raise refusal(f"topic {topic.name}", topic.error_code)
+        raise refusal(f"topic {topic.name}", topic.error_code, name=topic.name)
 
 
 class QueryCommitter:

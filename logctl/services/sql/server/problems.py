@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from pathlib import Path
 from shlex import quote
 from typing import Final, NamedTuple
@@ -18,8 +17,6 @@ from logctl.services.sql.model.status import skip_advice
 
 GRANT_ADVICE: Final = "grant the SQL service's Kafka user the missing ACL with `logctl acl grant`"
 _RETRIED: Final = "the SQL service retries the query automatically"
-"""The producer's numbers for the records of a step, which mean nothing to the operator."""
-_REFUSED_TOPIC: Final = re.compile(r"([\w.-]+): TOPIC_AUTHORIZATION_FAILED")
 
 
 class QueryFailed(OperationFailed):
@@ -104,10 +101,9 @@ def _cluster_problem(error: LogctlError, query: QueryDefinition) -> QueryProblem
 
 def _missing_right(error: LogctlError, query: QueryDefinition, principal: str) -> QueryProblem | None:
     """Names the right on the topic that the refusal names; all rights on topics if it names none."""
-    named = _REFUSED_TOPIC.search(error.message)
     on_topics = [(operation, "topic", topic) for operation, topic in query.topic_rights]
     rights = {
-        "TOPIC_AUTHORIZATION_FAILED": [right for right in on_topics if named and right[2] == named[1]] or on_topics,
+        "TOPIC_AUTHORIZATION_FAILED": [right for right in on_topics if right[2] == error.resource_name] or on_topics,
         "GROUP_AUTHORIZATION_FAILED": [("read", "group", query.group_id)],
         "TRANSACTIONAL_ID_AUTHORIZATION_FAILED": [("write", "transactional-id", query.group_id)],
     }.get(error.kafka_name or "")
