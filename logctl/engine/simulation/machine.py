@@ -27,6 +27,7 @@ from logctl.engine.simulation.remote_storage import SimulatedBucket
 from logctl.engine.simulation.simulated_peers import Dial
 from logctl.engine.simulation.trace import Trace
 from logctl.engine.storage.meta_properties import DEFAULT_FEATURES, format_directories
+from logctl.wire.errors import WireError
 
 CLUSTER: Final = "aaaaaaaaaaaaaaaaaaaaaa"
 _FLUSH_S: Final = 0.003
@@ -293,8 +294,13 @@ class Machine:
 
     def _state(self, node: SimulatedNode, *, groups: bool) -> dict[str, Any]:
         """What the next start must recover, where that is known."""
-        with self.disk.inspected():
-            return node.state(groups=groups) if node.is_written else {}
+        try:
+            with self.disk.inspected():
+                return node.state(groups=groups) if node.is_written else {}
+        except WireError:
+            if self.faulty:
+                return {}  # a log that was not open yet cannot be opened
+            raise
 
     async def _stop(self, node: SimulatedNode, *, reopens: bool) -> None:
         await node.finish()
