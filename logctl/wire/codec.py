@@ -30,10 +30,13 @@ from __future__ import annotations
 import struct
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
+from logctl.wire.field_table import Array, Field, Fixed, Sized, StructType, Type
 from logctl.wire.primitives import MalformedMessage, uvarint, uvarint_bytes
-from logctl.wire.schema import Array, Field, Fixed, Reader, Sized, StructType, Type, Writer
+
+if TYPE_CHECKING:
+    from logctl.wire.schema import Reader, Writer
 
 SMALL_ELEMENT: Final = 16
 ROOM: Final = 1 << 17

@@ -9,7 +9,8 @@ from __future__ import annotations
 from base64 import b64encode, urlsafe_b64encode
 from typing import Any
 
-from logctl.wire.schema import RECORDS, UUID, Array, Struct, Type
+from logctl.wire.field_table import Array, Type
+from logctl.wire.schema import RECORDS, UUID, Struct
 
 
 def json_form(held: Struct, version: int) -> dict[str, Any]:

@@ -26,6 +26,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, ClassVar, Final, NamedTuple, Self
 
+from logctl.wire.field_table import NEW_LIST, NEW_STRUCT, UNSET, Array, Field, Fixed, Sized, StructType, Type
 from logctl.wire.primitives import ZERO_UUID, Buffer
 
 NEVER: Final = 1 << 15
@@ -55,29 +56,6 @@ class Versions(NamedTuple):
         return f"{self.lowest}-{self.highest}" if self.lowest < self.highest else str(self.lowest)
 
 
-class Fixed(NamedTuple):
-    """A type of fixed size: `code` is its letter in the struct module."""
-
-    code: str
-    size: int
-    zero: object
-
-
-class Sized(NamedTuple):
-    """A string or a run of bytes behind its length."""
-
-    name: str
-    zero: object
-
-
-class Array(NamedTuple):
-    """A counted run of one type."""
-
-    element: Type
-
-
-Type = Fixed | Sized | Array | type["Struct"]
-
 INT8: Final = Fixed("b", 1, 0)
 INT16: Final = Fixed("h", 2, 0)
 INT32: Final = Fixed("i", 4, 0)
@@ -97,41 +75,6 @@ def array(element: Type) -> Array:
     return Array(element)
 
 
-class Field:
-    """One line of a field table. `tag` is set where `tagged` versions carry the field behind the struct, by number."""
-
-    __slots__ = ("default", "name", "nullable", "tag", "tagged", "type", "versions")
-
-    def __init__(
-        self,
-        type: Type,  # noqa: A002
-        versions: Versions,
-        nullable: Versions,
-        tagged: Versions,
-        tag: int,
-        default: Any,
-    ) -> None:
-        self.type = type
-        self.versions = versions
-        self.nullable = nullable
-        self.tagged = tagged
-        self.tag = tag
-        self.default = default
-        self.name = ""
-
-    def fresh_default(self) -> Any:
-        """A value of its own: lists and structs are made anew."""
-        if self.default is _EMPTY:
-            return []
-        if self.default is _OWN:
-            assert isinstance(self.type, StructType)
-            return self.type()
-        return self.default
-
-
-_EMPTY: Final = object()
-_OWN: Final = object()
-_UNSET: Final = object()
 _NONE: Final = Versions.parse("none")
 
 
@@ -142,69 +85,21 @@ def field(
     nullable: str = "none",
     tagged: str = "none",
     tag: int = -1,
-    default: Any = _UNSET,
+    default: Any = UNSET,
 ) -> Any:
     """Declare a field: its wire type, the versions that carry it, and those where it may be null or is behind a tag."""
-    if default is _UNSET:
+    if default is UNSET:
         default = _natural_default(type)
     return Field(type, Versions.parse(versions), Versions.parse(nullable), Versions.parse(tagged), tag, default)
 
 
 def _natural_default(kind: Type) -> Any:
     if isinstance(kind, Array):
-        return _EMPTY
+        return NEW_LIST
     if isinstance(kind, StructType):
-        return _OWN
+        return NEW_STRUCT
     assert isinstance(kind, Fixed | Sized)
     return kind.zero
-
-
-class StructType(type):
-    """Turns a field table into slots and leaves the constructor to be written at the first call."""
-
-    fields: tuple[Field, ...]
-
-    def __new__(mcs, name: str, bases: tuple[type, ...], body: dict[str, Any], **options: Any) -> StructType:
-        table = []
-        for key, value in list(body.items()):
-            if isinstance(value, Field):
-                value.name = key
-                table.append(value)
-                del body[key]
-        body["__slots__"] = tuple(entry.name for entry in table)
-        body["fields"] = tuple(table)
-        cls = super().__new__(mcs, name, bases, body, **options)
-        if table:
-            cls.__init__ = _constructor_in_waiting(cls)  # type: ignore[misc]
-        return cls
-
-
-def _constructor_in_waiting(cls: StructType) -> Callable[..., None]:
-    def first_call(self: Any, *values: Any, **named: Any) -> None:
-        cls.__init__ = constructor = _constructor(cls)  # type: ignore[misc]
-        constructor(self, *values, **named)
-
-    return first_call
-
-
-def _constructor(cls: StructType) -> Callable[..., None]:
-    """def __init__(self, a=default, ...): plain assignments, lists and structs made afresh when not given."""
-    space: dict[str, Any] = {"_unset": _UNSET}
-    parameters, lines = [], []
-    for number, entry in enumerate(cls.fields):
-        name = entry.name
-        if entry.default is _EMPTY or entry.default is _OWN:
-            parameters.append(f"{name}=_unset")
-            space[f"_make{number}"] = list if entry.default is _EMPTY else entry.type
-            lines.append(f"    self.{name} = _make{number}() if {name} is _unset else {name}")
-        else:
-            space[f"_default{number}"] = entry.default
-            parameters.append(f"{name}=_default{number}")
-            lines.append(f"    self.{name} = {name}")
-    source = f"def __init__(self, {', '.join(parameters)}):\n" + "\n".join(lines)
-    exec(source, space)
-    constructor: Callable[..., None] = space["__init__"]
-    return constructor
 
 
 class Struct(metaclass=StructType):

@@ -19,7 +19,7 @@ import sys
 from contextlib import suppress
 from typing import IO, Any, Final, NamedTuple
 
-from logctl.engine.log.compaction.plan import CleanedGroup, CleaningPlan, CleaningStats, Round, advanced, round_here
+from logctl.engine.log.compaction.plan import CleanedGroup, CleaningPlan, CleaningStats, Round, advanced
 from logctl.engine.log.disk import DiskFault, RealDisk
 from logctl.engine.log.interrupted_compaction import CLEANED
 from logctl.engine.log.segment import OpenFiles
@@ -166,6 +166,8 @@ def main() -> None:
     os.nice(_LOWER_PRIORITY)
     _end_with_parent()
     gc.set_threshold(_OBJECTS_PER_COLLECTION)
+    from logctl.engine.log.compaction.cleaner import Cleaning
+
     disk = RealDisk()
     local = {_DISK: disk, _FILES: OpenFiles(disk)}
     requests, answers = sys.stdin.buffer, sys.stdout.buffer
@@ -175,7 +177,7 @@ def main() -> None:
             plan = _Unpickler(requests, local).load()
         except (EOFError, pickle.UnpicklingError):  # the node has ended, perhaps within a request
             return
-        cleaning = cleaning if plan is None else round_here(plan)
+        cleaning = cleaning if plan is None else Cleaning(plan)
         assert cleaning is not None
         outcome: int | CleanedGroup | DiskFault | WireError | None
         try:

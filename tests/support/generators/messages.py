@@ -16,7 +16,8 @@ from typing import Any
 
 import logctl.wire.stored as stored
 from logctl.wire.api import API
-from logctl.wire.schema import BOOL, FLOAT64, UUID, Array, Field, Fixed, Message, Sized, Struct, StructType, Type
+from logctl.wire.field_table import Array, Field, Fixed, Sized, StructType, Type
+from logctl.wire.schema import BOOL, FLOAT64, UUID, Message, Struct
 
 TEXTS = ("", "a", "orders", "ключ", "日本語のトピック", "🙂", "x" * 126, "y" * 127, "é" * 64, "z" * 300, "with\0null")
 FLOATS = (0.0, -0.0, 1.5, -1e300, 5e-324, 0.1)

@@ -19,7 +19,8 @@ from typing import Any
 from support.generators.messages import Kind, every_version, random_message
 from support.java import compile_java, java_command
 
-from logctl.wire.schema import Field, Message, Struct
+from logctl.wire.field_table import Field
+from logctl.wire.schema import Message, Struct
 
 TESTS = Path(__file__).parents[2]
 SOURCES = [TESTS / "integration" / "wire" / "oracle" / name for name in ("Oracle.java", "Frames.java")]

@@ -20,6 +20,7 @@ from support.memory import peak_bytes
 
 from logctl.wire import codec
 from logctl.wire.codec import ROOM, SMALL_ELEMENT
+from logctl.wire.field_table import Array, Fixed, Sized, StructType, Type
 from logctl.wire.frames import read_request_header, read_response_header
 from logctl.wire.messages.api_versions import ApiVersionsRequest
 from logctl.wire.messages.broker_registration import BrokerRegistrationRequest
@@ -30,7 +31,7 @@ from logctl.wire.messages.list_groups import ListGroupsRequest
 from logctl.wire.messages.metadata import MetadataRequest
 from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
 from logctl.wire.primitives import MalformedMessage, uvarint, uvarint_bytes
-from logctl.wire.schema import Array, Fixed, Message, Sized, StructType, Type
+from logctl.wire.schema import Message
 from logctl.wire.stored.framing import GROUPS, read_control_record, read_metadata_record
 
 NASTY = (b"\0", b"\xff" * 4, b"\xff" * 10, b"\x7f\xff\xff\xff", b"\x80\0\0\0", b"\xff\xff\xff\xff\x0f", b"\x80" * 5)

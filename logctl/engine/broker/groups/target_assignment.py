@@ -12,16 +12,21 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from hashlib import blake2b
+from typing import Final
 
 from logctl.engine.broker.coordinators.result import CoordinatorResult
 from logctl.engine.broker.groups import consumer_records as records
-from logctl.engine.broker.groups.assignors import Assignor, MemberSubscription, by_name
+from logctl.engine.broker.groups.assignors import Assignor, MemberSubscription
+from logctl.engine.broker.groups.assignors.range import assign_ranges
+from logctl.engine.broker.groups.assignors.uniform import assign_uniformly
 from logctl.engine.broker.groups.consumer import ConsumerGroup, ConsumerGroupMember, ResolvedRegex
 from logctl.engine.broker.groups.context import GroupContext
 from logctl.engine.broker.groups.regex import InvalidPattern, matching
 from logctl.engine.broker.groups.settings import METADATA_REFRESH_MS, REGEX_REFRESH_MIN_MS
 from logctl.wire import errors
 from logctl.wire.errors import WireError
+
+ASSIGNORS: Final[dict[str, Assignor]] = {"uniform": assign_uniformly, "range": assign_ranges}
 
 
 class TargetAssignmentBuilder:
@@ -136,8 +141,5 @@ class TargetAssignmentBuilder:
 
     def _assignor(self, group: ConsumerGroup) -> Assignor:
         default = self._context.settings.consumer_assignors[0]
-        try:
-            return by_name(group.assignor(default))
-        except KeyError:
-            # A record may name one that the node which wrote it had been given.
-            return by_name(default)
+        # A record may name an assignor that only the node which wrote it had been given.
+        return ASSIGNORS.get(group.assignor(default)) or ASSIGNORS[default]

@@ -32,7 +32,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from logctl.engine.broker.partitions.damaged_replicas import DamagedReplica
 from logctl.engine.broker.partitions.log_dirs import LogPosition
 from logctl.engine.log.compaction.dirtiness import MIN_LAG, Dirtiness, measure, plan_round
-from logctl.engine.log.compaction.plan import CleanedGroup, CleaningPlan, DamagedSegment, Round, advanced, round_here
+from logctl.engine.log.compaction.plan import CleanedGroup, CleaningPlan, DamagedSegment, Round, advanced
 from logctl.engine.log.config import FOREVER_MS
 from logctl.engine.log.disk import DiskFault
 from logctl.wire import errors
@@ -154,7 +154,7 @@ class LogCleaner:
         self.settings = CleanerSettings()
         self.run: Callable[[CleaningTask], None] = self._run_here
         """Lets a round go on, and tells `returned` about it."""
-        self.new_round: Callable[[CleaningPlan], Round] = round_here
+        self.new_round: Callable[[CleaningPlan], Round] = _round_here
         self.failures: dict[Replica, CleaningFailure] = {}
         self.last: dict[Replica, LastCleaning] = {}
         self.totals = CleanerTotals()
@@ -421,3 +421,10 @@ class LogCleaner:
         """The node stops, and no round is running any more."""
         if self.task is not None:
             self._abandon(self.task)
+
+
+def _round_here(plan: CleaningPlan) -> Round:
+    """A round that runs in this process."""
+    from logctl.engine.log.compaction.cleaner import Cleaning
+
+    return Cleaning(plan)

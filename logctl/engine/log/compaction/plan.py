@@ -106,13 +106,6 @@ class Round(Protocol):
         """The round will not be finished: remove what is not in its place. Raises DiskFault."""
 
 
-def round_here(plan: CleaningPlan) -> Round:
-    """A round that runs in this process."""
-    from logctl.engine.log.compaction.cleaner import Cleaning
-
-    return Cleaning(plan)
-
-
 def advanced(cleaning: Round) -> int | CleanedGroup | None:
     """`advance`, where a fault of the program is a WireError too: it may not end the node."""
     try:

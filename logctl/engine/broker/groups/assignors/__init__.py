@@ -28,14 +28,6 @@ Every partition of a topic that somebody reads is given to exactly one of its re
 """
 
 
-def by_name(name: str) -> Assignor:
-    """The assignor of that name. Raises KeyError."""
-    from logctl.engine.broker.groups.assignors.range import assign_ranges
-    from logctl.engine.broker.groups.assignors.uniform import assign_uniformly
-
-    return {"uniform": assign_uniformly, "range": assign_ranges}[name]
-
-
 _CLASSES: Final = "org.apache.kafka.coordinator.group.assignor."
 """Apache's assignors have short names, and class names that settings may use instead."""
 

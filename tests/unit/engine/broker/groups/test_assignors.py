@@ -6,9 +6,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from logctl.engine.broker.groups.assignors import MemberSubscription, by_name
+from logctl.engine.broker.groups.assignors import MemberSubscription
 from logctl.engine.broker.groups.assignors.range import assign_ranges
 from logctl.engine.broker.groups.assignors.uniform import assign_uniformly
+from logctl.engine.broker.groups.target_assignment import ASSIGNORS
 
 TOPICS = [bytes([number]) * 16 for number in range(1, 5)]
 members = st.sampled_from([f"m{number}" for number in range(7)])
@@ -108,6 +109,5 @@ def test_a_static_member_keeps_its_range_under_a_new_member_id():
 
 
 def test_assignors_are_found_by_the_names_clients_use():
-    assert by_name("uniform") is assign_uniformly
-    with pytest.raises(KeyError):
-        by_name("sticky")
+    assert ASSIGNORS["uniform"] is assign_uniformly
+    assert "sticky" not in ASSIGNORS
