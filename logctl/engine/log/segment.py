@@ -30,7 +30,8 @@ from logctl.engine.log.lost_abort_index import restore_abort_index
 from logctl.engine.log.scan import Scanner
 from logctl.engine.log.transaction_index import AbortedTransaction, LoadedIndex
 from logctl.wire.errors import WireError
-from logctl.wire.records import LENGTH_PREFIX_BYTES, lacks_max_timestamp, read_header, summarize_records
+from logctl.wire.record_summary import summarize_records
+from logctl.wire.records import LENGTH_PREFIX_BYTES, lacks_max_timestamp, read_header
 
 SUFFIXES: Final = (".log", ".index", ".timeindex", ".txnindex", ".snapshot")
 MAX_RELATIVE_OFFSET: Final = (1 << 31) - 1

@@ -18,7 +18,8 @@ from logctl.engine.log.replay import replay_producers
 from logctl.engine.log.scan import Header, Scanner
 from logctl.engine.log.segment import Segment
 from logctl.wire.errors import WireError
-from logctl.wire.records import LENGTH_PREFIX_BYTES, lacks_max_timestamp, read_header, summarize_records
+from logctl.wire.record_summary import summarize_records
+from logctl.wire.records import LENGTH_PREFIX_BYTES, lacks_max_timestamp, read_header
 
 _INDEX_INTERVAL_BYTES: Final = 64 << 10
 _PART_BYTES: Final = 1 << 20

@@ -11,7 +11,8 @@ from typing import Final
 from logctl.engine.log.config import LogConfig
 from logctl.wire import compression, errors, records
 from logctl.wire.errors import WireError
-from logctl.wire.records import BatchHeader, CorruptBatch, InvalidRecord, RecordSummary, check_batch
+from logctl.wire.record_summary import RecordSummary, summarize_records
+from logctl.wire.records import BatchHeader, CorruptBatch, InvalidRecord, check_batch
 
 CLIENT: Final = "client"
 REPLICATION: Final = "replication"
@@ -64,11 +65,11 @@ def admit_from_client(
     batch = view[: header.length]
     if config.message_timestamp_type != "CreateTime":
         if config.compacts:
-            _check_keys(records.summarize_records(batch, header))
+            _check_keys(summarize_records(batch, header))
         if header.has_log_append_time:
             raise WireError(errors.INVALID_TIMESTAMP, "Producers may not set the timestamp type LogAppendTime")
         return header
-    summary = records.summarize_records(batch, header)
+    summary = summarize_records(batch, header)
     if config.compacts:
         _check_keys(summary)
     max_timestamp = max(summary.max_timestamp, records.NO_TIMESTAMP)

@@ -7,7 +7,8 @@ from random import Random
 import pytest
 
 from logctl.wire import record_columns as columns
-from logctl.wire.records import HEADER_BYTES, InvalidRecord, NewRecord, build_batch, read_header, summarize_records
+from logctl.wire.record_summary import summarize_records
+from logctl.wire.records import HEADER_BYTES, InvalidRecord, NewRecord, build_batch, read_header
 
 
 def random_records(random: Random, count: int, sizes: tuple[int, ...]) -> list[NewRecord]:

@@ -11,6 +11,7 @@ from support.memory import peak_bytes
 
 from logctl.wire import compression, records
 from logctl.wire.errors import CORRUPT_MESSAGE, INVALID_RECORD, WireError
+from logctl.wire.record_summary import summarize_records
 from logctl.wire.records import (
     CorruptBatch,
     InvalidRecord,
@@ -89,7 +90,7 @@ def test_control_batches() -> None:
 def test_records_without_a_key_are_found_by_their_place() -> None:
     new = [NewRecord(key, b"v") for key in (b"a", None, b"", None)]
     batch = build_batch(new, compression="lz4")
-    assert records.summarize_records(batch, check_batch(batch)).keyless == [1, 3]
+    assert summarize_records(batch, check_batch(batch)).keyless == [1, 3]
 
 
 class TestAFetchResponse:
