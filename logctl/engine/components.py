@@ -34,7 +34,8 @@ from logctl.engine.broker.partitions.replica_manager import ReplicaManager
 from logctl.engine.broker.replication.fetcher import FetchLimits
 from logctl.engine.broker.wall_clock import WallClock
 from logctl.engine.config import dynamic_settings
-from logctl.engine.config.settings import ListenerAddress, Settings
+from logctl.engine.config.addresses import ListenerAddress
+from logctl.engine.config.settings import Settings
 from logctl.engine.controller.brokers import start_broker, stop_broker
 from logctl.engine.controller.decision import ControllerSettings, TokenSettings
 from logctl.engine.controller.delta import difference

@@ -19,7 +19,8 @@ from logctl.engine.broker.metadata.broker_lifecycle import Stage
 from logctl.engine.broker.metadata.snapshot_policy import SnapshotTask
 from logctl.engine.broker.partitions.log_cleaner import CleaningTask, Outcome
 from logctl.engine.components import NodeComponents
-from logctl.engine.config.settings import ListenerAddress, Settings
+from logctl.engine.config.addresses import ListenerAddress
+from logctl.engine.config.settings import Settings
 from logctl.engine.listeners.peer_access import PeerAccess
 from logctl.engine.listeners.prefixes import LISTENER_PREFIX
 from logctl.engine.log.disk import DiskFault

@@ -11,13 +11,27 @@ The same holds behind the prefix of a listener. A protection that the node canno
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from typing import Final, NamedTuple
+from typing import Final
 
 from logctl.common import metrics_listener
 from logctl.common.errors import UsageError
 from logctl.common.shorthands import SHORTHANDS
 from logctl.engine.broker.configs.described import BrokerSettingDescription
-from logctl.engine.config import catalogue, config_providers, setting_rules
+from logctl.engine.config import catalogue, config_providers, node_checks, setting_rules
+from logctl.engine.config.addresses import (
+    ADVERTISED,
+    EVERYWHERE,
+    LOOPBACK,
+    PROTOCOLS,
+    SEEDS,
+    VOTERS,
+    ListenerAddress,
+    QuorumVoterAddress,
+    parse_listener,
+    parse_pair,
+    parse_seed,
+    parse_voter,
+)
 from logctl.engine.config.authorizer_settings import (
     OF_AUTHORIZER,
     authorizer_of,
@@ -28,10 +42,9 @@ from logctl.engine.config.catalogue import BadValue, SettingDefinition, Value
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.config.protections import replacement_for
 from logctl.engine.listeners import between_nodes
-from logctl.engine.listeners import settings as listener_settings
 from logctl.engine.listeners.prefixes import LISTENER_PREFIX, PrefixedName, setting_behind
 from logctl.security.acl_index import AclIndex
-from logctl.security.exposure import is_loopback, metrics_remarks
+from logctl.security.exposure import metrics_remarks
 from logctl.tier.names import SWITCH_SETTING, URL_SETTING
 
 PLUGIN_PREFIXES: Final = ("rlmm.config.", "rsm.config.", "config.providers.", "metrics.")
@@ -47,36 +60,7 @@ they concern only a slow node, because a probe notices a lost one (`network/peer
 _HEARTBEATS_PER_SESSION: Final = 7
 """At least, so that a short configured session does not end with one late heartbeat."""
 _CLUSTER_PLACE: Final = "several nodes"
-_SEEDS: Final = "controller.quorum.bootstrap.servers"
-_ADVERTISED: Final = "advertised.listeners"
-_PROTOCOLS: Final = "listener.security.protocol.map"
 _INTER_BROKER: Final = "inter.broker.listener.name"
-_VOTERS: Final = "controller.quorum.voters"
-EVERYWHERE: Final = ("0.0.0.0", "::")
-"""Addresses to listen on, at which nothing can be reached from elsewhere."""
-LOOPBACK: Final = ("127.0.0.1", "localhost", "::1")
-
-
-class ListenerAddress(NamedTuple):
-    """One address to listen on, or to be reached at."""
-
-    name: str
-    protocol: str
-    host: str
-    port: int
-
-    @property
-    def address(self) -> str:
-        host = f"[{self.host}]" if ":" in self.host else self.host
-        return f"{host}:{self.port}"
-
-
-class QuorumVoterAddress(NamedTuple):
-    """One of controller.quorum.voters."""
-
-    node_id: int
-    host: str
-    port: int
 
 
 class Settings:
@@ -289,19 +273,19 @@ class Settings:
     @property
     def seeds(self) -> list[ListenerAddress]:
         """Where the quorum can be asked for. Raises UsageError."""
-        return [_seed(text, self.place(_SEEDS)) for text in self.items(_SEEDS)]
+        return [parse_seed(text, self.place(SEEDS)) for text in self.items(SEEDS)]
 
     @property
     def voters(self) -> list[QuorumVoterAddress]:
         """The fixed voters of the metadata quorum. Raises UsageError."""
-        return [_voter(text, self.place("controller.quorum.voters")) for text in self.items(_VOTERS)]
+        return [parse_voter(text, self.place("controller.quorum.voters")) for text in self.items(VOTERS)]
 
     @property
     def advertised(self) -> list[ListenerAddress]:
         """The advertised addresses, one for each listener."""
-        if not self.items(_ADVERTISED):
+        if not self.items(ADVERTISED):
             return self.listeners
-        named = {one.name: one for one in self._addresses(_ADVERTISED)}
+        named = {one.name: one for one in self._addresses(ADVERTISED)}
         return [named.get(one.name, one) for one in self.listeners]
 
     def given_texts(self) -> dict[str, str]:
@@ -338,7 +322,7 @@ class Settings:
 
     def _addresses(self, name: str) -> list[ListenerAddress]:
         protocols = self._protocols()
-        found = [_listener(text, protocols, self.place(name)) for text in self.items(name)]
+        found = [parse_listener(text, protocols, self.place(name)) for text in self.items(name)]
         if len({one.name for one in found}) < len(found):
             raise UsageError(
                 f"{self.place(name)}: two listeners have the same name", "give each listener a unique name"
@@ -347,7 +331,7 @@ class Settings:
 
     def _protocols(self) -> dict[str, str]:
         """The security protocol of each listener name."""
-        protocols = dict(_pair(text, self.place(_PROTOCOLS)) for text in self.items(_PROTOCOLS))
+        protocols = dict(parse_pair(text, self.place(PROTOCOLS)) for text in self.items(PROTOCOLS))
         controllers = self.listener_names("controller.listener.names")
         used = [text.partition("://")[0] for text in self.listener_names("listeners")]
         used += [] if self.is_controller else controllers or ["CONTROLLER"]
@@ -356,9 +340,9 @@ class Settings:
             if name not in protocols and is_secured and name in used:
                 pairs = ",".join(f"{one}:{protocols.get(one, 'PLAINTEXT')}" for one in dict.fromkeys(used))
                 raise UsageError(
-                    f"{self.place('listeners')}: listener {name} has no security protocol in {_PROTOCOLS}, but other "
+                    f"{self.place('listeners')}: listener {name} has no security protocol in {PROTOCOLS}, but other "
                     "listeners are secured",
-                    f"to keep listener {name} in plain text, write the line {_PROTOCOLS}={pairs}",
+                    f"to keep listener {name} in plain text, write the line {PROTOCOLS}={pairs}",
                 )
             protocols.setdefault(name, "PLAINTEXT")
         return protocols
@@ -374,7 +358,7 @@ class Settings:
     def advertised_controllers(self) -> list[ListenerAddress]:
         """The advertised addresses of this node as a controller, one for each of those listeners. One that is open
         at every address of the machine is reached where the fixed voters say, or else at the machine's name."""
-        named = {one.name: one for one in self._addresses(_ADVERTISED)}
+        named = {one.name: one for one in self._addresses(ADVERTISED)}
         own = next((voter.host for voter in self.voters if voter.node_id == self.node_id), "")
         found = (named.get(one.name, one) for one in self.controller_listeners)
         return [one._replace(host=own) if one.host in EVERYWHERE and one.name not in named else one for one in found]
@@ -396,9 +380,15 @@ class Settings:
         self.authorizer()
         self.remarks += remarks_on_authorizer(self.text("authorizer.class.name"), self.of_authorizer)
         self.remarks += metrics_remarks(self.text(metrics_listener.SETTING))
-        self._check_roles()
-        self._check_voters()
-        self._check_listeners()
+        node_checks.check_roles(self)
+        node_checks.check_voters(self)
+        if len(self.voters) > 1 or self.joins or self.controller_listeners:
+            self._take_cluster_defaults()
+        node_checks.check_listeners(self)
+        self._check_prefixes()
+        between_nodes.check_inter_broker_name(self)
+        if len(self.voters) > 1 or self.joins:
+            between_nodes.check_cluster_member(self)
         self._check_remote_storage()
 
     def _check_remote_storage(self) -> None:
@@ -420,45 +410,6 @@ class Settings:
         for name in ("num.partitions", "replication.factor", "min.isr"):
             self.plugin_integer(f"rlmm.config.remote.log.metadata.topic.{name}")
 
-    def _check_roles(self) -> None:
-        place = self.place("process.roles")
-        if not self.is_broker and (self.listeners or not self.controller_listeners):
-            raise UsageError(
-                f"{place}: a node without the broker role may have only the listeners in controller.listener.names",
-                "set listeners=CONTROLLER://HOST:9093 and controller.listener.names=CONTROLLER",
-            )
-        if self.is_controller:
-            return
-        if not self.voters and not self.seeds:
-            raise UsageError(
-                f"{place}: this node is not a controller, and no address of the controller quorum is set",
-                f"set the controllers' addresses: {_SEEDS}=HOST:PORT,HOST:PORT",
-            )
-
-    def _check_voters(self) -> None:
-        voters, place = self.voters, self.place(_VOTERS)
-        ids = [voter.node_id for voter in voters]
-        if voters and self.is_controller and self.node_id not in ids:
-            raise UsageError(
-                f"{place}: this node ({self.node_id}) is not among the voters of the controller quorum",
-                "add this node to controller.quorum.voters",
-            )
-        if not self.is_controller and self.node_id in ids:
-            raise UsageError(
-                f"{place}: this node ({self.node_id}) is a voter, but lacks the controller role",
-                "set process.roles=broker,controller",
-            )
-        if len(set(ids)) < len(ids):
-            raise UsageError(f"{place}: a node is named twice as a voter", "list each voter once, as ID@HOST:PORT")
-        if self.is_controller and not self.controller_listeners and (len(voters) > 1 or self.joins):
-            others = f"there are {len(voters)} voters" if voters else "the quorum has other members"
-            raise UsageError(
-                f"{place if voters else self.place(_SEEDS)}: {others}, but this node has no controller listener",
-                "name a listener in controller.listener.names and give its address in `listeners`",
-            )
-        if len(voters) > 1 or self.joins or self.controller_listeners:
-            self._take_cluster_defaults()
-
     def _take_cluster_defaults(self) -> None:
         known = catalogue.broker_settings()
         heartbeat = "broker.heartbeat.interval.ms"
@@ -468,44 +419,17 @@ class Settings:
             if name not in self.given:
                 self._take(known[name], ConfigFileEntry(name, text, _CLUSTER_PLACE))
 
-    def _check_listeners(self) -> None:
-        if self.is_broker and not self.listeners:
-            raise UsageError(
-                f"{self.place('listeners')}: a broker needs a listener for clients, but has only controller listeners",
-                "add a client listener to `listeners`, for example PLAINTEXT://127.0.0.1:9092",
-            )
-        for one in (*self.listeners, *self.controller_listeners):
-            listener_settings.check(self, one, self.place("listeners"))
-            if not is_loopback(one.host) and (way := listener_settings.way_to_require_a_login(self, one)):
-                where = f"listener {one.name} at {one.address}"
-                self.remarks.append(f"{where} is open to other machines without a login; to require a login, set {way}")
-        self._check_advertised()
-        self._check_prefixes()
-        between_nodes.check_inter_broker_name(self)
-        if len(self.voters) > 1 or self.joins:
-            between_nodes.check_cluster_member(self)
-
     def _check_prefixes(self) -> None:
         names = {one.name for one in (*self._addresses("listeners"), *self.towards_controllers)}
         for name, entry in self._of_listeners.items():
             listener = PrefixedName.of(name).listener
             if listener in names:
                 continue
-            if _PROTOCOLS in self.given and listener in self._protocols():
+            if PROTOCOLS in self.given and listener in self._protocols():
                 self.remarks.append(f"{entry.place}: {name} has no effect while {listener} is not in `listeners`")
             else:
                 self._unknown(
                     entry, f"there is no listener {listener}", f"use one of the listeners {', '.join(sorted(names))}"
-                )
-
-    def _check_advertised(self) -> None:
-        for one in (*self.advertised, *self.advertised_controllers):
-            if one.host in EVERYWHERE:
-                raise UsageError(
-                    f"{self.place(_ADVERTISED if _ADVERTISED in self.given else 'listeners')}: listener {one.name} "
-                    f"cannot advertise {one.address}, because clients cannot connect to a wildcard address",
-                    f"set this machine's address with {_ADVERTISED}={one.name}://HOST:{one.port}, or set "
-                    f"listeners={one.name}://:{one.port} to advertise its host name",
                 )
 
 
@@ -545,50 +469,3 @@ def _hint(name: str, prefix: str = "") -> str:
         return f"{name} is a topic setting; the broker setting for all topics is {topic.synonyms[0].name}"
     near = catalogue.similar(name, catalogue.broker_settings())
     return f"did you mean the setting {prefix}{near}?" if near else "use the broker setting names of Apache Kafka 4.4"
-
-
-def _pair(text: str, place: str) -> tuple[str, str]:
-    name, colon, protocol = text.partition(":")
-    if not colon:
-        hint = "map a listener to its security protocol, like INTERNAL:SSL"
-        raise UsageError(f"{place}: the {_PROTOCOLS} entry {text!r} is not NAME:PROTOCOL", hint)
-    return name.strip().upper(), protocol.strip().upper()
-
-
-def _voter(text: str, place: str) -> QuorumVoterAddress:
-    node_id, at, address = text.partition("@")
-    host, colon, port = address.rpartition(":")
-    if not at or not colon or not node_id.isdecimal() or not port.isdecimal():
-        hint = "write each quorum voter like 1@127.0.0.1:9093"
-        raise UsageError(f"{place}: the quorum voter {text!r} is not ID@HOST:PORT", hint)
-    return QuorumVoterAddress(int(node_id), host.strip("[]"), _port(port, text, place))
-
-
-def _seed(text: str, place: str) -> ListenerAddress:
-    host, colon, port = text.rpartition(":")
-    if not colon or not port.isdecimal():
-        hint = "write each controller address like 127.0.0.1:9093"
-        raise UsageError(f"{place}: the controller address {text!r} is not HOST:PORT", hint)
-    return ListenerAddress("", "PLAINTEXT", host.strip("[]"), _port(port, text, place))
-
-
-def _listener(text: str, protocols: dict[str, str], place: str) -> ListenerAddress:
-    name, scheme, rest = text.partition("://")
-    host, colon, port = rest.rpartition(":")
-    if not scheme or not colon or not port.isdecimal():
-        raise UsageError(
-            f"{place}: the listener {text!r} is not NAME://host:port",
-            "write each listener like PLAINTEXT://127.0.0.1:9092",
-        )
-    if name.upper() not in protocols:
-        raise UsageError(
-            f"{place}: listener {name} has no security protocol in {_PROTOCOLS}",
-            f"add listener {name} to listener.security.protocol.map",
-        )
-    return ListenerAddress(name.upper(), protocols[name.upper()], host.strip("[]"), _port(port, text, place))
-
-
-def _port(digits: str, address: str, place: str) -> int:
-    if len(digits.lstrip("0")) > 5 or int(digits) > 65535:
-        raise UsageError(f"{place}: the port of {address!r} is above 65535", "correct the port number")
-    return int(digits)

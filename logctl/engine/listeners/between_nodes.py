@@ -16,7 +16,8 @@ from logctl.security.exposure import is_loopback
 from logctl.security.sasl import jaas
 
 if TYPE_CHECKING:
-    from logctl.engine.config.settings import ListenerAddress, Settings
+    from logctl.engine.config.addresses import ListenerAddress
+    from logctl.engine.config.settings import Settings
 
 _NAME: Final = "inter.broker.listener.name"
 _PROTOCOL: Final = "security.inter.broker.protocol"

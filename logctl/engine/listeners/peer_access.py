@@ -19,7 +19,8 @@ from logctl.security.sasl.client import Login, SaslLogin
 from logctl.security.secrets import Secret
 
 if TYPE_CHECKING:
-    from logctl.engine.config.settings import ListenerAddress, Settings
+    from logctl.engine.config.addresses import ListenerAddress
+    from logctl.engine.config.settings import Settings
     from logctl.engine.controller.image import Image
     from logctl.wire.access_control import AccessControlEntry
 

@@ -15,7 +15,8 @@ from logctl.security.tls import own_certificates, server_context
 
 if TYPE_CHECKING:
     from logctl.engine.broker.request import Peer
-    from logctl.engine.config.settings import ListenerAddress, Settings
+    from logctl.engine.config.addresses import ListenerAddress
+    from logctl.engine.config.settings import Settings
     from logctl.engine.network.server import Server
 
 

@@ -16,7 +16,8 @@ from logctl.security.sasl import jaas
 from logctl.security.secrets import Secret
 
 if TYPE_CHECKING:
-    from logctl.engine.config.settings import ListenerAddress, Settings
+    from logctl.engine.config.addresses import ListenerAddress
+    from logctl.engine.config.settings import Settings
     from logctl.security.tls import Store, TlsSettings
 
 PROTOCOLS: Final = {"PLAINTEXT": 0, "SSL": 1, "SASL_PLAINTEXT": 2, "SASL_SSL": 3}

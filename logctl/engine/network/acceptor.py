@@ -12,7 +12,7 @@ from logctl.engine.network.event_loop import asyncio
 from logctl.engine.network.listening import listening_sockets
 
 if TYPE_CHECKING:
-    from logctl.engine.config.settings import ListenerAddress
+    from logctl.engine.config.addresses import ListenerAddress
 
 _ACCEPTED_PER_TURN: Final = 64
 _OUT_OF_DESCRIPTORS: Final = (errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM)

@@ -47,7 +47,7 @@ if TYPE_CHECKING:
     from logctl.engine.broker.broker import Broker
     from logctl.engine.broker.partitions.pending_writes import Lost
     from logctl.engine.broker.partitions.replica import Replica
-    from logctl.engine.config.settings import ListenerAddress
+    from logctl.engine.config.addresses import ListenerAddress
     from logctl.engine.listeners.secured_listener import SecuredListener
     from logctl.engine.log.log import Log
 

@@ -15,8 +15,9 @@ from typing import Any, Final, Protocol
 from logctl.common.errors import LogctlError
 from logctl.engine.broker.metadata.broker_lifecycle import Stage
 from logctl.engine.broker.partitions.directory_watch import Reopenings
+from logctl.engine.config.addresses import ListenerAddress
 from logctl.engine.config.config_file import ConfigFileEntry
-from logctl.engine.config.settings import ListenerAddress, Settings
+from logctl.engine.config.settings import Settings
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.network.event_loop import asyncio
 from logctl.engine.simulation.client_ledger import ClientLedger, InvariantViolation, ensure

@@ -22,7 +22,8 @@ from logctl.engine.broker.partitions.log_cleaner import CleaningTask, Outcome
 from logctl.engine.broker.replication.fetcher import LANE as REPLICATION
 from logctl.engine.broker.request import BROKER_LANES
 from logctl.engine.components import NodeComponents
-from logctl.engine.config.settings import ListenerAddress, Settings
+from logctl.engine.config.addresses import ListenerAddress
+from logctl.engine.config.settings import Settings
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.log.flush import Flush
 from logctl.engine.log.log import Log

@@ -15,8 +15,9 @@ from support.waiting import settles
 
 from logctl.cli.main import main
 from logctl.common.errors import UsageError
+from logctl.engine.config.addresses import ListenerAddress
 from logctl.engine.config.config_file import ConfigFileEntry
-from logctl.engine.config.settings import ListenerAddress, Settings
+from logctl.engine.config.settings import Settings
 from logctl.engine.listeners.peer_access import PeerAccess
 from logctl.engine.listeners.secured_listener import SecuredListener
 from logctl.engine.network.peers import PeerEndpoint, Peers

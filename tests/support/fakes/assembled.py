@@ -18,8 +18,9 @@ from logctl.engine.broker.partitions.directory_watch import Reopenings
 from logctl.engine.broker.request import PARKED, Peer
 from logctl.engine.broker.request_codec import read_request
 from logctl.engine.components import NodeComponents
+from logctl.engine.config.addresses import ListenerAddress
 from logctl.engine.config.config_file import ConfigFileEntry
-from logctl.engine.config.settings import ListenerAddress, Settings
+from logctl.engine.config.settings import Settings
 from logctl.engine.log.disk import Disk, RealDisk
 from logctl.engine.storage.meta_properties import format_directories, open_directories
 from logctl.wire.api import API

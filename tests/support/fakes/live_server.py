@@ -15,7 +15,7 @@ from typing import Any, TypeVar
 
 from support.fakes.in_memory_broker import NODE, InMemoryBroker, registered
 
-from logctl.engine.config.settings import ListenerAddress
+from logctl.engine.config.addresses import ListenerAddress
 from logctl.engine.network.limits import Limits
 from logctl.engine.network.poller import TickLoop
 from logctl.engine.network.server import Server
