@@ -142,7 +142,7 @@ class RunningNode:
         def on_unfenced() -> None:
             if not self._serves:
                 self._serves = True
-                self._server.admit_clients()
+                self._server.admission.admit_clients()
                 on_serving(self._for_clients(self._bound))
 
         self._parts.start(

@@ -34,7 +34,7 @@ from collections.abc import Callable
 from fcntl import ioctl
 from struct import Struct
 from termios import FIONREAD
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final
 
 from logctl.engine.broker.partitions.delayed_produce import AfterReplication, DelayedResponse
 from logctl.engine.broker.partitions.pending_writes import AfterAppend, Lost
@@ -44,7 +44,7 @@ from logctl.engine.broker.request_codec import answer_parts, read_request, said
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.network import sender
 from logctl.engine.network.buffers import CHUNK_BYTES, LAST_CHUNK_POSITION, SMALL_BYTES, capacity
-from logctl.engine.network.held_responses import Doubt, HeldResponses, correct_lost, split_delayed
+from logctl.engine.network.held_responses import Doubt, HeldResponses, Rewritten, correct_lost, split_delayed
 from logctl.engine.network.throttling import count_quick, throttle, uncounted_ns
 from logctl.wire.primitives import MalformedMessage
 
@@ -61,19 +61,6 @@ HEARTBEAT: Final = 12
 DELAYED_MAX: Final = 1000
 """A delayed response takes some 300 bytes."""
 _HTTP_VERBS: Final = (b"GET ", b"HEAD", b"POST", b"PUT ", b"DELE", b"OPTI", b"PATC", b"CONN", b"TRAC", b"PRI ")
-
-
-class _Rewritten(NamedTuple):
-    """The doubt behind an answer of the general path."""
-
-    request: Request[Any]
-    answer: AfterFlush | AfterAppend
-
-    def instead(self, answer: bytes, lost: Lost) -> bytes | None:
-        response = self.answer.without(lost) if isinstance(self.answer, AfterAppend) else self.answer.failure()
-        if response is None or not answer:
-            return None if response is None else answer
-        return b"".join(answer_parts(self.request, response))
 
 
 class Connection:
@@ -440,7 +427,7 @@ class Connection:
         if isinstance(answer, AfterAppend | AfterFlush):
             response = answer.response
             parts = [b"" if response is None else b"".join(answer_parts(request, response))]
-            self.doubts.append(_Rewritten(request, answer))
+            self.doubts.append(Rewritten(request, answer))
             self.waits = self.waits or isinstance(answer, AfterFlush) or answer.waits
         else:
             parts = answer_parts(request, answer)

@@ -6,7 +6,9 @@ from collections.abc import Iterator
 from typing import Any, NamedTuple, Protocol
 
 from logctl.engine.broker.partitions.delayed_produce import DelayedResponse
-from logctl.engine.broker.partitions.pending_writes import Lost
+from logctl.engine.broker.partitions.pending_writes import AfterAppend, Lost
+from logctl.engine.broker.request import AfterFlush, Request
+from logctl.engine.broker.request_codec import answer_parts
 
 
 class Doubt(Protocol):
@@ -22,6 +24,19 @@ class HeldResponses(NamedTuple):
     ticket: int
     parts: list[Any]
     doubts: list[Doubt | None]
+
+
+class Rewritten(NamedTuple):
+    """The doubt behind an answer of the general path."""
+
+    request: Request[Any]
+    answer: AfterFlush | AfterAppend
+
+    def instead(self, answer: bytes, lost: Lost) -> bytes | None:
+        response = self.answer.without(lost) if isinstance(self.answer, AfterAppend) else self.answer.failure()
+        if response is None or not answer:
+            return None if response is None else answer
+        return b"".join(answer_parts(self.request, response))
 
 
 class _AlsoLost(NamedTuple):

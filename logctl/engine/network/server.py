@@ -19,27 +19,23 @@ requests that arrived meanwhile.
 
 from __future__ import annotations
 
-import socket
 import traceback
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
 from time import thread_time_ns
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.common.errors import UsageError
-from logctl.engine.broker.request import Peer, Request
+from logctl.engine.broker.request import Request
 from logctl.engine.broker.request_codec import said, server_error
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.metrics import Metrics
-from logctl.engine.network.acceptor import Acceptor
+from logctl.engine.network.admission import Admission
 from logctl.engine.network.buffers import Arena, Buffers
 from logctl.engine.network.connection import Connection
 from logctl.engine.network.event_loop import asyncio
-from logctl.engine.network.keepalive import KEEPALIVE
-from logctl.engine.network.limits import ConnectionQuotas, Limits
+from logctl.engine.network.limits import Limits
 from logctl.engine.network.log_rate_limit import LogRateLimit
 from logctl.engine.network.poller import TickLoop
-from logctl.engine.network.throttling import RefusedConnections, count_time
+from logctl.engine.network.throttling import count_time
 from logctl.engine.storage.flusher import Flushed, Flusher
 from logctl.wire.schema import Message
 
@@ -53,7 +49,6 @@ if TYPE_CHECKING:
 
 _WRITTEN_AT_ONCE_BYTES: Final = 512 << 10
 _SWEEP_S: Final = 1.0
-_ABSENT_S: Final = 5.0
 _WITHOUT_METADATA: Final = frozenset((17, 18, 35, 36, 20005))
 """SaslHandshake, ApiVersions, DescribeLogDirs, SaslAuthenticate and DescribeDamage."""
 
@@ -91,15 +86,10 @@ class Server:
         """The listeners with TLS or SASL, by name; set before `start`."""
         self.loop: asyncio.AbstractEventLoop
         self.clock = clock
-        self._quotas = ConnectionQuotas(limits)
-        self._refused = RefusedConnections()
+        self.admission: Admission
         self.counted_ns = 0
         """The work that is counted in a quota of time."""
-        self._acceptor: Acceptor
-        self._client_listeners: list[ListenerAddress] = []
-        self._controller_listeners: frozenset[str] = frozenset()
         self._is_clustered = False
-        self._accepted = 0
         self._tick_is_due = False
         self._turn_ends_tick = False
         self._deadlines_differ = True
@@ -135,14 +125,11 @@ class Server:
         listeners wait until `admit_clients`. Raises UsageError when an address cannot be had; nothing is open then.
         """
         self.loop = loop
-        self._acceptor = Acceptor(loop, self._admit, self._pause_ms, self.log_event)
         self._is_clustered = controllers is not None
-        self._controller_listeners = frozenset(listener.name for listener in controllers or ())
-        opened = self._acceptor.listen([*listeners, *(controllers or ())])
-        self._client_listeners = opened[: len(listeners)]
-        self._acceptor.accept_on(self._controller_listeners)
+        self.admission = Admission(self, frozenset(listener.name for listener in controllers or ()))
+        opened = self.admission.listen(listeners, controllers or ())
         if not self._is_clustered:
-            self.admit_clients()
+            self.admission.admit_clients()
         self._flusher = Flusher(loop.call_soon_threadsafe, self._flush_done, self.metrics.flush_times)
         self._metadata_flusher = Flusher(loop.call_soon_threadsafe, self._note_flushed)
         self._sweeper = loop.call_later(_SWEEP_S, self._sweep_again)
@@ -155,7 +142,7 @@ class Server:
     async def stop(self, patience_ms: int = 10_000) -> None:
         """Accept nothing more, answer what was asked, flush, close. Peers that don't take their answers are cut off."""
         self.stopping = True
-        self._acceptor.close()
+        self.admission.close()
         for connection in self.connections.values():
             connection.pause()
         self.tick_soon()
@@ -167,13 +154,12 @@ class Server:
 
     def close(self) -> None:
         """Close all sockets, and end the threads that flush."""
-        self._acceptor.close()
+        self.admission.close()
         for timer in (self._timer, self._sweeper):
             if timer is not None:
                 timer.cancel()
         for connection in list(self.connections.values()):
             connection.close()
-        self._refused.close()
         self._flusher.close()
         self._metadata_flusher.close()
 
@@ -186,64 +172,12 @@ class Server:
         for connection in self.connections.values():
             connection.forget_paths()
 
-    # Listening.
-
-    def admit_clients(self) -> None:
-        """Serve the listeners for clients, too."""
-        self._acceptor.accept_on(one.name for one in self._client_listeners)
-
-    def _withdraw(self) -> None:
-        """Without its metadata log the node's answers would be outdated. Refuse connections for a while, so that other
-        nodes take over as from an ended process; then answer only what a health check needs."""
-        if not self.stopping:
-            self._acceptor.close()
-            for connection in list(self.connections.values()):
-                connection.close()
-            self.loop.call_later(_ABSENT_S, self._listen_again)
-
-    def _listen_again(self) -> None:
-        if not self.stopping:
-            with suppress(UsageError):  # reopening reports a port that was taken meanwhile
-                self._acceptor.listen(self._client_listeners)
-                self.admit_clients()
-
-    def _pause_ms(self, listener: str) -> float:
-        self.now_ms = self.clock()
-        return self._quotas.pause_ms(listener, self.now_ms)
-
-    def _admit(self, sock: socket.socket, host: str, port: int, listener: str, descriptor: int = 0) -> None:
-        at_controller = listener in self._controller_listeners
-        if not at_controller and self._refused.refuses(self, sock, host):
-            return
-        refusal = self._quotas.admit(host, self.now_ms, listener, descriptor)
-        if refusal is not None:
-            self.metrics.connections_refused += 1
-            self.log_event("limits", f"Refused a connection from {host}:{port}: {refusal}")
-            sock.close()
-            return
-        try:
-            sock.setblocking(False)
-            for option in KEEPALIVE:
-                sock.setsockopt(*option)
-        except OSError:
-            self._quotas.left(host, listener)
-            sock.close()
-            return
-        self._accepted += 1
-        self.metrics.connections_accepted += 1
-        peer = Peer(self._accepted, host, port, listener, at_controller=at_controller)
-        secured = self.secured.get(listener)
-        connection = Connection(self, sock, peer) if secured is None else secured.connection(self, sock, peer)
-        self.connections[self._accepted] = connection
-        self.patience[connection] = self.now_ms
-        self.loop.add_reader(sock, connection.readable)
-
     def forget(self, connection: Connection) -> None:
         """The connection is closed."""
         del self.connections[connection.peer.connection_id]
         self.patience.pop(connection, None)
         self.buffers.done(connection)
-        self._quotas.left(connection.peer.host, connection.peer.listener)
+        self.admission.quotas.left(connection.peer.host, connection.peer.listener)
         if self.spent and not self.ticking:
             self.tick_soon()
 
@@ -449,13 +383,14 @@ class Server:
             connection.lose(_fenced)
         if self.broker.metadata.has_failed and not self.is_withdrawn:
             self.is_withdrawn = True
-            self.loop.call_soon(self._withdraw)
+            self.loop.call_soon(self.admission.withdraw)
 
     def _a_directory_is_closed(self) -> bool:
         """The broker closes directories also by itself, when it cannot open a log there: what was staged in them is
         forgotten then, and no flush comes for what was written."""
-        if self._lost is None and any(directory.failed for directory in self.broker.replicas.directories):
-            self._lost = _fenced
+        for directory in self.broker.replicas.directories:  # twice in every tick, so without a generator
+            if directory.failed:
+                self._lost = _fenced
         return self._lost is not None
 
     def _finish(self, connections: list[Connection], ticket: int) -> None:
@@ -538,31 +473,13 @@ class Server:
 
     def configure(self, limits: Limits) -> None:
         """Other limits hold from now on; connections that are open stay. The memory for frames keeps its size."""
-        self.limits = self._quotas.limits = limits
+        self.limits = self.admission.quotas.limits = limits
 
     def sweep(self) -> None:
         """Close connections that are idle, or have not completed a request in time."""
         now_ms = self.now_ms = self.clock()
-        for connection, since_ms in list(self.patience.items()):
-            self._watch(connection, since_ms, now_ms)
-        idle_since_ms = now_ms - self.limits.idle_ms if self.limits.idle_ms >= 0 else 0
-        for connection in list(self.connections.values()):
-            if connection.active_ms < idle_since_ms and (connection.idle or connection.out is not None):
-                connection.close()
-        self._quotas.forget_strangers(now_ms)
+        self.admission.sweep(now_ms)
         self._notices.tick(now_ms)
-
-    def _watch(self, connection: Connection, since_ms: int, now_ms: int) -> None:
-        limits = self.limits
-        if connection.muted:
-            self.patience[connection] = now_ms
-        elif connection.own is None:
-            if connection.greeted:
-                del self.patience[connection]
-            elif now_ms - since_ms > limits.first_byte_ms:
-                connection.cut(f"sent nothing for {limits.first_byte_ms // 1000} seconds")
-        elif now_ms - since_ms > limits.partial_frame_ms + connection.filled * 1000 // 65536:
-            connection.cut(f"sent only {connection.filled} bytes of a request in {(now_ms - since_ms) // 1000} s")
 
 
 def _fenced(replica: Replica) -> bool:

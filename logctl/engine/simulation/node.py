@@ -27,7 +27,7 @@ from logctl.engine.config.settings import Settings
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.log.flush import Flush
 from logctl.engine.log.log import Log
-from logctl.engine.network.acceptor import Acceptor
+from logctl.engine.network.admission import Admission
 from logctl.engine.network.event_loop import asyncio
 from logctl.engine.network.limits import Limits
 from logctl.engine.network.server import Server
@@ -179,9 +179,9 @@ class SimulatedServer(Server):
     work_ns = staticmethod(lambda: 1)
 
     def begin(self, loop: ProcessLoop, random: Random, between_nodes: frozenset[str] = frozenset()) -> None:
-        self._controller_listeners, self._is_clustered = between_nodes, bool(between_nodes)
+        self._is_clustered = bool(between_nodes)
         self.loop = cast(asyncio.AbstractEventLoop, loop)
-        self._acceptor = Acceptor(self.loop, self._admit, self._pause_ms, self.log_event)
+        self.admission = Admission(self, between_nodes)
         self._flusher = SimulatedFlusher(loop, random, self._flush_done)
         self._metadata_flusher = SimulatedFlusher(loop, random, self._note_flushed)
         self._sweeper = loop.call_later(_SWEEP_S, self._sweep_again)
@@ -189,7 +189,7 @@ class SimulatedServer(Server):
 
     def admit(self, end: ServerEnd, port: int, host: str = "10.0.0.2", listener: str = FOR_CLIENTS) -> None:
         self.now_ms = self.clock()
-        self._admit(cast(Any, end), host, port, listener)
+        self.admission.admit(cast(Any, end), host, port, listener)
 
     def end_tick(self) -> None:
         super().end_tick()

@@ -48,7 +48,7 @@ def test_a_node_whose_event_loop_is_held_up_reports_that_to_the_voters(
     monkeypatch.setattr(busy_notice, "_MARK_EVERY_S", 0.05)
     ends = Event()
     with LiveServer(tmp_path) as voter, closing(TickLoop()) as loop:
-        voter.server._controller_listeners = frozenset({"PLAINTEXT"})
+        voter.server.admission.controller_listeners = frozenset({"PLAINTEXT"})
         punctuality = voter.room.broker.controller_tasks.punctuality
         voter.room.now_ms = punctuality.from_ms
         busy_notice.BusyNotice(loop, 2, lambda: (1, 2), lambda *_: PeerEndpoint("127.0.0.1", voter.port)).start(ends)

@@ -185,9 +185,9 @@ def test_out_of_descriptors_the_server_waits_instead_of_spinning(
     with LiveServer(tmp_path) as live:
         known = live.connect()
         assert known.ask(HELLO, 3).error_code == errors.NONE
-        [listening] = live.server._acceptor._listening
+        [listening] = live.server.admission._acceptor._listening
         problem = OSError(24, "Too many open files")
-        live.run(lambda: live.server._acceptor._on_accept_error(listening, problem))
+        live.run(lambda: live.server.admission._acceptor._on_accept_error(listening, problem))
         assert live.said("ulimit -n")
         assert known.ask(HELLO, 3).error_code == errors.NONE
         assert live.connect().ask(HELLO, 3).error_code == errors.NONE, "it listens again after a second"
