@@ -152,7 +152,7 @@ class NodeComponents:
 
     def _open_metadata(self, disk: Disk, path: str, directory_id: bytes) -> MetadataLog:
         settings = self.settings
-        return MetadataLog.open(
+        return MetadataLog(
             disk,
             path,
             node_id=settings.node_id,
@@ -226,7 +226,7 @@ class NodeComponents:
         broker.voter_changes = broker.components.add(
             VoterChanges(metadata, self.addresses, transport, self.cluster_id, self._log_event), exchanges=True
         )
-        broker.voter_registration = broker.components.add(self._voter_registration(), exchanges=True)
+        broker.components.add(self._voter_registration(), exchanges=True)
         if not self.is_clustered:
             self._register_at_once(registration)
 

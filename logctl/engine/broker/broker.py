@@ -40,7 +40,6 @@ if TYPE_CHECKING:
     from logctl.engine.broker.metadata.metadata_log import MetadataLog
     from logctl.engine.broker.metadata.quorum_channel import Done, QuorumChannel, Transport
     from logctl.engine.broker.metadata.voter_changes import VoterChanges
-    from logctl.engine.broker.metadata.voter_registration import VoterRegistration
     from logctl.engine.broker.partitions.directory_watch import DirectoryWatch
     from logctl.engine.broker.partitions.pending_writes import Appends
     from logctl.engine.broker.partitions.purgatory import DelayedOperationPurgatory
@@ -111,7 +110,6 @@ class Broker:
         self.throttles = ReplicationQuotas(node_id, settings, lambda: self.metadata.image)
         self.quorum_channel: QuorumChannel
         self.voter_changes: VoterChanges
-        self.voter_registration: VoterRegistration
         self.lifecycle: BrokerLifecycle
         self.directory_watch: DirectoryWatch
         self.isr_manager: IsrManager | None = None

@@ -7,7 +7,6 @@ from typing import Any, Protocol
 from logctl.engine.simulation.client_ledger import ExpectedTopic
 from logctl.engine.simulation.clients import BASE_TOPIC, SimulatedClient, SimulationContext
 from logctl.wire import errors
-from logctl.wire.messages.create_partitions import CreatePartitionsRequest, CreatePartitionsTopic
 from logctl.wire.messages.create_topics import CreatableTopic, CreatableTopicConfig, CreateTopicsRequest
 from logctl.wire.messages.delete_topics import DeleteTopicsRequest, DeleteTopicState
 from logctl.wire.messages.incremental_alter_configs import (
@@ -125,11 +124,6 @@ class Administrator(SimulatedClient):
     def setting(self) -> tuple[str, str]:
         """The setting to change, and its new value."""
         return _SETTING, str(100_000 + self._number)
-
-    def grow(self, topic: ExpectedTopic) -> None:
-        """Add a partition."""
-        request = CreatePartitionsRequest(topics=[CreatePartitionsTopic(topic.name, topic.partitions + 1)])
-        self.session.ask(request, 3, lambda response: None)
 
 
 class AdministeredCluster(SimulationContext, Protocol):

@@ -42,6 +42,24 @@ class ExpectedTopic:
     lossy: bool = False
     """An unclean election was requested: nothing is guaranteed about its records any more."""
 
+    def check(self, image: Any, invariant: str) -> None:
+        """Compare the topic with the metadata image. A violation has the name `invariant`."""
+        found = image.topics.get(self.name)
+        ensure(found is not None, f"{invariant}: topic {self.name} is missing, though its creation was acknowledged")
+        ensure(found.topic_id == self.topic_id, f"{invariant}: the id of topic {self.name} has changed")
+        ensure(
+            len(found.partitions) == self.partitions,
+            f"{invariant}: topic {self.name} has {len(found.partitions)} partitions; expected {self.partitions}",
+        )
+        configs = image.topic_configs(self.name)
+        for name, acceptable in self.configs.items():
+            value = configs.get(name, "")
+            ensure(
+                value in acceptable,
+                f"{invariant}: config {name} of topic {self.name} is {value!r}, but after the config changes that "
+                f"the simulated clients requested it must be one of {sorted(acceptable)}",
+            )
+
 
 class ProducedRecord(NamedTuple):
     """One record sent. `outcome`: "ok", "fail" (certainly not written) or "info" (unknown)."""
@@ -211,30 +229,14 @@ class ClientLedger:
             if found is None and topic.may_be_gone:
                 self.deleted(topic.name)
                 continue
-            self._check_topic(topic, found, image)
+            topic.check(image, "metadata")
+            topic.may_be_gone = False
+            topic.configs = {name: {image.topic_configs(topic.name).get(name, "")} for name in topic.configs}
         for name, found in image.topics.items():
             ensure(found.topic_id not in self.gone, f"metadata: deleted topic {name} has reappeared")
             ensure(
                 name in self.topics or name.startswith("__"), f"metadata: topic {name} exists, but no client created it"
             )
-
-    def _check_topic(self, topic: ExpectedTopic, found: Any, image: Any) -> None:
-        ensure(found is not None, f"metadata: topic {topic.name} is missing, though its creation was acknowledged")
-        ensure(found.topic_id == topic.topic_id, f"metadata: the id of topic {topic.name} has changed")
-        ensure(
-            len(found.partitions) == topic.partitions,
-            f"metadata: topic {topic.name} has {len(found.partitions)} partitions; expected {topic.partitions}",
-        )
-        topic.may_be_gone = False
-        configs = image.topic_configs(topic.name)
-        for name, acceptable in topic.configs.items():
-            value = configs.get(name, "")
-            ensure(
-                value in acceptable,
-                f"metadata: config {name} of topic {topic.name} is {value!r}, but after the config changes that "
-                f"the simulated clients requested it must be one of {sorted(acceptable)}",
-            )
-            topic.configs[name] = {value}
 
     def check_log(self, partition: Partition, replica: Any, *, settled: bool = True) -> None:
         """Compare the log of a partition with what clients have sent and received. Not `settled`: its leader has just

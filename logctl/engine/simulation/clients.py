@@ -38,7 +38,6 @@ from logctl.wire.records import NewRecord, build_batch, iter_batches, iter_recor
 
 IN_FLIGHT_MAX = 5
 BASE_TOPIC = "orders"
-_GONE = frozenset({errors.UNKNOWN_TOPIC_ID, errors.UNKNOWN_TOPIC_OR_PARTITION})
 _SEQUENCE_ERRORS = frozenset(
     {
         errors.OUT_OF_ORDER_SEQUENCE_NUMBER,

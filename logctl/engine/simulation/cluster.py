@@ -214,6 +214,8 @@ class SimulatedCluster:
             self.coordinator_invariants.node_ended(node)
         self.loop.call_later(0.01 if self._soon else self.random.uniform(*self.down_s), self._start, machine)
         if not self.recovering and self.random.random() < 0.1:
+            details = "the simulation will crash the node during a later disk write"
+            self.trace.note(machine.name, "crash planned", details)
             machine.disk.end_after(self.random.randint(0, 40), power=self.random.random() < 0.5)
 
     def may_lose(self, machine: Machine, logs: list[str]) -> bool:

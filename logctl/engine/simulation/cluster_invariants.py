@@ -29,7 +29,7 @@ from logctl.engine.controller.image import Image
 from logctl.engine.controller.leader_election import SOUND
 from logctl.engine.controller.replay import apply
 from logctl.engine.quorum.majority import majority
-from logctl.engine.simulation.client_ledger import ClientLedger, ExpectedTopic, InvariantViolation, ensure
+from logctl.engine.simulation.client_ledger import ClientLedger, InvariantViolation, ensure
 from logctl.wire.records import CONTROL_COMMIT, Record, control_type, iter_batches, iter_records, read_header
 
 if TYPE_CHECKING:
@@ -273,29 +273,13 @@ class ClusterInvariants:
             if topic.may_be_gone and (found is None or found.topic_id != topic.topic_id):
                 ledger.deleted(topic.name)
             else:
-                self._check_topic(topic, found, image)
+                topic.check(image, "admin")
         for name, found in image.topics.items():
             ensure(found.topic_id not in ledger.gone, f"admin: deleted topic {name} has reappeared")
             if name not in ledger.topics and not name.startswith("__"):
                 ensure(name in self.attempted, f"admin: topic {name} exists, but no client created it")
                 ledger.perhaps.pop(name, None)
                 ledger.created(name, found.topic_id, len(found.partitions), len(found.partitions[0].replicas))
-
-    def _check_topic(self, topic: ExpectedTopic, found: Any, image: Image) -> None:
-        ensure(found is not None, f"admin: topic {topic.name} is missing, though its creation was acknowledged")
-        ensure(found.topic_id == topic.topic_id, f"admin: the id of topic {topic.name} has changed")
-        ensure(
-            len(found.partitions) == topic.partitions,
-            f"admin: topic {topic.name} has {len(found.partitions)} partitions; expected {topic.partitions}",
-        )
-        configs = image.topic_configs(topic.name)
-        for name, acceptable in topic.configs.items():
-            value = configs.get(name, "")
-            ensure(
-                value in acceptable,
-                f"admin: config {name} of topic {topic.name} is {value!r}, but after the config changes that the "
-                f"simulated clients requested it must be one of {sorted(acceptable)}",
-            )
 
     # Partitions.
 

@@ -129,7 +129,6 @@ class SimulatedDisk:
         self.random = random
         self.capacity_bytes = capacity_bytes
         self.now_ms = 0
-        self.sync_count = 0
         self.accident: Accident | None = None
         self._names: dict[str, _Inode] = {}
         self._safe_names: dict[str, _Inode] = {}
@@ -400,7 +399,6 @@ class SimulatedFile:
 
     def sync(self) -> None:
         self._disk.check("sync", self.path)
-        self._disk.sync_count += 1
         self._inode.sync()
 
     def drop_cache(self) -> None:

@@ -75,7 +75,7 @@ class ReplicationCable(Cable):
 class NetworkDirection:
     """One direction of a connection: delivers in the order of sending, after a delay."""
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, random: Random, cable: Cable | None = None) -> None:
+    def __init__(self, loop: asyncio.AbstractEventLoop, random: Random, cable: Cable) -> None:
         self._loop = loop
         self._random = random
         self._cable = cable
@@ -84,8 +84,7 @@ class NetworkDirection:
 
     def later(self, deliver: Callable[[], None]) -> None:
         """Call `deliver` once everything sent before has arrived."""
-        slowest_s = _SLOWEST_S if self._cable is None else self._cable.delay_s
-        self._last_s = max(self._last_s, self._loop.time() + self._random.random() * slowest_s)
+        self._last_s = max(self._last_s, self._loop.time() + self._random.random() * self._cable.delay_s)
         self._travelling.append(deliver)
         self._loop.call_at(self._last_s, self._arrive)
 
@@ -98,7 +97,7 @@ class NetworkDirection:
 
     def _arrive(self) -> None:
         """The loop does not keep the order of callbacks that are due at the same time; a connection must."""
-        if self._cable is not None and self._cable.is_cut:
+        if self._cable.is_cut:
             self._cable.hold(self)
         elif self._travelling:
             self._travelling.popleft()()
@@ -215,7 +214,7 @@ class ClientEnd:
         server: ServerEnd,
         received: Callable[[bytes], None],
         ended: Callable[[], None],
-        cables: tuple[Cable | None, Cable | None] = (None, None),
+        cables: tuple[Cable, Cable],
     ) -> None:
         """`cables`: to the server and back."""
         self._there = NetworkDirection(loop, random, cables[0])

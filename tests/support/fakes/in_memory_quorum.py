@@ -105,7 +105,7 @@ class InMemoryQuorum:
         self.start(node_id)
 
     def start(self, voter: int) -> None:
-        self.nodes[voter] = MetadataLog.open(
+        self.nodes[voter] = MetadataLog(
             self.disks[voter],
             PATH,
             node_id=voter,

@@ -54,7 +54,7 @@ class OneNode:
         )
 
     def open(self, *, clean: bool = False, start: bool = True) -> MetadataLog:
-        self.metadata = MetadataLog.open(
+        self.metadata = MetadataLog(
             self.disk,
             str(self.directory),
             node_id=1,

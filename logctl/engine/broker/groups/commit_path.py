@@ -46,7 +46,6 @@ if TYPE_CHECKING:
     from logctl.engine.broker.partitions.pending_writes import Lost
     from logctl.engine.broker.request import Request
 
-API_KEY: Final = 8
 _EPOCH_FROM: Final = 6
 _FLEXIBLE_FROM: Final = 8
 _ENTRIES_MAX: Final = 256

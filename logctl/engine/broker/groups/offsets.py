@@ -21,7 +21,6 @@ from logctl.engine.broker.coordinators.result import CoordinatorResult
 from logctl.wire.primitives import ZERO_UUID
 from logctl.wire.stored.offset_commit import OffsetCommitKey, OffsetCommitValue
 
-NO_EPOCH = -1
 NO_EXPIRY = -1
 
 

@@ -345,6 +345,7 @@ def read_election_state(disk: Disk, path: str, log: Log, voters: VoterSet, notes
     file = f"{path}/{STATE_FILE}"
     last_epoch = max(log.leader_epoch, 0)
     if not disk.exists(file):
+        disk.sync_dir(path.rpartition("/")[0])  # a vote is lost with the folder that it is written into
         return ElectionState(last_epoch)
     try:
         state = decode_state(disk.read_file(file))

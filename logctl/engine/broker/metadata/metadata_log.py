@@ -39,8 +39,14 @@ from logctl.engine.broker.metadata.batches import (
     encode_control_batch,
     in_batches,
 )
-from logctl.engine.broker.metadata.loader import DIRECTORY, Stored, check_controls, check_known, first_records, load
-from logctl.engine.broker.metadata.loader import read_election_state as _read_state
+from logctl.engine.broker.metadata.loader import (
+    DIRECTORY,
+    check_controls,
+    check_known,
+    first_records,
+    load,
+    read_election_state,
+)
 from logctl.engine.broker.metadata.log_replication import (
     PORTION_BYTES,
     MetadataFetcher,
@@ -118,57 +124,6 @@ class MetadataLog:
         self,
         disk: Disk,
         log_dir: str,
-        stored: Stored,
-        view: MetadataLogView,
-        raft: RaftNode,
-        *,
-        rules: ControllerSettings,
-        options: Options,
-        clock: Callable[[], int],
-        wall: WallClock,
-        new_uuid: Callable[[], bytes],
-        mark_dirty: Callable[[Log], object],
-    ) -> None:
-        """Use `MetadataLog.open`."""
-        self.log = stored.log
-        alone = raft.is_alone
-        self.image = stored.image if alone else stored.base
-        self.rules = rules
-        self.raft = raft
-        self.listeners: list[Listener] = []
-        self.incomprehensible = ""
-        """What in the log is for a newer version, as sentences."""
-        self.outbox: list[Envelope] = []
-        self.stored_image = stored.image
-        """The image of the whole log at the start, committed or not."""
-        self.notes = stored.notes
-        """Sentences for the node's log. The owner may read and clear them."""
-        from_snapshot = stored.snapshot.end_offset if stored.snapshot else 0
-        self.applied_offset = stored.log.end_offset if alone else from_snapshot
-        """`image` is what the records below this offset amount to."""
-        self._view = view
-        self.voters: VoterHistory = stored.voters
-        """The voters, as the log names them."""
-        self._copier = MetadataFetcher(view, raft, self.voters)
-        self._disk = disk
-        self._log_dir = log_dir
-        self._path = f"{log_dir}/{DIRECTORY}"
-        self.snapshots = SnapshotKeeper(
-            disk, self._path, stored.log, options, clock, wall, self.notes, stored.bytes_behind_snapshot
-        )
-        self.clock = clock
-        self._wall = wall
-        self._new_uuid = new_uuid
-        self._mark_dirty = mark_dirty
-        self._working = self.image
-        self._waiting: deque[_Waiting] = deque()
-        self._postponed_commit: int | None = None
-
-    @classmethod
-    def open(
-        cls,
-        disk: Disk,
-        log_dir: str,
         *,
         node_id: int,
         rules: ControllerSettings,
@@ -184,34 +139,47 @@ class MetadataLog:
         timing: Timing | None = None,
         options: Options | None = None,
         files: OpenFiles | None = None,
-    ) -> MetadataLog:
-        """The metadata log of the node whose first log directory is `log_dir`, replayed; call `start` next.
+    ) -> None:
+        """Open and replay the metadata log in `log_dir`, the first log directory; call `start` next.
 
         `clock` is monotonic. `mark_dirty` is called with a log that needs a flush. `voters` are those of the
         settings, which hold where the log names none; without any the node is its own quorum, unless it `joins` one.
         Raises OperationFailed when what is on disk cannot be used, DiskFault.
         """
-        options = options or Options()
+        options, self._wall = options or Options(), wall or WallClock()
         stored = load(disk, log_dir, options.segment_bytes, now_ms=clock(), clean=clean, files=files)
         stored.voters.fixed = VoterSet.of_ids(voters or (() if joins else (node_id,)))
-        if not disk.exists(f"{log_dir}/{DIRECTORY}/{STATE_FILE}"):
-            disk.sync_dir(log_dir)  # a vote is lost with the folder that it is written into
-        state = _read_state(disk, f"{log_dir}/{DIRECTORY}", stored.log, stored.voters.voters, stored.notes)
-        view = MetadataLogView(stored.log, stored.snapshot.epoch if stored.snapshot else 0)
-        raft = RaftNode(node_id, stored.voters.voters, view, state, jitter, timing, directory_id)
-        return cls(
-            disk,
-            log_dir,
-            stored,
-            view,
-            raft,
-            rules=rules,
-            options=options,
-            clock=clock,
-            wall=wall or WallClock(),
-            new_uuid=new_uuid,
-            mark_dirty=mark_dirty,
+        self._path = f"{log_dir}/{DIRECTORY}"
+        state = read_election_state(disk, self._path, stored.log, stored.voters.voters, stored.notes)
+        self._view = MetadataLogView(stored.log, stored.snapshot.epoch if stored.snapshot else 0)
+        self.raft = RaftNode(node_id, stored.voters.voters, self._view, state, jitter, timing, directory_id)
+        self.log = stored.log
+        self.image = stored.image if self.raft.is_alone else stored.base
+        self.rules = rules
+        self.listeners: list[Listener] = []
+        self.incomprehensible = ""
+        """What in the log is for a newer version, as sentences."""
+        self.outbox: list[Envelope] = []
+        self.stored_image = stored.image
+        """The image of the whole log at the start, committed or not."""
+        self.notes = stored.notes
+        """Sentences for the node's log. The owner may read and clear them."""
+        from_snapshot = stored.snapshot.end_offset if stored.snapshot else 0
+        self.applied_offset = stored.log.end_offset if self.raft.is_alone else from_snapshot
+        """`image` is what the records below this offset amount to."""
+        self.voters: VoterHistory = stored.voters
+        """The voters, as the log names them."""
+        self._copier = MetadataFetcher(self._view, self.raft, self.voters)
+        self._disk, self._log_dir = disk, log_dir
+        self.snapshots = SnapshotKeeper(
+            disk, self._path, stored.log, options, clock, self._wall, self.notes, stored.bytes_behind_snapshot
         )
+        self.clock = clock
+        self._new_uuid = new_uuid
+        self._mark_dirty = mark_dirty
+        self._working = self.image
+        self._waiting: deque[_Waiting] = deque()
+        self._postponed_commit: int | None = None
 
     # ---- what others ask ----
 

@@ -120,7 +120,7 @@ class Cleaning:
         yield from self._note_keys(keys)
         self.end_offset = keys.latest + 1
         within = [one for one in plan.segments if one.base < self.end_offset]
-        what_stays = _Filter(plan, keys, CleanedTransactions(plan.aborted), self.stats)
+        what_stays = _Filter(plan, keys, CleanedTransactions(plan.aborted))
         index_bytes = _index_sizes(plan.disk, within)
         for group in group_segments(within, plan.segment_bytes, plan.segment_index_bytes, index_bytes):
             yield from self._clean(group, what_stays)
@@ -211,15 +211,12 @@ class Cleaning:
 class _Filter:
     """Decides about each batch of a round, in the order of the log."""
 
-    def __init__(
-        self, plan: CleaningPlan, keys: OffsetMap, transactions: CleanedTransactions, stats: CleaningStats
-    ) -> None:
+    def __init__(self, plan: CleaningPlan, keys: OffsetMap, transactions: CleanedTransactions) -> None:
         self.transactions = transactions
         self._plan = plan
         self._keys = keys
         self._newest = keys.newest()
         self._newest_bytes = memoryview(b"") if self._newest is None else self._newest.data
-        self._stats = stats
 
     def apply(self, found: Sequence[FoundBatch]) -> list[Buffer]:
         """What stays of some batches. Raises WireError."""
@@ -227,7 +224,6 @@ class _Filter:
         undecided: list[int] = []
         latest = self._keys.latest
         for number, (header, data) in enumerate(found):
-            self._stats.records_read += header.count
             if not header.attributes & _OF_TRANSACTIONS and header.base_offset + header.last_offset_delta <= latest:
                 stays.append(None)
                 if header.count and self._may_hold_newest(header):
@@ -235,14 +231,12 @@ class _Filter:
                 continue
             may_go = self._belongs_to_nothing(header, data)
             if header.last_offset > latest:
-                self._stats.records_kept += header.count
                 stays.append(data)
                 continue
             stays.append(None)
             if not header.count or (may_go and (not header.is_control or self._horizon_has_passed(header))):
                 continue
             if header.is_control and (not may_go or header.attributes & records.DELETE_HORIZON):
-                self._stats.records_kept += header.count
                 stays[number] = data
             else:
                 undecided.append(number)
@@ -284,7 +278,6 @@ class _Filter:
                 tombstones_go = columns.of_batches([self._horizon_has_passed(header) for header in headers]) != 0
                 kept &= columns.has_value | ~tombstones_go
             kept |= (attributes & records.CONTROL) != 0
-            self._stats.records_kept += int(np.count_nonzero(kept))
             yield from batch_filter.filtered(batches, columns, kept, horizon_ms)
 
     def _horizon_has_passed(self, header: BatchHeader) -> bool:

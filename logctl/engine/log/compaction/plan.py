@@ -86,8 +86,6 @@ class CleaningStats:
 
     before_bytes: int = 0
     after_bytes: int = 0
-    records_read: int = 0
-    records_kept: int = 0
 
 
 class Round(Protocol):
