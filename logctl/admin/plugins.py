@@ -2,24 +2,19 @@
 
 Each service has a module `plugin` with one `PLUGIN`. Most commands read all declarations, so a declaration imports only
 this module, and names its code as text: 'package.module' or 'package.module:function', imported on use by `load`.
+A name with a leading dot is relative to the package of the services: '.NAME.admin.catalogue'.
 """
 
-from __future__ import annotations
-
+# No `from __future__ import annotations` here: with it, each field of a record costs a compilation at start-up.
 from collections.abc import Callable, Mapping
 from functools import cache
 from importlib import import_module
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
-SERVICES: Final = [
-    "logctl.services.registry.plugin",
-    "logctl.services.connect.plugin",
-    "logctl.services.sql.plugin",
-    "logctl.services.mirror.plugin",
-    "logctl.services.exporter.plugin",
-]
-"""Health checks, flags and dashboard views follow this order."""
+_PACKAGE: Final = "logctl.services"
+SERVICES: Final = ["registry", "connect", "sql", "mirror", "exporter"]
+"""The folders of the services. Health checks, flags and dashboard views follow this order."""
 
 
 class ServiceKind(NamedTuple):
@@ -188,7 +183,7 @@ class Plugin(NamedTuple):
 @cache
 def plugins() -> tuple[Plugin, ...]:
     """Return the declarations of all services."""
-    return tuple(import_module(module).PLUGIN for module in SERVICES)
+    return tuple(load(f".{folder}.plugin:PLUGIN") for folder in SERVICES)
 
 
 @cache
@@ -199,8 +194,9 @@ def service_commands() -> dict[str, ServiceCommand]:
 
 def load(name: str) -> Any:
     """Import and return the module, or the module's attribute, that a declaration names."""
-    module, _, attribute = name.partition(":")
-    return getattr(import_module(module), attribute) if attribute else import_module(module)
+    path, _, attribute = name.partition(":")
+    module = import_module(path, _PACKAGE)
+    return getattr(module, attribute) if attribute else module
 
 
 def hooks(field: Callable[[Plugin], str]) -> list[Any]:

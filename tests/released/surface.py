@@ -193,7 +193,8 @@ def _plan_actions() -> list[str]:
     kinds = _resource_kinds()
     modules = {kind.name: kind.actions for kind in kinds if kind.actions}
     modules = modules or _module("admin.changes.executor", "admin.executor").MODULES
-    return sorted(f"{noun}.{name}" for noun, module in modules.items() for name in import_module(module).ACTIONS)
+    actions = {noun: import_module(module, "logctl.services").ACTIONS for noun, module in modules.items()}
+    return sorted(f"{noun}.{name}" for noun, names in actions.items() for name in names)
 
 
 # -- services ----------------------------------------------------------------------------------------------------------

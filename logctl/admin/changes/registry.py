@@ -36,7 +36,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from logctl.admin.changes.arguments import ChangeArgument, fields_of
 from logctl.admin.changes.risk import Risk
-from logctl.admin.plugins import service_commands
+from logctl.admin.plugins import load, service_commands
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
@@ -193,11 +193,14 @@ def is_noun(word: str) -> bool:
 
 def module_of(noun: str) -> ModuleType:
     command = service_commands().get(noun)
-    return import_module(command.catalogue if command else f"{_CATALOGUE}.{noun}")
+    module: ModuleType = load(command.catalogue if command else f"{_CATALOGUE}.{noun}")
+    return module
 
 
 def _noun_of(module: str) -> str:
-    declared = (word for word, command in service_commands().items() if command.catalogue == module)
+    declared = (
+        word for word, command in service_commands().items() if command.catalogue and module.endswith(command.catalogue)
+    )
     return next(declared, module.rpartition(".")[2])
 
 

@@ -3,13 +3,13 @@ record can move the cursor, change colours or turn a line around."""
 
 from __future__ import annotations
 
+from functools import cache
 from typing import Final
 
 _CONTROLS: Final = [*range(0x20), *range(0x7F, 0xA0)]
 _DIRECTIONS: Final = [0x061C, 0x200E, 0x200F, *range(0x202A, 0x202F), *range(0x2066, 0x206A)]
 _SHOWN: Final = {code: f"\\x{code:02x}" if code < 0x100 else f"\\u{code:04x}" for code in _CONTROLS + _DIRECTIONS}
 _SHOWN_IN_TEXT: Final = {code: shown for code, shown in _SHOWN.items() if chr(code) not in "\n\t"}
-_SHOWN_IN_JSON: Final = {code: f"\\u{code:04x}" for code in (*range(0x7F, 0xA0), *_DIRECTIONS, *range(0xD800, 0xE000))}
 
 
 def neutral(text: str) -> str:
@@ -24,7 +24,12 @@ def neutral_text(text: str) -> str:
 
 def neutral_json(text: str) -> str:
     """JSON escapes the old control characters by itself; this adds the newer ones, where only strings can hold them."""
-    return text if text.isascii() else text.translate(_SHOWN_IN_JSON)
+    return text if text.isascii() else text.translate(_shown_in_json())
+
+
+@cache
+def _shown_in_json() -> dict[int, str]:
+    return {code: f"\\u{code:04x}" for code in (*range(0x7F, 0xA0), *_DIRECTIONS, *range(0xD800, 0xE000))}
 
 
 def _encodable(text: str) -> str:

@@ -25,7 +25,7 @@ CONNECT = ServiceKind(
     identity_option=("-c", "group.id={}"),
 )
 _TOPIC = r"(?:.*[-_.])?connect(?:[-_.].*)?[-_.]{}(?:s|es)?"
-_STATE = "logctl.services.connect.admin.state_files"
+_STATE = ".connect.admin.state_files"
 
 PLUGIN = Plugin(
     commands=(
@@ -33,7 +33,7 @@ PLUGIN = Plugin(
         ServiceCommand(
             "connector",
             "Schemas and connectors",
-            catalogue="logctl.services.connect.admin.catalogue",
+            catalogue=".connect.admin.catalogue",
             shell="logctl.cli.connector",
             secret_verbs=("set", "set-offsets"),
             needs_broker=False,
@@ -49,24 +49,16 @@ PLUGIN = Plugin(
     resources=(
         ResourceKind(
             "connector",
-            "logctl.services.connect.admin.actions",
-            "logctl.services.connect.admin.observers:observe_connectors",
+            ".connect.admin.actions",
+            ".connect.admin.observers:observe_connectors",
             service="connect",
             previews_states=False,
             applies_despite_failure=True,  # the worker may store a change, and a task then fail because of it
         ),
-        ResourceKind(
-            "connector-names", observe="logctl.services.connect.admin.observers:observe_names", service="connect"
-        ),
-        ResourceKind(
-            "connector-plugin", observe="logctl.services.connect.admin.observers:observe_plugins", service="connect"
-        ),
-        ResourceKind(
-            "connector-offsets", observe="logctl.services.connect.admin.offsets:observe_offsets", service="connect"
-        ),
-        ResourceKind(
-            "connector-logger", observe="logctl.services.connect.admin.loggers:observe_loggers", service="connect"
-        ),
+        ResourceKind("connector-names", observe=".connect.admin.observers:observe_names", service="connect"),
+        ResourceKind("connector-plugin", observe=".connect.admin.observers:observe_plugins", service="connect"),
+        ResourceKind("connector-offsets", observe=".connect.admin.offsets:observe_offsets", service="connect"),
+        ResourceKind("connector-logger", observe=".connect.admin.loggers:observe_loggers", service="connect"),
     ),
     state_sections=(
         StateSection(
@@ -81,8 +73,8 @@ PLUGIN = Plugin(
     check=ServiceCheck(
         "connect",
         "Connect cluster",
-        "logctl.services.connect.admin.health:connector_findings",
-        "logctl.services.connect.admin.health:connector_causes",
+        ".connect.admin.health:connector_findings",
+        ".connect.admin.health:connector_causes",
         cause_kinds=("connector-failed",),
     ),
     topics=(

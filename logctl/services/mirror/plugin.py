@@ -1,13 +1,19 @@
 """What the mirror adds to the suite."""
 
+from functools import partial
+
 from logctl.admin.plugins import Plugin, ResourceKind, ServiceCheck, ServiceCommand, StateTopic, ViewEntry
+
+_STATES = ".mirror.admin.states"
+_part = partial(ResourceKind, previews_states=False, name_ends_at="/")
+"""A kind whose resources are named 'MIRROR/...'."""
 
 PLUGIN = Plugin(
     commands=(
         ServiceCommand(
             "mirror",
             "Run services",
-            catalogue="logctl.services.mirror.admin.catalogue",
+            catalogue=".mirror.admin.catalogue",
             shell="logctl.cli.mirror.mirror",
             runs_between_clusters=True,
             to_names="the mirror's target cluster",
@@ -26,43 +32,20 @@ PLUGIN = Plugin(
     },
     resources=(
         ResourceKind(
-            "mirror",
-            "logctl.services.mirror.admin.actions",
-            "logctl.services.mirror.admin.states:observe_mirrors",
-            shown_by="mirror list",
-            previews_states=False,
+            "mirror", ".mirror.admin.actions", f"{_STATES}:observe_mirrors", "mirror list", previews_states=False
         ),
-        ResourceKind(
-            "mirror-failover",
-            observe="logctl.services.mirror.admin.states:observe_failovers",
-            shown_by="mirror list",
-            previews_states=False,
-            name_ends_at="/",
-            names_plan=True,
-        ),
-        ResourceKind(
-            "mirror-group",
-            observe="logctl.services.mirror.admin.states:observe_groups",
-            shown_by="mirror groups",
-            previews_states=False,
-            name_ends_at="/",
-        ),
-        ResourceKind(
-            "mirror-stop",
-            observe="logctl.services.mirror.admin.states:observe_stops",
-            shown_by="mirror status",
-            previews_states=False,
-            name_ends_at="/",
-        ),
+        _part("mirror-failover", observe=f"{_STATES}:observe_failovers", shown_by="mirror list", names_plan=True),
+        _part("mirror-group", observe=f"{_STATES}:observe_groups", shown_by="mirror groups"),
+        _part("mirror-stop", observe=f"{_STATES}:observe_stops", shown_by="mirror status"),
     ),
     check=ServiceCheck(
         "mirror",
         "mirror service",
-        "logctl.services.mirror.admin.health:mirror_findings",
-        "logctl.services.mirror.admin.health:mirror_causes",
+        ".mirror.admin.health:mirror_findings",
+        ".mirror.admin.health:mirror_causes",
         cause_kinds=("mirror-stopped", "mirror-behind"),
     ),
-    filter_backlogs="logctl.services.mirror.admin.health:without_mirrored_groups",
+    filter_backlogs=".mirror.admin.health:without_mirrored_groups",
     topics=(
         StateTopic(
             role="mirror",
@@ -73,5 +56,5 @@ PLUGIN = Plugin(
             growth="the mirror needs this topic to have exactly one partition, and will fail to start",
         ),
     ),
-    metrics="logctl.services.mirror.admin.metrics",
+    metrics=".mirror.admin.metrics",
 )

@@ -1,5 +1,7 @@
 """What the schema registry adds to the suite."""
 
+from functools import partial
+
 from logctl.admin.plugins import (
     Plugin,
     ResourceKind,
@@ -25,14 +27,13 @@ REGISTRY = ServiceKind(
     identity_name="topic",
     identity_option=("--topic", "{}"),
 )
-_STATE = "logctl.services.registry.admin.state_files"
+_STATE = ".registry.admin.state_files"
+_kind = partial(ResourceKind, service=REGISTRY.name)
 
 PLUGIN = Plugin(
     commands=(
         ServiceCommand("registry", "Run services", shell="logctl.cli.registry"),
-        ServiceCommand(
-            "schema", "Schemas and connectors", catalogue="logctl.services.registry.admin.catalogue", needs_broker=False
-        ),
+        ServiceCommand("schema", "Schemas and connectors", catalogue=".registry.admin.catalogue", needs_broker=False),
     ),
     views={
         "subjects": ViewEntry("subjects", ("schemas",), "Subjects of the schema registry with their latest schemas."),
@@ -42,34 +43,16 @@ PLUGIN = Plugin(
     },
     address=REGISTRY,
     resources=(
-        ResourceKind(
-            "subject",
-            "logctl.services.registry.admin.delete",
-            "logctl.services.registry.admin.subjects:observe_subjects",
-            shown_by="schema list",
-            service="registry",
+        _kind("subject", ".registry.admin.delete", ".registry.admin.subjects:observe_subjects", shown_by="schema list"),
+        _kind("subject-settings", observe=".registry.admin.settings:observe_settings", shown_by="schema settings"),
+        _kind(
+            "registry-settings", observe=".registry.admin.settings:observe_global_settings", shown_by="schema settings"
         ),
-        ResourceKind(
-            "subject-settings",
-            observe="logctl.services.registry.admin.settings:observe_settings",
-            shown_by="schema settings",
-            service="registry",
-        ),
-        ResourceKind(
-            "registry-settings",
-            observe="logctl.services.registry.admin.settings:observe_global_settings",
-            shown_by="schema settings",
-            service="registry",
-        ),
-        ResourceKind(
-            "schema-verdict", observe="logctl.services.registry.admin.register:observe_verdicts", service="registry"
-        ),
-        ResourceKind("schema-usage", observe="logctl.services.registry.admin.delete:observe_usage", service="registry"),
-        ResourceKind(
-            "schema-import", "logctl.services.registry.admin.import_run", "observe_imports", service="registry"
-        ),
-        ResourceKind("schema", "logctl.services.registry.admin.register"),
-        ResourceKind("registry", "logctl.services.registry.admin.settings"),
+        _kind("schema-verdict", observe=".registry.admin.register:observe_verdicts"),
+        _kind("schema-usage", observe=".registry.admin.delete:observe_usage"),
+        _kind("schema-import", ".registry.admin.import_run", "observe_imports"),
+        _kind("schema", ".registry.admin.register"),
+        _kind("registry", ".registry.admin.settings"),
     ),
     state_sections=(
         StateSection("registry", "the registry's", f"{_STATE}:read_registry", f"{_STATE}:add_operations"),
@@ -82,7 +65,7 @@ PLUGIN = Plugin(
             REGISTRY,
         ),
     ),
-    check=ServiceCheck("registry", "schema registry", "logctl.services.registry.admin.health:registry_findings"),
+    check=ServiceCheck("registry", "schema registry", ".registry.admin.health:registry_findings"),
     topics=(
         StateTopic(
             role="schemas",

@@ -31,7 +31,7 @@ PLUGIN = Plugin(
             actions="definition.edit definition.pause definition.resume "
             "definition.submit_job definition.stop_job rows.insert",
         ),
-        ServiceCommand("query", "SQL", catalogue="logctl.services.sql.admin.catalogue"),
+        ServiceCommand("query", "SQL", catalogue=".sql.admin.catalogue"),
     ),
     views={
         "sql": ViewEntry("sql", (), "Query the records of topics with SQL."),
@@ -39,34 +39,26 @@ PLUGIN = Plugin(
     },
     address=FLINK,
     resources=(
-        ResourceKind(
-            "stream",
-            observe="logctl.services.sql.admin.definition_plans:observe_streams",
-            shown_by="sql 'SHOW STREAMS'",
-        ),
-        ResourceKind(
-            "table", observe="logctl.services.sql.admin.definition_plans:observe_tables", shown_by="sql 'SHOW TABLES'"
-        ),
+        ResourceKind("stream", observe=".sql.admin.definition_plans:observe_streams", shown_by="sql 'SHOW STREAMS'"),
+        ResourceKind("table", observe=".sql.admin.definition_plans:observe_tables", shown_by="sql 'SHOW TABLES'"),
         ResourceKind(
             "query",
-            observe="logctl.services.sql.admin.definition_plans:observe_queries",
+            observe=".sql.admin.definition_plans:observe_queries",
             shown_by="query list",
             implies=("acl",),  # the ACLs of the SQL service follow the query
         ),
-        ResourceKind(
-            "flink-job", observe="logctl.services.sql.admin.definition_plans:observe_jobs", shown_by="query list"
-        ),
-        ResourceKind("definition", "logctl.services.sql.admin.definition_actions"),
-        ResourceKind("rows", "logctl.services.sql.admin.insert_values"),
+        ResourceKind("flink-job", observe=".sql.admin.definition_plans:observe_jobs", shown_by="query list"),
+        ResourceKind("definition", ".sql.admin.definition_actions"),
+        ResourceKind("rows", ".sql.admin.insert_values"),
     ),
     check=ServiceCheck(
         "sql",
         "SQL service",
-        "logctl.services.sql.admin.health:query_findings",
-        "logctl.services.sql.admin.health:query_causes",
+        ".sql.admin.health:query_findings",
+        ".sql.admin.health:query_causes",
         cause_kinds=("query-stopped",),
     ),
-    amend_group_cause="logctl.services.sql.admin.health:amend_group_cause",
+    amend_group_cause=".sql.admin.health:amend_group_cause",
     topics=(
         StateTopic(
             role="sql definitions",
@@ -88,9 +80,9 @@ PLUGIN = Plugin(
         QueryField(
             "sql",
             "A SQL SELECT over topics. The step's condition reads the result as `rows`.",
-            "logctl.services.sql.admin.playbook_check:read_query",
+            ".sql.admin.playbook_check:read_query",
         ),
     ),
-    grant_warnings="logctl.services.sql.admin.service_rights:grant_warnings",
-    metrics="logctl.services.sql.admin.metrics",
+    grant_warnings=".sql.admin.service_rights:grant_warnings",
+    metrics=".sql.admin.metrics",
 )
