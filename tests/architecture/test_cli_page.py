@@ -6,14 +6,14 @@ import shlex
 from functools import cache
 
 import jsonschema
+from support.generators import completion_tree
 from support.generators.cli_page import INDEX, PAGES, SCHEMAS, Command, commands, index, pages, schemas
 
-from logctl.cli.completion import tree
 from logctl.cli.completion.complete import TREE, locate
 
 GENERATE = "generate it again: PYTHONPATH=tests python tests/support/generators/cli_page.py"
 COMMANDS = commands()
-command_tree = cache(tree.command_tree)
+command_tree = cache(completion_tree.command_tree)
 """Made once: it takes half a second."""
 
 
@@ -34,7 +34,7 @@ def test_the_schemas_are_current_and_valid() -> None:
 
 
 def test_the_tree_that_completion_reads_is_current() -> None:
-    assert TREE.read_text(encoding="utf-8") == tree.text_of(command_tree()), GENERATE
+    assert TREE.read_text(encoding="utf-8") == completion_tree.text_of(command_tree()), GENERATE
 
 
 def has_example_of_itself(command: Command, tree: dict) -> bool:

@@ -12,6 +12,7 @@ import ast
 import inspect
 import json
 import re
+import runpy
 import sys
 from collections.abc import Iterator
 from functools import cache
@@ -223,7 +224,11 @@ def _metric_names() -> list[str]:
 
 def _playbook_language() -> dict[str, Any]:
     """Fields of files and steps, step kinds, the arguments of each change, and the facts that expressions read."""
-    schema = _module("admin.playbooks.schema").playbook_schema()
+    try:
+        schema = _module("admin.playbooks.schema").playbook_schema()
+    except LookupError:
+        generator = Path(__file__).parents[1] / "support/generators/playbook_schema.py"
+        schema = runpy.run_path(str(generator))["playbook_schema"]()
     step = schema["$defs"]["step"]
     kinds = _module("admin.playbooks.reader").STEP_KINDS
     facts = _module("admin.playbooks.facts").FACTS

@@ -4,13 +4,13 @@ Theory of operation
 -------------------
 The shell runs `logctl __complete WORD...` at every Tab, the last word being the one that is typed, and reads
 candidates, one a line, each followed by a tab and a short description. That must be quick, so nothing here loads Typer:
-the tree of commands is a file (`tree.json`) that `cli/completion/tree.py` writes from the app and a test keeps current,
+the tree of commands is a file (`tree.json`) that is generated from the app and that a test keeps current,
 and live names are cached for half a minute in the user's cache folder, by the cluster that the words and the
 environment name. A cluster that does not answer is cached too, for a few seconds, so that not every Tab waits for
 it.
 
 A value is completed by what it is (`names`): TOPIC, GROUP, NODE, SETTING, CONTEXT and the like, which
-`cli/completion/tree.py` takes from the help. FILE and DIR are left to the shell.
+the generator of the tree takes from the help. FILE and DIR are left to the shell.
 """
 
 from __future__ import annotations

@@ -16,12 +16,11 @@ from statistics import mode
 from typing import Any, NamedTuple
 
 import typer
-from support.generators import permissions_table, settings_page
+from support.generators import completion_tree, permissions_table, settings_page
 
 from logctl.admin.listings.schema import schema_of
-from logctl.cli.completion import tree
 from logctl.cli.completion.complete import TREE
-from logctl.cli.main import whole
+from logctl.cli.main import first_sentence, whole
 from logctl.cli.shell.command import FLAG_NAMES
 
 DOCS = Path(__file__).parents[3] / "docs"
@@ -132,7 +131,7 @@ def _below(group: Any, path: str) -> Iterator[Command]:
 
 def schemas() -> dict[str, str]:
     """File name -> the JSON schema of what that command prints with -o json, and that of a playbook's file."""
-    from logctl.admin.playbooks.schema import playbook_schema
+    from support.generators.playbook_schema import playbook_schema
 
     return {"playbook.json": json.dumps(playbook_schema(), indent=2) + "\n"} | {
         f"{one.anchor.removeprefix('logctl-')}.json": json.dumps(schema_of(one.listing), indent=2) + "\n"
@@ -144,7 +143,7 @@ def schemas() -> dict[str, str]:
 def index() -> str:
     """The whole of docs/cli.md."""
     rows = "".join(
-        f"| [{name}](cli/{name}.md) | {tree.first_sentence(group.help or '')} |\n"
+        f"| [{name}](cli/{name}.md) | {first_sentence(group.help or '')} |\n"
         for name, group in whole_app().commands.items()
         if not group.hidden
     )
@@ -162,7 +161,7 @@ def _page(noun: str, found: list[Command]) -> str:
     if found[0].path == f"logctl {noun}":
         return _section(found[0], "#") + f"\n{common}" + "".join(f"\n{_section(one, '##')}" for one in found[1:])
     group = whole_app().commands[noun]
-    contents = "".join(f"- [{one.path}](#{one.anchor}): {tree.first_sentence(one.click.help or '')}\n" for one in found)
+    contents = "".join(f"- [{one.path}](#{one.anchor}): {first_sentence(one.click.help or '')}\n" for one in found)
     sections = "\n".join(_section(one, "##") for one in found)
     return f"# logctl {noun}\n\n{_prose(group.help or '')}\n{common}\n{contents}\n{sections}"
 
@@ -233,7 +232,7 @@ def write() -> None:
     INDEX.write_text(index(), encoding="utf-8")
     _write_folder(PAGES, pages())
     _write_folder(SCHEMAS, schemas())
-    TREE.write_text(tree.text_of(tree.command_tree()), encoding="utf-8")
+    TREE.write_text(completion_tree.text_of(completion_tree.command_tree()), encoding="utf-8")
 
 
 def _write_folder(folder: Path, texts: Mapping[str, str]) -> None:

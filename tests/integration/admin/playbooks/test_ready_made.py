@@ -12,13 +12,13 @@ import yaml
 from confluent_kafka import Producer
 from support.clusters.node import running_node
 from support.fixtures.playbooks import PlaybookShell
+from support.generators.playbook_schema import playbook_schema
 
 from logctl.admin.playbooks.catalogue import every_playbook, open_playbook
 from logctl.admin.playbooks.facts import FACTS, ORDERS, fields_of
 from logctl.admin.playbooks.parameters import TYPES
 from logctl.admin.playbooks.places import ready_made_folder
 from logctl.admin.playbooks.reader import COMMON_FIELDS, STEP_KINDS, read_file
-from logctl.admin.playbooks.schema import playbook_schema
 
 FILES = sorted(ready_made_folder().glob("*.yaml"))
 

@@ -1,8 +1,5 @@
 """The commands as data: every word, its options, what their values are called. Completion reads it as a file, because
-making it from the app takes as long as loading the app.
-
-    python -m logctl.cli.completion.tree     writes tree.json anew
-"""
+making it from the app takes as long as loading the app. `cli_page.py` writes the file."""
 
 from __future__ import annotations
 
@@ -14,7 +11,6 @@ import typer
 
 from logctl.admin.contexts.contexts import COLOURS
 from logctl.admin.moves.limits import GATES
-from logctl.cli.completion.complete import TREE
 from logctl.cli.main import first_sentence, whole
 
 _CHOICE: Final = re.compile(r"[a-z_,-]+(\|[a-z_,-]+)+")
@@ -99,7 +95,3 @@ def _value(parameter: Any) -> str | list[str] | None:
     if _CHOICE.fullmatch(metavar):
         return metavar.split("|")
     return re.split(r"[^A-Za-z_-]", metavar)[0].upper()
-
-
-if __name__ == "__main__":
-    TREE.write_text(text_of(command_tree()), encoding="utf-8")
