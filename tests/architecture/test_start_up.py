@@ -16,6 +16,8 @@ from typing import NamedTuple
 import pytest
 from support.fakes.scripted import ScriptedCluster
 
+from logctl.admin.plugins import SERVICES
+
 pytestmark = pytest.mark.integration
 
 HEAVY = {
@@ -89,6 +91,9 @@ def test_a_command_loads_what_it_uses(kind: Kind, cluster: str, tmp_path: Path) 
     assert code == kind.code
     with_typer = {"inspect"} if "typer" in kind.loads else set()
     assert loaded & HEAVY <= kind.loads | with_typer
+    if kind.arguments[:1] in (("topic",), ("--help",), ("__complete",)):
+        declarations = {f"logctl.services.{folder}{end}" for folder in SERVICES for end in ("", ".plugin")}
+        assert {module for module in loaded if module.startswith("logctl.services.")} <= declarations
 
 
 def loaded_after(arguments: list[str], home: Path) -> tuple[int, set[str]]:
