@@ -297,9 +297,9 @@ def leave_request(member: GroupMetadata) -> Message:
 
 def first_member(coordinators: Coordinators, group: str, deadline: Deadline) -> str:
     """The instance id, or else the member id, of a classic group's first member; empty for an empty group."""
-    from logctl.wire.messages.describe_groups import DescribeGroupsRequest
+    from logctl.client.admin.group_kinds import describe_classic_request
 
-    [described] = ask_coordinator(coordinators, group, DescribeGroupsRequest(groups=[group]), deadline, ()).groups
+    [described] = ask_coordinator(coordinators, group, describe_classic_request([group]), deadline, ()).groups
     return next((member.group_instance_id or member.member_id for member in described.members), "")
 
 
