@@ -9,8 +9,9 @@ import pytest
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Resource, Snapshot
 from logctl.admin.transactions.producers import hanging_among
+from logctl.admin.transactions.states import checked_states
 from logctl.admin.transactions.transactions import AbortHanging, Terminate
-from logctl.client.admin.transactions import ProducerState, TransactionDescription, Wanted
+from logctl.client.admin.transactions import ProducerState, TransactionDescription
 from logctl.common.errors import OperationFailed, UsageError
 
 
@@ -144,6 +145,6 @@ def test_an_unknown_transactional_id_is_refused() -> None:
 
 
 def test_states_are_spelt_as_kafka_spells_them() -> None:
-    assert Wanted(("ongoing", "PREPARECOMMIT")).check().states == ("Ongoing", "PrepareCommit")
+    assert checked_states(("ongoing", "PREPARECOMMIT")) == ("Ongoing", "PrepareCommit")
     with pytest.raises(UsageError, match="--state open: unknown transaction state"):
-        Wanted(("open",)).check()
+        checked_states(("open",))
