@@ -25,7 +25,7 @@ the reason, so that every resource of the plan is accounted for.
 from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
-from typing import Any, Final, Protocol
+from typing import Any, Final
 
 from logctl.admin.changes.events import (
     Action,
@@ -68,28 +68,9 @@ HealthChecks = Callable[[Cluster, Sequence[str], Deadline], tuple[str, ...]]
 """(cluster, names of checks, deadline): runs the checks, and returns a message for each serious finding."""
 
 
-class Recorder(Protocol):
-    """Records what happens. `number` of a step is its index in the plan. Each may raise Declined when it
-    cannot be written; nothing more is begun then."""
-
-    @property
-    def plan_id(self) -> str | None: ...
-
-    def planned(self) -> None: ...
-
-    def begun(self, number: int) -> None: ...
-
-    def outcome(self, number: int, outcomes: Outcomes) -> None: ...
-
-    def lost(self, number: int, error: LogctlError) -> None: ...
-
-    def verified(self, seen: Mapping[Resource, State]) -> None: ...
-
-    def ended(self, outcome: str, error: LogctlError | None) -> None: ...
-
-
-class NullRecorder:
-    """A recorder that records nothing."""
+class Recorder:
+    """Records what happens; this base class records nothing. `number` of a step is its index in the plan. Each method
+    may raise Declined when the record cannot be written; nothing more is begun then."""
 
     plan_id: str | None = None
 
@@ -177,7 +158,7 @@ def execute(
         left = Remaining(tuple(range(len(plan.steps))))
     else:
         left = _still_left(plan, left, now)
-    return _Run(plan, left, session, health_checks, recorder or NullRecorder(), ended).events()
+    return _Run(plan, left, session, health_checks, recorder or Recorder(), ended).events()
 
 
 def _still_left(plan: Plan, previewed: Remaining, now: Snapshot) -> Remaining:

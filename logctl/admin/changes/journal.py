@@ -36,6 +36,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.events import Outcomes
+from logctl.admin.changes.executor import Recorder
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Resource, State
 from logctl.common.errors import Declined, LogctlError, UsageError
@@ -196,7 +197,7 @@ class Journal:
         os.close(lock)
 
 
-class Recording:
+class Recording(Recorder):
     """The executor's recorder: writes down one run of one plan."""
 
     def __init__(
