@@ -233,7 +233,7 @@ def _features(session: Any) -> list[str]:
 
 
 def _subjects(session: Any) -> list[str]:
-    from logctl.services.registry.admin.client import registry_of
+    from logctl.services.registry.admin.connection import registry_of
 
     return registry_of(session.cluster, session.deadline).subjects()
 

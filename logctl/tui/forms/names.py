@@ -27,7 +27,7 @@ def _groups(session: Session) -> Iterable[str]:
 
 
 def _subjects(session: Session) -> Iterable[str]:
-    from logctl.services.registry.admin.client import registry_of
+    from logctl.services.registry.admin.connection import registry_of
 
     return registry_of(session.cluster, session.deadline).subjects()
 

@@ -18,13 +18,8 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, OperationFailed, UsageError
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.instance_status import MirrorProblem
-from logctl.services.registry.admin.client import (
-    IMPORT,
-    RegisteredVersion,
-    SchemaRegistryClient,
-    context_of,
-    registry_of,
-)
+from logctl.services.registry.admin.client import IMPORT, RegisteredVersion, SchemaRegistryClient, context_of
+from logctl.services.registry.admin.connection import registry_of
 from logctl.services.registry.admin.export_folder import ExportedSubject, RegistryExport
 from logctl.services.registry.admin.import_plan import ExportComparison, SubjectGap, import_order
 from logctl.services.registry.admin.register import until_visible

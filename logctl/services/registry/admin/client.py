@@ -11,13 +11,10 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from urllib.parse import quote, urlencode
 
-from logctl.admin.contexts.services import service_of
 from logctl.client.deadline import Backoff, Deadline
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, UsageError
-from logctl.services.registry.plugin import REGISTRY
 
 if TYPE_CHECKING:
-    from logctl.client.routing import Cluster
     from logctl.security.http_json import JsonResponse, JsonService
 
 LATEST: Final = "latest"
@@ -85,11 +82,6 @@ class RegisteredVersion(NamedTuple):
     version: int
     id: int
     source: SchemaSource
-
-
-def registry_of(cluster: Cluster, deadline: Deadline) -> SchemaRegistryClient:
-    """The client of the session's registry. Raises NoService."""
-    return SchemaRegistryClient(service_of(cluster, REGISTRY, deadline), deadline)
 
 
 class SchemaRegistryClient:

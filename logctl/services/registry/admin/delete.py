@@ -20,8 +20,8 @@ from logctl.services.registry.admin.client import (
     RegisteredVersion,
     SchemaRegistryClient,
     check_subject,
-    registry_of,
 )
+from logctl.services.registry.admin.connection import registry_of
 from logctl.services.registry.admin.register import until_visible, verified
 from logctl.services.registry.admin.settings import (
     COMPATIBILITY,

@@ -7,7 +7,7 @@ from logctl.admin.nodes.findings import HealthFinding, Severity
 from logctl.admin.nodes.health import ClusterView
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.services.registry.admin.client import registry_of
+from logctl.services.registry.admin.connection import registry_of
 from logctl.services.registry.plugin import REGISTRY
 
 

@@ -22,8 +22,8 @@ from logctl.services.registry.admin.client import (
     SchemaRegistryClient,
     SchemaSource,
     context_of,
-    registry_of,
 )
+from logctl.services.registry.admin.connection import registry_of
 from logctl.services.registry.admin.export_folder import (
     ExportedSubject,
     OwnSettings,

@@ -20,8 +20,8 @@ from logctl.services.registry.admin.client import (
     SchemaRegistryClient,
     SchemaSource,
     check_subject,
-    registry_of,
 )
+from logctl.services.registry.admin.connection import registry_of
 from logctl.services.registry.admin.schema_files import read_schema
 from logctl.services.registry.admin.settings import (
     COMPATIBILITY,

@@ -33,8 +33,8 @@ from logctl.services.registry.admin.client import (
     SchemaReference,
     SchemaRegistryClient,
     SchemaSource,
-    registry_of,
 )
+from logctl.services.registry.admin.connection import registry_of
 from logctl.services.registry.admin.delete import DeleteSchemas
 from logctl.services.registry.admin.register import RegisterSchema
 from logctl.services.registry.admin.schema_files import EXTENSIONS, parse_references, read_schema
