@@ -1,1 +1,2 @@
-"""Schemas in Avro, JSON Schema and Protobuf: parsing, normal forms and compatibility. No network, no cluster."""
+"""Schemas in Avro, JSON Schema and Protobuf: parsing, normal forms, compatibility, codecs, and the client of
+registries."""

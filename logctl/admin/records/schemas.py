@@ -19,8 +19,8 @@ from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.schemas.codecs.codec import Codec, RegisteredCodec
 
 if TYPE_CHECKING:
+    from logctl.schemas.registry_client import SchemaRegistryClient, SchemaSource
     from logctl.security.http_json import JsonService
-    from logctl.services.registry.admin.client import SchemaRegistryClient, SchemaSource
 
 _HEADER_BYTES: Final = 5
 _ERROR_KEPT_S: Final = 30.0
@@ -143,7 +143,7 @@ class RecordSchemas:
             return self._ask(lambda registry: _compiled(registry, registry.register(subject, source), source))
 
     def _ask(self, request: Callable[[SchemaRegistryClient], RegisteredCodec]) -> RegisteredCodec:
-        from logctl.services.registry.admin.client import SchemaRegistryClient
+        from logctl.schemas.registry_client import SchemaRegistryClient
 
         if self._service is None:
             raise UsageError("no schema registry is known", "give --registry URL, or set schema.registry.url")
@@ -190,7 +190,7 @@ def _of_subject(registry: SchemaRegistryClient, subject: str, version: int | Non
 
 def _compiled(registry: SchemaRegistryClient, schema_id: int, source: SchemaSource) -> RegisteredCodec:
     from logctl.schemas.formats import InvalidSchema
-    from logctl.services.registry.admin.parsing import MissingReference, SchemaLoader
+    from logctl.schemas.registry_loader import MissingReference, SchemaLoader
 
     try:
         schema = SchemaLoader(registry).parse(source)

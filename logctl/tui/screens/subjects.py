@@ -16,7 +16,7 @@ from logctl.tui.widgets.styled import Line, wrapped
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.services.registry.admin.client import SchemaSource
+    from logctl.schemas.registry_client import SchemaSource
 
 _INTERVAL_S: Final = 10.0
 _NO_REGISTRY: Final = (
@@ -40,7 +40,7 @@ def registry_source(name: str, read: str, **arguments: Any) -> PolledSource:
 
 
 def source_of(item: Item) -> SchemaSource:
-    from logctl.services.registry.admin.client import SchemaSource
+    from logctl.schemas.registry_client import SchemaSource
 
     return SchemaSource.from_body({**item, "schemaType": item["format"]})
 

@@ -16,9 +16,9 @@ from typing import Final, NamedTuple
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, OperationFailed, UsageError
+from logctl.schemas.registry_client import IMPORT, RegisteredVersion, SchemaRegistryClient, context_of
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.instance_status import MirrorProblem
-from logctl.services.registry.admin.client import IMPORT, RegisteredVersion, SchemaRegistryClient, context_of
 from logctl.services.registry.admin.connection import registry_of
 from logctl.services.registry.admin.export_folder import ExportedSubject, RegistryExport
 from logctl.services.registry.admin.import_plan import ExportComparison, SubjectGap, import_order

@@ -5,7 +5,7 @@ from __future__ import annotations
 from logctl.admin.contexts.services import service_of
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.services.registry.admin.client import SchemaRegistryClient
+from logctl.schemas.registry_client import SchemaRegistryClient
 from logctl.services.registry.plugin import REGISTRY
 
 

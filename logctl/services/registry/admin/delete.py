@@ -13,7 +13,7 @@ from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Sna
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import listed
 from logctl.common.errors import OperationFailed, StalePlan, UsageError
-from logctl.services.registry.admin.client import (
+from logctl.schemas.registry_client import (
     IMPORT,
     READ_ONLY_MODES,
     PathNotServed,

@@ -21,7 +21,7 @@ from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files import json_text
 from logctl.common.files.text import read_text, reason
 from logctl.schemas.compatibility import LEVELS
-from logctl.services.registry.admin.client import RegisteredVersion, SchemaSource, check_subject
+from logctl.schemas.registry_client import RegisteredVersion, SchemaSource, check_subject
 from logctl.services.registry.admin.schema_files import EXTENSIONS
 from logctl.services.registry.admin.settings import COMPATIBILITY, MODE, MODES
 

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 
 from logctl.admin.wording import listed
 from logctl.common.errors import OperationFailed
-from logctl.services.registry.admin.client import RegisteredVersion, SchemaRegistryClient
+from logctl.schemas.registry_client import RegisteredVersion, SchemaRegistryClient
 from logctl.services.registry.admin.export_folder import ExportedSubject, RegistryExport
 from logctl.services.registry.admin.settings import COMPATIBILITY, MODE
 from logctl.services.registry.admin.subjects import (

@@ -16,13 +16,14 @@ from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, SnapshotR
 from logctl.admin.wording import counted, listed
 from logctl.common.errors import OperationFailed
 from logctl.schemas.formats import InvalidSchema, MissingLibrary
-from logctl.services.registry.admin.client import (
+from logctl.schemas.registry_client import (
     READ_ONLY_MODES,
     RegisteredVersion,
     SchemaRegistryClient,
     SchemaSource,
     context_of,
 )
+from logctl.schemas.registry_loader import MissingReference, SchemaLoader
 from logctl.services.registry.admin.connection import registry_of
 from logctl.services.registry.admin.export_folder import (
     ExportedSubject,
@@ -31,7 +32,6 @@ from logctl.services.registry.admin.export_folder import (
     export_path,
     read_export,
 )
-from logctl.services.registry.admin.parsing import MissingReference, SchemaLoader
 from logctl.services.registry.admin.settings import (
     COMPATIBILITY,
     GLOBAL,

@@ -17,7 +17,7 @@ from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Resource
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, PartialFailure, StalePlan
-from logctl.services.registry.admin.client import IMPORT, RegisteredVersion, RegistryRefusal, SchemaRegistryClient
+from logctl.schemas.registry_client import IMPORT, RegisteredVersion, RegistryRefusal, SchemaRegistryClient
 from logctl.services.registry.admin.connection import registry_of
 from logctl.services.registry.admin.delete import unchanged_versions
 from logctl.services.registry.admin.export_folder import ExportedSubject, read_export

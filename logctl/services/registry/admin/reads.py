@@ -12,10 +12,10 @@ from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files.text import source_name
 from logctl.schemas.compatibility import Incompatibility
 from logctl.schemas.formats import InvalidSchema, MissingLibrary
+from logctl.schemas.registry_client import RegisteredVersion, SchemaRegistryClient, SchemaSource
+from logctl.schemas.registry_loader import SchemaLoader
 from logctl.services.registry.admin import listing
-from logctl.services.registry.admin.client import RegisteredVersion, SchemaRegistryClient, SchemaSource
 from logctl.services.registry.admin.connection import registry_of
-from logctl.services.registry.admin.parsing import SchemaLoader
 from logctl.services.registry.admin.schema_files import format_of, parse_references, parse_version, read_schema
 from logctl.services.registry.admin.settings import COMPATIBILITY, MODE, effective_mode, own_settings
 from logctl.services.registry.admin.subjects import (

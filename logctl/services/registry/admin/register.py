@@ -13,7 +13,7 @@ from logctl.admin.wording import listed
 from logctl.client.deadline import Backoff, Deadline
 from logctl.common.errors import DeadlineExceeded, OperationFailed, StalePlan
 from logctl.common.files.text import source_name
-from logctl.services.registry.admin.client import (
+from logctl.schemas.registry_client import (
     IMPORT,
     READ_ONLY_MODES,
     SchemaReference,

@@ -9,7 +9,7 @@ from typing import Final
 
 from logctl.common.errors import UsageError
 from logctl.common.files.text import read_text, source_name
-from logctl.services.registry.admin.client import LATEST, SchemaReference, SchemaSource, check_subject
+from logctl.schemas.registry_client import LATEST, SchemaReference, SchemaSource, check_subject
 
 EXTENSIONS: Final = {"AVRO": ".avsc", "JSON": ".json", "PROTOBUF": ".proto"}
 _FORMATS: Final = {

@@ -14,7 +14,7 @@ from logctl.admin.wording import listed
 from logctl.client.deadline import Deadline
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.schemas.compatibility import LEVELS
-from logctl.services.registry.admin.client import IMPORT, READ_ONLY_MODES, SchemaRegistryClient, check_subject
+from logctl.schemas.registry_client import IMPORT, READ_ONLY_MODES, SchemaRegistryClient, check_subject
 from logctl.services.registry.admin.connection import registry_of
 from logctl.services.registry.admin.subjects import SUBJECT, observe_each, observed
 

@@ -27,7 +27,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import UsageError
 from logctl.schemas.compatibility import LEVELS
-from logctl.services.registry.admin.client import (
+from logctl.schemas.registry_client import (
     LATEST,
     RegisteredVersion,
     SchemaReference,

@@ -12,7 +12,7 @@ from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, St
 from logctl.admin.wording import listed
 from logctl.client.names import is_pattern, near_names
 from logctl.common.errors import AccessDenied, OperationFailed
-from logctl.services.registry.admin.client import PathNotServed, RegisteredVersion, SchemaRegistryClient
+from logctl.schemas.registry_client import PathNotServed, RegisteredVersion, SchemaRegistryClient
 from logctl.services.registry.admin.connection import registry_of
 
 if TYPE_CHECKING:

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from logctl.admin.listings.text import neutral_json
 from logctl.common.files import exact_json
-from logctl.services.registry.admin.client import SchemaSource
+from logctl.schemas.registry_client import SchemaSource
 
 _WIDTH: Final = 100
 

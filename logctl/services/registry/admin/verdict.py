@@ -13,8 +13,8 @@ from logctl.common.errors import LogctlError, UsageError
 from logctl.common.files.text import source_name
 from logctl.schemas.compatibility import Incompatibility, incompatibilities
 from logctl.schemas.formats import InvalidSchema, MissingLibrary, Schema, parse
-from logctl.services.registry.admin.client import RegisteredVersion, RegistryRefusal, SchemaRegistryClient, SchemaSource
-from logctl.services.registry.admin.parsing import SchemaLoader, missing_reference
+from logctl.schemas.registry_client import RegisteredVersion, RegistryRefusal, SchemaRegistryClient, SchemaSource
+from logctl.schemas.registry_loader import SchemaLoader, missing_reference
 from logctl.services.registry.admin.schema_files import format_of, read_schema
 
 

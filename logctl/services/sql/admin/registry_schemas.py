@@ -161,7 +161,7 @@ class _RegistrySchemas:
     def encoder(self, subject: str, data_format: DataFormat, columns: Sequence[SqlColumn]) -> Callable[[str], bytes]:
         """The subject's latest schema is kept if it has the columns, so that the topic's other consumers see no change.
         The function raises ValueError for a row that the schema cannot hold."""
-        from logctl.services.registry.admin.client import SchemaSource
+        from logctl.schemas.registry_client import SchemaSource
         from logctl.services.sql.model import row_payloads
         from logctl.services.sql.model.row_schemas import schema_text
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from logctl.common.errors import OperationFailed
 from logctl.schemas.formats import InvalidSchema, Schema, parse
+from logctl.schemas.registry_client import SchemaReference, SchemaRegistryClient, SchemaSource
 from logctl.schemas.schema import MAX_REFERENCES
-from logctl.services.registry.admin.client import SchemaReference, SchemaRegistryClient, SchemaSource
 
 
 class MissingReference(OperationFailed):
