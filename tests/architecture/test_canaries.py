@@ -229,7 +229,7 @@ def test_no_refused_login_shows_the_password(
     command: Command, home: Path, cluster: ScriptedCluster, capfd: pytest.CaptureFixture[str], monkeypatch
 ) -> None:
     monkeypatch.setattr("logctl.local.jvm.install.jars_of", lambda *arguments: [])  # `connect run` would start java
-    monkeypatch.setattr("logctl.local.jvm.jdk.jdk", lambda *arguments: None)  # and so would `flink run`
+    monkeypatch.setattr("logctl.local.jvm.install.jdk", lambda *arguments: None)  # and so would `flink run`
     refusal = SaslAuthenticateResponse(error_code=errors.SASL_AUTHENTICATION_FAILED, error_message="no")
     cluster.answer("SaslAuthenticate", lambda request, version: refusal)
     code, said = run(command.line(), capfd)

@@ -173,6 +173,6 @@ def test_a_demo_that_does_not_start_reports_the_reason(wait, monkeypatch):
         taken.bind(("127.0.0.1", 0))
         taken.listen()
         port = taken.getsockname()[1]
-        monkeypatch.setattr("logctl.common.ports.distinct_ports", lambda: lambda wanted: port)
+        monkeypatch.setattr("logctl.local.demo.cluster.distinct_ports", lambda: lambda wanted: port)
         with demo_cluster() as cluster, pytest.raises(OperationFailed, match=f"the demo did not start: .*{port}"):
             wait(cluster)
