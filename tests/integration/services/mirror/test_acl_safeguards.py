@@ -136,13 +136,13 @@ def test_a_copy_is_closed_while_its_only_acl_is_replaced(pair: ClusterPair, monk
     follow(pair, definition := define(pair, "swapped"))
     acl(pair.source, "grant --principal User:bob --operation read --topic swapped")
     acl(pair.source, "revoke --principal User:ann --topic swapped")
-    delete, opened = acls._delete, []
+    change, opened = acls._change, []
 
     def observed(*arguments: Any) -> None:
-        delete(*arguments)
+        change(*arguments)
         opened.append(may_read(pair.target, "swapped"))
 
-    monkeypatch.setattr(acls, "_delete", observed)
+    monkeypatch.setattr(acls, "_change", observed)
     follow(pair, definition)
     assert (set(opened), may_read(pair.target, "swapped", "ann")) == ({False}, False)
 

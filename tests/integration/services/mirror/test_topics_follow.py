@@ -219,7 +219,7 @@ def test_a_revoked_acl_does_not_return_through_the_opposite_mirror(pair: Cluster
         ("raced-defaults", topic_plan, "create_topics", 1),
         ("raced-settings", topic_plan, "create_topics", 2),
         ("raced-creation", topic_changes, "create_topics", 1),
-        ("raced-growth", topic_changes, "add_partitions", 1),
+        ("raced-growth", topic_changes, "create_partitions", 1),
     ],
     ids=["defaults", "settings", "creation", "growth"],
 )
@@ -227,7 +227,7 @@ def test_a_topic_that_another_instance_changes_is_not_stopped(pair, monkeypatch,
     pair.source.create(name, 3)
     change(pair.source, name, "retention.ms", "90000000")
     definition = define(pair, name)
-    if function == "add_partitions":
+    if function == "create_partitions":
         pair.target.create(name, 1)
     request, calls = getattr(module, function), itertools.count(1)
 
