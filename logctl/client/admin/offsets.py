@@ -154,8 +154,8 @@ def _read_starts(request: Any, response: Any) -> Iterable[GroupResult]:
 def commit_offsets(
     cluster: Cluster, offsets: OffsetsByGroup, failures: Failures, deadline: Deadline, known: Coordinators | None = None
 ) -> set[str]:
-    """Returns the groups whose coordinator refused because they have members. No leader epoch is committed: the
-    source's epochs mean nothing on the target."""
+    """Returns the groups whose coordinator refused because they have members. No leader epoch is committed, so the
+    offsets may come from another cluster."""
     if offsets:  # requests name topics by id, and the ids may not have been read over this connection
         cluster.refresh(deadline, sorted({topic for wanted in offsets.values() for topic, _ in wanted}))
 

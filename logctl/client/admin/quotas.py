@@ -9,10 +9,8 @@ from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster, item_codes, refusal, refusal_in
 from logctl.common.errors import LogctlError, OperationFailed
-from logctl.security.quotas import IP, Names
+from logctl.security.quotas import IP, Names, QuotaEntity
 
-QuotaEntity = tuple[tuple[str, str | None], ...]
-"""(type, name) pairs; the name None stands for the default."""
 _DEFAULT_MATCH: Final = 1
 
 
