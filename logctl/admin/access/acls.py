@@ -6,8 +6,8 @@ Rules have no state beyond being there, so the name of the resource is the rule 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, Final, NamedTuple
+from collections.abc import Iterable, Sequence
+from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.access.acl_rules import Filter, Rule, entry_of, ineffective, rule_from, rule_of
 from logctl.admin.changes.acl_ranges import RANGES, unmatched_ranges
@@ -26,9 +26,13 @@ from logctl.common.errors import LogctlError, OperationFailed, UsageError
 EVERY: Final = Resource("acl", "*")
 """Looking at it shows every rule: {'rules': [{'principal': ..., ...}]}."""
 
-_RESTORES: Final = "restores"
-"""In the arguments of an undo: the cluster had these rules, so they are stored again even if they had no effect."""
 _NO_AUTHORIZER: Final = "the brokers run without authorizer.class.name, so all access is allowed"
+
+
+class RulesArguments(TypedDict):
+    rules: list[dict[str, Any]]
+    restores: NotRequired[bool]
+    """In an undo: the cluster had these rules, so they are stored again even if they had no effect."""
 
 
 def list_rules(cluster: Cluster, wanted: Filter, deadline: Deadline) -> list[Rule]:
@@ -170,15 +174,17 @@ class RevokeRules(NamedTuple):
 def revoking(rules: Sequence[Rule], cluster_id: str | None) -> Plan:
     """The plan that removes exactly these rules, which were seen."""
     changes = tuple(Change(_resource(rule), _state(rule), None) for rule in rules)
-    arguments = {"rules": [rule._asdict() for rule in rules]}
-    undo = Undo("acl.grant", f"add {_count(rules)} again", {**arguments, _RESTORES: True}, _risk(rules, "deny"))
+    arguments: RulesArguments = {"rules": [rule._asdict() for rule in rules]}
+    undo = Undo(
+        "acl.grant", f"add {_count(rules)} again", RulesArguments({**arguments, "restores": True}), _risk(rules, "deny")
+    )
     step = Step("acl.revoke", f"remove {_rules_text(rules)}", arguments, Risk.DISRUPTIVE, _resources(rules), undo)
     return Plan(f"remove {_count(rules)}", changes, (step,), (), (), cluster_id, _looks(rules))
 
 
 def granting(rules: Sequence[Rule]) -> Step:
     """The step that adds these rules. A deny rule removes access, an allow rule does not."""
-    arguments = {"rules": [rule._asdict() for rule in rules]}
+    arguments: RulesArguments = {"rules": [rule._asdict() for rule in rules]}
     undo = Undo("acl.revoke", f"remove {_count(rules)} again", arguments, Risk.DISRUPTIVE)
     return Step("acl.grant", f"add {_rules_text(rules)}", arguments, _risk(rules, "deny"), _resources(rules), undo)
 
@@ -229,12 +235,12 @@ def _looks(rules: Sequence[Rule]) -> SnapshotRequest:
 Outcomes = dict[Resource, LogctlError | None]
 
 
-def grant(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def grant(session: Session, arguments: RulesArguments, dry: bool) -> Outcomes:
     """Add rules by CreateAcls; Kafka cannot rehearse it. Ranges are checked again, for a plan that was saved."""
     rules = [rule_from(fields) for fields in arguments["rules"]]
     if (
         range_resources(rules)
-        and not arguments.get(_RESTORES)
+        and not arguments.get("restores")
         and not range_support(session.cluster, session.deadline).accepted
     ):
         _refuse_ranges(rules)
@@ -242,7 +248,7 @@ def grant(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes
     return {} if dry else _outcomes(dict.fromkeys(rules), create_acls(session.cluster, subjects, session.deadline))
 
 
-def revoke(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def revoke(session: Session, arguments: RulesArguments, dry: bool) -> Outcomes:
     """Remove rules by DeleteAcls, each by a filter that only it matches; Kafka cannot rehearse it."""
     rules = dict.fromkeys(rule_from(fields) for fields in arguments["rules"])
     subjects = {entry_of(rule): f"cannot remove {rule}" for rule in rules}

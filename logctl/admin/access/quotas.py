@@ -11,7 +11,7 @@ import json
 import math
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
@@ -32,6 +32,11 @@ DEFAULT: Final = "<default>"
 """How the default subject is written: those without a quota of their own."""
 
 KINDS: Final = ("user", "client-id", "ip")
+
+
+class QuotaArguments(TypedDict):
+    entity: list[dict[str, Any]]  # type and name
+    limits: dict[str, float | None]
 
 
 class Limit(NamedTuple):
@@ -309,11 +314,11 @@ class ChangeQuota(NamedTuple):
         undo = Undo(
             "quota.change",
             f"restore the quota of {self.subject.phrase}: {_limits_text(before)}",
-            {"entity": entity, "limits": dict(before)},
+            QuotaArguments(entity=entity, limits=dict(before)),
             _risk(before),
         )
         sentence = f"{_limits_text(needed)} for {self.subject.phrase}"
-        arguments = {"entity": entity, "limits": dict(needed)}
+        arguments = QuotaArguments(entity=entity, limits=dict(needed))
         return Step("quota.change", sentence, arguments, _risk(needed), (self.subject.resource,), undo)
 
 
@@ -380,7 +385,7 @@ def _figure(key: str, value: float) -> str:
     return f"{limit_text(key, value)}{number}" + (f" {limit.each}" if limit is not None else "")
 
 
-def change(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Resource, LogctlError | None]:
+def change(session: Session, arguments: QuotaArguments, dry: bool) -> dict[Resource, LogctlError | None]:
     """The action of a ChangeQuota's step. `dry`: the broker validates only."""
     subject = subject_from(arguments["entity"])
     error = alter_quota(

@@ -18,7 +18,7 @@ from __future__ import annotations
 import shlex
 from collections.abc import Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple, TypedDict
 
 from logctl.admin.access.secured_folder import make_files
 from logctl.admin.access.users import Credential, list_users, set_password
@@ -48,6 +48,11 @@ _MODE: Final = "ssl.mode"
 _KEYSTORE: Final = "ssl.keystore.location"
 _ANONYMOUS: Final = "User:ANONYMOUS"
 _BY_HAND: Final = "set up TLS and logins manually, as docs/security.md describes"
+
+
+class StageArguments(TypedDict):
+    folder: str
+    stage: str
 
 
 class SecureRequest(NamedTuple):
@@ -141,7 +146,7 @@ class SecureNodes(NamedTuple):
         before = snapshot.states[folder]
         first = f", certificates and a super user named {ADMIN}" if before == {"stage": "off"} else ""
         sentence = f"store {_MODE}={self.stage} ({_MEANINGS[self.stage]}){first} in data folder {folder.name}"
-        store = Step("security.store", sentence, {"folder": folder.name, "stage": self.stage}, about=(folder,))
+        store = Step("security.store", sentence, StageArguments(folder=folder.name, stage=self.stage), about=(folder,))
         effect = (
             "are refused from now on"
             if self.stage == "require"
@@ -169,7 +174,7 @@ def _stored_stage(folder: Path) -> str:
     return start_options.load(folder).settings.get(_MODE, "require") if is_secured(folder) else "off"
 
 
-def store_stage(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def store_stage(session: Session, arguments: StageArguments, dry: bool) -> Outcomes:
     folder, stage = Path(arguments["folder"]), arguments["stage"]
     if dry:
         return {}

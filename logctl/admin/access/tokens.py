@@ -8,9 +8,8 @@ from __future__ import annotations
 
 import os
 from base64 import b64encode
-from collections.abc import Mapping
 from pathlib import Path
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
@@ -96,6 +95,20 @@ def _id_in(path: str) -> str:
         return ""
 
 
+class CreateTokenArguments(TypedDict):
+    path: str
+    owner: str | None
+    renewers: tuple[str, ...]
+    lifetime_ms: int
+    mechanism: str
+
+
+class ExpiryArguments(TypedDict):
+    verb: str
+    token_id: str
+    period_ms: int
+
+
 class CreateToken(NamedTuple):
     """A new token in the file at `path`. Without an `owner` it is the user's own."""
 
@@ -118,7 +131,11 @@ class CreateToken(NamedTuple):
         if snapshot.states[resource] is not None:
             raise UsageError(f"{self.path} already exists", "choose a new file to save the delegation token in")
         title = f"create a delegation token{f' for {self.owner}' if self.owner else ''} and save it in {self.path}"
-        step = Step("token.create", title, self._asdict())
+        path, owner, renewers, lifetime_ms, mechanism = self
+        arguments = CreateTokenArguments(
+            path=path, owner=owner, renewers=renewers, lifetime_ms=lifetime_ms, mechanism=mechanism
+        )
+        step = Step("token.create", title, arguments)
         return Plan(title, (Change(resource, None, {"issued": True}),), (step,), wants=self.wants())
 
 
@@ -146,7 +163,8 @@ class ChangeTokenExpiry(NamedTuple):
         risk = Risk.DESTRUCTIVE if self.verb == "expire" else Risk.SAFE
         before = {"owner": seen["owner"]}
         after = None if (self.verb, self.period_ms) == ("expire", UNSET_MS) else before
-        step = Step(f"token.{self.verb}", title, self._asdict(), risk)
+        arguments = ExpiryArguments(verb=self.verb, token_id=self.token_id, period_ms=self.period_ms)
+        step = Step(f"token.{self.verb}", title, arguments, risk)
         return Plan(title, (Change(resource, before, after),), (step,), wants=self.wants())
 
 
@@ -157,7 +175,7 @@ def _unknown(token_id: str) -> OperationFailed:
     )
 
 
-def create(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def create(session: Session, arguments: CreateTokenArguments, dry: bool) -> Outcomes:
     """A token whose file cannot be written is expired again."""
     wanted = CreateToken(**arguments)
     if dry:
@@ -181,7 +199,7 @@ def create(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcome
     return {Resource("token-file", wanted.path): None}
 
 
-def change_expiry(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def change_expiry(session: Session, arguments: ExpiryArguments, dry: bool) -> Outcomes:
     """Waits until the broker shows the expiry that the controller has answered: the plan cannot name it."""
     cluster, deadline = session.cluster, session.deadline
     verb, token_id, period_ms = ChangeTokenExpiry(**arguments)

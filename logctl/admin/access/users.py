@@ -9,8 +9,8 @@ from __future__ import annotations
 
 import hashlib
 import os
-from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, Final, NamedTuple
+from collections.abc import Iterable, Sequence
+from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.access.access_settings import enabled_mechanisms, read_settings
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
@@ -43,6 +43,23 @@ MOST_ITERATIONS: Final = 16384
 
 _SALT_BYTES: Final = 24
 PLACES: Final = "give the password's source: env:NAME, file:PATH or keyring:SERVICE/USER"
+
+
+class PasswordSource(TypedDict):
+    name: str
+    password: NotRequired[Secret | str]  # a stored plan has a placeholder
+    password_from: NotRequired[str]
+
+
+class PasswordArguments(PasswordSource):
+    mechanism: str
+    iterations: int
+    further_mechanisms: NotRequired[list[str]]
+
+
+class DeleteUserArguments(TypedDict):
+    name: str
+    mechanisms: NotRequired[Sequence[str]]  # all by default
 
 
 class User(NamedTuple):
@@ -144,11 +161,15 @@ class Credential(NamedTuple):
         if isinstance(self.password, str) and not is_reference(self.password):
             raise UsageError("a literal password is not accepted: other users of this machine could read it", PLACES)
 
-    def arguments(self, name: str, mechanisms: Sequence[str] = ()) -> dict[str, Any]:
+    def arguments(self, name: str, mechanisms: Sequence[str] = ()) -> PasswordArguments:
         """Of the step that sets the password for these mechanisms, or for the credential's own."""
-        held = "password" if isinstance(self.password, Secret) else "password_from"
         first, further = mechanisms[0] if mechanisms else self.mechanism, list(mechanisms[1:])
-        arguments = {"name": name, "mechanism": first, "iterations": self.iterations, held: self.password}
+        assert first is not None
+        arguments = PasswordArguments(name=name, mechanism=first, iterations=self.iterations)
+        if isinstance(self.password, Secret):
+            arguments["password"] = self.password
+        else:
+            arguments["password_from"] = self.password
         return {**arguments, "further_mechanisms": further} if further else arguments
 
 
@@ -190,7 +211,7 @@ class CreateUser(NamedTuple):
         credential = self.credential
         mechanisms = [credential.mechanism] if credential.mechanism else default_mechanisms(snapshot)
         change = Change(resource, None, {"mechanisms": dict.fromkeys(mechanisms, credential.iterations)})
-        undo = Undo("user.delete", f"delete user {self.name}", {"name": self.name}, Risk.DISRUPTIVE)
+        undo = Undo("user.delete", f"delete user {self.name}", DeleteUserArguments(name=self.name), Risk.DISRUPTIVE)
         sentence = f"create user {self.name} with a password ({_described(mechanisms, credential)})"
         step = Step("user.set", sentence, credential.arguments(self.name, mechanisms), Risk.SAFE, (resource,), undo)
         warnings = _not_enabled(mechanisms, snapshot)
@@ -225,7 +246,7 @@ class AlterUser(NamedTuple):
         fresh = mechanisms[0] not in user.mechanisms
         undo, warnings = None, _not_enabled(mechanisms, snapshot)
         if fresh:
-            arguments = {"name": self.name, "mechanisms": mechanisms}
+            arguments = DeleteUserArguments(name=self.name, mechanisms=mechanisms)
             undo = Undo(
                 "user.delete", f"delete the {mechanisms[0]} password of user {self.name}", arguments, Risk.DISRUPTIVE
             )
@@ -273,7 +294,7 @@ class DeleteUser(NamedTuple):
         after: State = None if whole else {"mechanisms": dict.fromkeys(going)}
         before = {"mechanisms": {one: user.mechanisms[one] for one in going}}
         what = f"delete user {self.name}" if whole else f"delete the {', '.join(going)} password of user {self.name}"
-        arguments = {"name": self.name, "mechanisms": going}
+        arguments = DeleteUserArguments(name=self.name, mechanisms=going)
         sentence = f"{what}; the password cannot be restored"
         step = Step("user.delete", sentence, arguments, Risk.DESTRUCTIVE, (resource,))
         change = Change(resource, before, after)
@@ -317,7 +338,7 @@ def _not_enabled(mechanisms: Sequence[str], snapshot: Snapshot) -> tuple[str, ..
 Outcomes = dict[Resource, LogctlError | None]
 
 
-def set_password(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def set_password(session: Session, arguments: PasswordArguments, dry: bool) -> Outcomes:
     """Salt, hash and set a password by AlterUserScramCredentials; Kafka cannot rehearse it."""
     from logctl.wire.messages.alter_user_scram_credentials import (
         AlterUserScramCredentialsRequest,
@@ -341,7 +362,7 @@ def set_password(session: Session, arguments: Mapping[str, Any], dry: bool) -> O
     return outcomes
 
 
-def delete(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def delete(session: Session, arguments: DeleteUserArguments, dry: bool) -> Outcomes:
     """Delete a user's logins: those of `mechanisms`, all when it names none. Kafka cannot rehearse it."""
     from logctl.wire.messages.alter_user_scram_credentials import (
         AlterUserScramCredentialsRequest,
@@ -399,7 +420,7 @@ def refuse_unreadable(user: str, place: str) -> None:
     _password({"name": user, "password_from": place})
 
 
-def _password(arguments: Mapping[str, Any]) -> Secret:
+def _password(arguments: PasswordSource) -> Secret:
     held = arguments.get("password")
     if isinstance(held, Secret):
         return held

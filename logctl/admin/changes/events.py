@@ -125,6 +125,9 @@ Event = (
     | Unwritten
 )
 
-Action = Callable[[Session, Mapping[str, Any], bool], Outcomes | Generator[Event, None, Outcomes]]
+Action = Callable[[Session, Any, bool], Outcomes | Generator[Event, None, Outcomes]]
 """(session, arguments of the step, dry): does the step, or with `dry` has the cluster check it only. A long
-action is a generator, which yields its progress and returns the outcomes; it may renew the deadline meanwhile."""
+action is a generator, which yields its progress and returns the outcomes; it may renew the deadline meanwhile.
+
+Each action declares its arguments as a TypedDict. A key that a later release adds is NotRequired, because stored plans
+lack it."""

@@ -11,7 +11,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from functools import cached_property
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.config_values import entries_of, same_value, unset_value_term
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
@@ -39,6 +39,15 @@ from logctl.client.routing import Cluster
 from logctl.common.amounts import is_byte_rate, is_small_rate, small_rate_warning
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, UsageError
 from logctl.security.secrets import Secret, looks_secret
+
+
+class ConfigArguments(TypedDict, total=False):
+    """The changes of one entity, or those of several under `each`."""
+
+    kind: str
+    name: str
+    changes: Mapping[str, Any]
+    each: list[ConfigArguments]
 
 
 class Append(NamedTuple):
@@ -175,8 +184,8 @@ class _Part:
         # Of a name that no broker knows, Apache Kafka hides the value; that alone makes no secret of it here.
         return (config is not None and config.sensitive and config.type == "password") or looks_secret(name)
 
-    def arguments(self) -> dict[str, Any]:
-        return {**self.entity._asdict(), "changes": {name: self._argument(name) for name in self.needed}}
+    def arguments(self) -> ConfigArguments:
+        return config_arguments(self.entity, {name: self._argument(name) for name in self.needed})
 
     def _argument(self, name: str) -> Any:
         edit = self.needed[name]
@@ -334,8 +343,11 @@ def _step(parts: list[_Part]) -> Step:
     )
 
 
-def _gathered(each: list[dict[str, Any]]) -> dict[str, Any]:
-    """The arguments of one entity as they are, those of several under 'each'."""
+def config_arguments(entity: Entity, changes: Mapping[str, Any]) -> ConfigArguments:
+    return {"kind": entity.kind, "name": entity.name, "changes": changes}
+
+
+def _gathered(each: list[ConfigArguments]) -> ConfigArguments:
     return each[0] if len(each) == 1 else {"each": each}
 
 
@@ -343,7 +355,7 @@ def _undo(parts: list[_Part]) -> Undo | None:
     restored = [part.restored() for part in parts]
     if None in restored:
         return None
-    each = [{**part.entity._asdict(), "changes": before} for part, before in zip(parts, restored, strict=True)]
+    each = [config_arguments(part.entity, before or {}) for part, before in zip(parts, restored, strict=True)]
     sentences = [
         f"{', '.join(_back(part.entity, name, value) for name, value in (before or {}).items())} on {part.entity}"
         for part, before in zip(parts, restored, strict=True)
@@ -359,7 +371,7 @@ def _back(entity: Entity, name: str, value: str | None) -> str:
 # -- the action --------------------------------------------------------------------------------------------------------
 
 
-def change_settings(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Any, LogctlError | None]:
+def change_settings(session: Session, arguments: ConfigArguments, dry: bool) -> dict[Any, LogctlError | None]:
     """The action of a ChangeSettings' step."""
     wanted = {Entity(part["kind"], part["name"]): part["changes"] for part in arguments.get("each") or [arguments]}
     return alter_settings(session.cluster, wanted, session.deadline, dry)

@@ -14,6 +14,7 @@ from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.committed import key, offsets_by_key
 from logctl.admin.groups.lag import positions_of
+from logctl.admin.groups.operations import GroupArguments, SetOffsetsArguments
 from logctl.client.admin.group_kinds import Group
 from logctl.client.admin.groups import delete_group, describe
 from logctl.client.admin.offsets import alter_offsets, delete_offsets
@@ -61,7 +62,7 @@ def _state(group: Group, topics: Mapping[str, Iterable[Any]]) -> dict[str, Any]:
 # -- the actions -------------------------------------------------------------------------------------------------------
 
 
-def set_offsets(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Any, Any]:
+def set_offsets(session: Session, arguments: SetOffsetsArguments, dry: bool) -> dict[Any, Any]:
     """Arguments: `group`, its `type`, and `offsets`: [[topic, partition, offset or null], ...]; `remove_members`: see
     `live_reset`. Kafka cannot rehearse it."""
     cluster, deadline = session.cluster, session.deadline
@@ -85,7 +86,7 @@ def set_offsets(session: Session, arguments: Mapping[str, Any], dry: bool) -> di
     return {Resource("group", group): error}
 
 
-def delete(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Any, Any]:
+def delete(session: Session, arguments: GroupArguments, dry: bool) -> dict[Any, Any]:
     """Arguments: `group`. Kafka cannot rehearse it."""
     if dry:
         return {}

@@ -7,8 +7,8 @@ those of the newer ones (epoch -1; KIP-848, KIP-932, KIP-1071).
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from collections.abc import Iterable
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
@@ -26,6 +26,13 @@ if TYPE_CHECKING:
 WAIT_AT_MOST_S: Final = 300.0
 _LOOK_EVERY_S: Final = 0.5
 _OF_GROUP: Final = " of group "
+
+
+class RemoveMemberArguments(TypedDict):
+    group: str
+    member: str
+    instance: str | None
+    type: str
 
 
 def member_resource(member_id: str, group: str) -> Resource:
@@ -109,7 +116,7 @@ class RemoveMembers(NamedTuple):
             if state is None:
                 continue
             sentence = f"remove {member.sentence} ({member.instance_id or member.member_id}) from group {self.group}"
-            arguments = {
+            arguments: RemoveMemberArguments = {
                 "group": self.group, "member": member.member_id, "instance": member.instance_id, "type": member.kind,
             }  # fmt: skip
             changes.append(Change(resource, state, None))
@@ -130,7 +137,7 @@ def _is_called(member: Member, name: str) -> bool:
     return name in (member.member_id, member.instance_id, member.client_id)
 
 
-def remove(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Any, Any]:
+def remove(session: Session, arguments: RemoveMemberArguments, dry: bool) -> dict[Any, Any]:
     """Arguments: `group`, and the `member` with its `instance` and `type`. Kafka cannot rehearse it."""
     if dry:
         return {}

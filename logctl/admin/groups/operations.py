@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import fnmatch
 from collections.abc import Iterable, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, State
@@ -25,6 +25,17 @@ if TYPE_CHECKING:
 
 _NAMED = 8
 """So many partitions a sentence names; the others are in the list of changes."""
+
+
+class GroupArguments(TypedDict):
+    group: str
+
+
+class SetOffsetsArguments(GroupArguments):
+    type: NotRequired[str | None]
+    offsets: list[list[Any]]  # [topic, partition, offset]; None deletes the offset
+    remove_members: NotRequired[bool]
+    before: NotRequired[Mapping[str, int]]  # with remove_members
 
 
 def group_resource(name: str) -> Resource:
@@ -70,7 +81,7 @@ def moving(group: str, state: State, offsets: Mapping[TopicPartition, int], sent
     change = Change(resource, before, {"offsets": {key(at): offset for at, offset in offsets.items()}})
     back = Undo(
         "group.delete", f"delete group {group}, which did not exist before logctl set its offsets",
-        {"group": group}, Risk.DESTRUCTIVE,
+        GroupArguments(group=group), Risk.DESTRUCTIVE,
     )  # fmt: skip
     if state is not None:
         arguments = _arguments(group, kind, {at: current.get(at) for at in offsets})
@@ -83,7 +94,7 @@ def moving(group: str, state: State, offsets: Mapping[TopicPartition, int], sent
     return change, step
 
 
-def _arguments(group: str, kind: str | None, offsets: Mapping[TopicPartition, int | None]) -> dict[str, Any]:
+def _arguments(group: str, kind: str | None, offsets: Mapping[TopicPartition, int | None]) -> SetOffsetsArguments:
     return {
         "group": group,
         "type": kind,
@@ -301,4 +312,4 @@ def _deletion(name: str, state: Mapping[str, Any]) -> Step:
         undo = Undo("group.set_offsets", f"create group {name} again with its offsets", arguments, Risk.SAFE)
     what = f"its {len(held)} committed offsets" if len(held) != 1 else "its committed offset"
     sentence = f"delete {state['type']} group {name} and {what}"
-    return Step("group.delete", sentence, {"group": name}, Risk.DESTRUCTIVE, (group_resource(name),), undo)
+    return Step("group.delete", sentence, GroupArguments(group=name), Risk.DESTRUCTIVE, (group_resource(name),), undo)

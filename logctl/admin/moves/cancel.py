@@ -6,7 +6,7 @@ A running reassignment is looked at as `move orders:3`; it does not exist once i
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, joined_plans
@@ -30,6 +30,10 @@ from logctl.admin.wording import counted_plain
 from logctl.client.admin.partitions import alter_reassignments, under_way
 from logctl.client.capabilities import need
 from logctl.common.errors import UsageError
+
+
+class CancelArguments(TypedDict):
+    partitions: list[list[Any]]  # [topic, partition]
 
 
 class CancelMoves(NamedTuple):
@@ -108,7 +112,7 @@ def _step(chosen: list[HeldPartition]) -> Step:
     return Step(
         "move.cancel",
         f"cancel the reassignment of {named} and keep the original replicas",
-        {"partitions": [list(one.place) for one in chosen]},
+        CancelArguments(partitions=[list(one.place) for one in chosen]),
         Risk.DISRUPTIVE,
         tuple(map(_move, chosen)),
         Undo("replicas.move", f"move {named} again", again, Risk.DISRUPTIVE),
@@ -121,7 +125,7 @@ def observe_move(session: Session, names: tuple[str, ...]) -> ObservedStates:
     return ObservedStates({place_text(place): move_state(move) for place, move in found.items()}, {})
 
 
-def cancel(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def cancel(session: Session, arguments: CancelArguments, dry: bool) -> Outcomes:
     """The action of a CancelMoves's step. Kafka cannot rehearse it."""
     need(session.cluster, "AlterPartitionReassignments", session.deadline)
     outcomes = ExplainedOutcomes()

@@ -15,7 +15,7 @@ from logctl.admin.changes.operation import RESTORE_THROTTLES, Change, Plan, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot
 from logctl.admin.contexts.session import Session
 from logctl.admin.moves.held import listed
-from logctl.admin.moves.owned_throttles import SET_THROTTLES, ThrottleClaim
+from logctl.admin.moves.owned_throttles import SET_THROTTLES, ClaimArguments, ThrottleClaim
 from logctl.admin.moves.reassignments import MOVES
 from logctl.admin.moves.throttles import RATES, ThrottleSettings, throttle_settings
 from logctl.admin.topics.partitions import parse_place
@@ -131,7 +131,7 @@ def restoration(claims: Iterable[OpenClaim]) -> Plan:
             for broker in unreachable
         ]
         sentence = f"remove the throttles of reassignment {claim.plan_id}"
-        lift = Undo(RESTORE_THROTTLES, sentence, {"claim": claim._asdict()})
+        lift = Undo(RESTORE_THROTTLES, sentence, ClaimArguments(claim=claim._asdict()))
         changes.append(Change(claim.resource, {}, {}))
         steps.append(Step(*lift, (claim.resource,), lift))
     return Plan("", tuple(changes), tuple(steps), warnings=tuple(warnings))

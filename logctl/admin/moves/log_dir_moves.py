@@ -9,7 +9,7 @@ from __future__ import annotations
 import time
 from collections import Counter
 from collections.abc import Collection, Generator, Iterable, Mapping, Sequence
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.balance.layout import BalanceGoal, PlacedPartition
 from logctl.admin.balance.planner import balance
@@ -36,6 +36,11 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable, UsageError
 
 Paths = Mapping[TopicPartition, str]
+
+
+class LogDirArguments(TypedDict):
+    broker: int
+    replicas: list[list[Any]]  # [topic, partition, log directory]
 
 
 class MoveBetweenLogDirs(NamedTuple):
@@ -129,11 +134,14 @@ def _plan(broker: int, wanted: Paths, facts: MoveFacts, allowed: Collection[str]
         for place, path in wanted.items()
     )
     what = f"move {listed(map(place_text, wanted))} on broker {broker}"
-    back = {"broker": broker, "replicas": [[*place, now.get(place, path)] for place, path in wanted.items()]}
+    back: LogDirArguments = {
+        "broker": broker,
+        "replicas": [[*place, now.get(place, path)] for place, path in wanted.items()],
+    }
     step = Step(
         "replica-dir.move",
         f"{what} to {listed(sorted(set(wanted.values())))}",
-        {"broker": broker, "replicas": [[*place, path] for place, path in wanted.items()]},
+        LogDirArguments(broker=broker, replicas=[[*place, path] for place, path in wanted.items()]),
         Risk.DISRUPTIVE,
         tuple(change.resource for change in changes),
         Undo("replica-dir.move", f"{what} back", back, Risk.DISRUPTIVE),
@@ -181,7 +189,7 @@ def observe_replica_dirs(session: Session, names: tuple[str, ...]) -> ObservedSt
     return seen
 
 
-def move(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes | Generator[Event, None, Outcomes]:
+def move(session: Session, arguments: LogDirArguments, dry: bool) -> Outcomes | Generator[Event, None, Outcomes]:
     """Kafka cannot rehearse it."""
     need(session.cluster, "AlterReplicaLogDirs", session.deadline)
     wanted = {(str(topic), int(number)): str(path) for topic, number, path in arguments["replicas"]}

@@ -15,7 +15,7 @@ Throttles end as they began and vary in between, so the plan has no state of the
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.balance.waves import Wave
 from logctl.admin.changes.config_values import entries_of
@@ -39,6 +39,15 @@ SET_THROTTLES: Final = "throttles.set"
 _OWN: Final = "rates"
 _PATIENCE_S: Final = 3.0
 Edits = Mapping[Entity, Mapping[str, Any]]
+
+
+class ClaimArguments(TypedDict):
+    claim: dict[str, Any]  # a ThrottleClaim
+    implied: NotRequired[bool]
+
+
+class SetThrottlesArguments(ClaimArguments):
+    replaces: bool
 
 
 class ThrottleClaim(NamedTuple):
@@ -122,8 +131,10 @@ def throttled(plan: Plan, claim: ThrottleClaim, *, replaces: bool, is_implied: b
     `is_implied`: the command did not ask for a throttle."""
     rate = f"{rate_text(claim.bytes_per_s)}{' at first' if claim.adapts else ''}"
     sentence = f"throttle replica moves to {rate} on brokers {listed(claim.rates)}"
-    arguments = {"claim": claim._asdict(), **({IMPLIED: True} if is_implied else {})}
-    limit = Undo(SET_THROTTLES, sentence, {**arguments, "replaces": replaces})
+    arguments = ClaimArguments(claim=claim._asdict())
+    if is_implied:
+        arguments[IMPLIED] = True
+    limit = Undo(SET_THROTTLES, sentence, SetThrottlesArguments({**arguments, "replaces": replaces}))
     lift = Undo(RESTORE_THROTTLES, "restore the previous replication throttles", arguments)
     steps = Step(*limit, (claim.resource,), lift), *plan.steps, Step(*lift, (claim.resource,), limit)
     return plan._replace(changes=(*plan.changes, Change(claim.resource, {}, {})), steps=steps)
@@ -144,7 +155,7 @@ def apply_edits(cluster: Cluster, edits: Edits, deadline: Deadline, dry: bool = 
         raise error
 
 
-def set_throttles(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def set_throttles(session: Session, arguments: SetThrottlesArguments, dry: bool) -> Outcomes:
     """Refuses rates that have changed since the plan was made: the last step would overwrite them with older ones."""
     cluster, deadline = session.cluster, session.deadline
     claim = ThrottleClaim(**arguments["claim"])
@@ -182,7 +193,7 @@ def _await_replacement(cluster: Cluster, claim: ThrottleClaim, earlier: Throttle
             )
 
 
-def restore_throttles(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def restore_throttles(session: Session, arguments: ClaimArguments, dry: bool) -> Outcomes:
     """A timeout is a failure here, not a doubt: the plan has no state by which verification could settle that."""
     claim = ThrottleClaim(**arguments["claim"])
     if dry:

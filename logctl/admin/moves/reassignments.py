@@ -7,7 +7,7 @@ brokers that held it before the move until the move is over, and those of after 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Partition, Resource, State, topics_of
 from logctl.admin.contexts.session import Session
@@ -19,6 +19,18 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed
 
 MOVES: Final = Resource("moves", "all")
+
+
+class WaveOptions(TypedDict, total=False):
+    checks_room: bool
+    elects: bool
+    throttle: Mapping[str, Any]  # as `ThrottleClaim.for_waves`
+
+
+class MoveArguments(WaveOptions):
+    partitions: list[list[Any]]  # [topic, partition, brokers]
+    later: NotRequired[list[int]]  # the bytes of later waves: in all, and on the busiest brokers
+    request: NotRequired[str]  # see continuation.py
 
 
 class TargetReplicas(NamedTuple):
@@ -43,7 +55,7 @@ class MoveCancelled(OperationFailed):
     """Another client has cancelled the reassignment of a partition."""
 
 
-def arguments_of(targets: Iterable[TargetReplicas]) -> dict[str, Any]:
+def arguments_of(targets: Iterable[TargetReplicas]) -> MoveArguments:
     """Of a step that moves replicas."""
     return {"partitions": [[*target.place, list(target.replicas)] for target in targets]}
 

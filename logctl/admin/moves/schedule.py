@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import accumulate
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from logctl.admin.balance.waves import ReplicaMove, Wave, busiest_bytes, ingress_bytes_per_s, stages, waves
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, joined_plans
@@ -25,7 +25,7 @@ from logctl.admin.moves.leftovers import (
 )
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.moves.owned_throttles import ThrottleClaim, claim_of, throttled
-from logctl.admin.moves.reassignments import MOVES, TargetReplicas, arguments_of, held
+from logctl.admin.moves.reassignments import MOVES, MoveArguments, TargetReplicas, WaveOptions, arguments_of, held
 from logctl.admin.moves.throttle_access import THROTTLE_ACCESS, denied_throttle_warnings
 from logctl.admin.moves.throttles import RATES
 from logctl.admin.topics.partitions import place_text
@@ -71,10 +71,12 @@ class MoveSchedule(NamedTuple):
             for move in sorted(self.moves)
         )
         claim, others = self._claim(), claims_in(self.snapshot)
-        options: dict[str, Any] = {"checks_room": "disk" not in self.limits.allowed, "elects": elects}
+        options = WaveOptions() if "disk" in self.limits.allowed else WaveOptions(checks_room=True)
+        if elects:
+            options["elects"] = True
         if claim is not None:
             options["throttle"] = claim.for_waves()
-        steps = self._steps(sentence, {name: value for name, value in options.items() if value})
+        steps = self._steps(sentence, options)
         plan = Plan(title, changes, tuple(steps), warnings=(*warnings, *foreign_throttle_warnings(self.snapshot)))
         if claim is not None:
             plan = throttled(plan, claim, replaces=bool(others), is_implied=self.limits.is_default)
@@ -93,12 +95,12 @@ class MoveSchedule(NamedTuple):
         claim = claim_of(before, [move.place for move in self.moves], sorted(brokers), rate, RATES)
         return claim._replace(adapts=self.limits.adapts)
 
-    def _steps(self, sentence: Callable[[Wave], str], options: dict[str, Any]) -> Iterator[Step]:
+    def _steps(self, sentence: Callable[[Wave], str], options: WaveOptions) -> Iterator[Step]:
         copied = [*accumulate(sum(move.copied_bytes for move in wave) for wave in self.waves)]
         busiest = [*accumulate(map(busiest_bytes, self.waves))]
         for number, wave in enumerate(self.waves):
-            forth = arguments_of(TargetReplicas(move.place, move.after) for move in wave) | options
-            back = arguments_of(TargetReplicas(move.place, move.before) for move in wave) | options
+            forth: MoveArguments = {**arguments_of(TargetReplicas(move.place, move.after) for move in wave), **options}
+            back: MoveArguments = {**arguments_of(TargetReplicas(move.place, move.before) for move in wave), **options}
             if copied[number] < copied[-1]:
                 forth["later"] = [copied[-1] - copied[number], busiest[-1] - busiest[number]]
             names = listed(place_text(move.place) for move in wave)

@@ -18,9 +18,9 @@ Arguments besides `partitions`, each optional:
 from __future__ import annotations
 
 import time
-from collections.abc import Generator, Iterator, Mapping
+from collections.abc import Generator, Iterator
 from contextlib import suppress
-from typing import Any, Final
+from typing import Final
 
 from logctl.admin.balance.waves import ReplicaMove, Wave, busiest_bytes, ingress_bytes_per_s, stages
 from logctl.admin.changes.events import Event, ItemFailed, Outcomes, Progressed
@@ -31,7 +31,7 @@ from logctl.admin.moves.facts import present_room_bytes
 from logctl.admin.moves.gates import disk_gate
 from logctl.admin.moves.monitor import MoveMonitor, RunningMoves
 from logctl.admin.moves.owned_throttles import WaveThrottle
-from logctl.admin.moves.reassignments import MoveCancelled, held, partitions_now, targets_in
+from logctl.admin.moves.reassignments import MoveArguments, MoveCancelled, held, partitions_now, targets_in
 from logctl.admin.topics.elections import elect
 from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import counted_plain
@@ -49,7 +49,7 @@ _DELETION_DELAY_S: Final = 120.0
 """Twice the default of log.segment.delete.delay.ms."""
 
 
-def move(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes | Generator[Event, None, Outcomes]:
+def move(session: Session, arguments: MoveArguments, dry: bool) -> Outcomes | Generator[Event, None, Outcomes]:
     """Kafka cannot rehearse it."""
     need(session.cluster, "AlterPartitionReassignments", session.deadline)
     run = _WaveRun(session, arguments)
@@ -57,7 +57,7 @@ def move(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes 
 
 
 class _WaveRun:
-    def __init__(self, session: Session, arguments: Mapping[str, Any]) -> None:
+    def __init__(self, session: Session, arguments: MoveArguments) -> None:
         self._session = session
         self._cluster = session.cluster
         self._arguments = arguments

@@ -21,9 +21,8 @@ With ZooKeeper a broker has no vote, and its registration ends with its process:
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from pathlib import Path
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple, TypedDict
 
 from logctl.admin.balance.waves import Wave
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
@@ -55,6 +54,15 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, Declined, LogctlError, OperationFailed
 from logctl.common.node_description import LocalNode
 from logctl.local import local_cluster, local_nodes
+
+
+class BrokerArguments(TypedDict):
+    node_id: int
+
+
+class LocalNodeArguments(BrokerArguments):
+    log_dir: str
+    folder: str
 
 
 class LocalNodeFolder(NamedTuple):
@@ -179,7 +187,7 @@ class Decommission(NamedTuple):
             parts.append(_Part((), (stop,)))
         if broker is not None and (own is not None or self.node_id not in snapshot.brokers):
             sentence = f"unregister broker {self.node_id}"
-            arguments = {"node_id": self.node_id}
+            arguments: BrokerArguments = {"node_id": self.node_id}
             step = Step("broker.forget", sentence, arguments, Risk.DISRUPTIVE, (_broker(self.node_id),))
             before = {"host": broker["host"], "port": broker["port"]}
             parts.append(_Part((Change(_broker(self.node_id), before, None),), (step,)))
@@ -194,9 +202,9 @@ class Decommission(NamedTuple):
         assert self.here is not None
         return _directory(self.here.log_dir)
 
-    def _arguments(self) -> dict[str, Any]:
+    def _arguments(self) -> LocalNodeArguments:
         assert self.here is not None
-        return {"node_id": self.node_id, **self.here._asdict()}
+        return {"node_id": self.node_id, "log_dir": self.here.log_dir, "folder": self.here.folder}
 
     # -- words ---------------------------------------------------------------------------------------------------------
 
@@ -269,7 +277,7 @@ def observe_directories(session: Session, names: tuple[str, ...]) -> ObservedSta
 # -- doing -------------------------------------------------------------------------------------------------------------
 
 
-def stop_node(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Resource, LogctlError | None]:
+def stop_node(session: Session, arguments: LocalNodeArguments, dry: bool) -> dict[Resource, LogctlError | None]:
     """The action that stops a node of this machine in order; one that does not run is stopped."""
     log_dir, node_id = str(arguments["log_dir"]), int(arguments["node_id"])
     if dry:
@@ -300,7 +308,7 @@ def _wait_for_the_process(node: LocalNode, deadline: Deadline) -> None:
         backoff.pause(deadline)
 
 
-def forget_broker(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Resource, LogctlError | None]:
+def forget_broker(session: Session, arguments: BrokerArguments, dry: bool) -> dict[Resource, LogctlError | None]:
     """The action that unregisters a broker. It waits until a broker that has just stopped is fenced, because a running
     broker must stay registered."""
 
@@ -320,7 +328,7 @@ def forget_broker(session: Session, arguments: Mapping[str, Any], dry: bool) -> 
     return {_broker(node_id): unregister_broker(cluster, node_id, deadline)}
 
 
-def set_aside(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Resource, LogctlError | None]:
+def set_aside(session: Session, arguments: LocalNodeArguments, dry: bool) -> dict[Resource, LogctlError | None]:
     """The action that renames the directory of a removed node, and removes the node from the folder's settings."""
     log_dir, folder, node_id = Path(arguments["log_dir"]), Path(arguments["folder"]), int(arguments["node_id"])
     if dry:

@@ -6,18 +6,18 @@ start with the new engine is started with its previous engine again, and the ope
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator, Mapping
+from collections.abc import Callable, Generator
 from contextlib import nullcontext, suppress
 from itertools import chain
 from pathlib import Path
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple, NotRequired
 
 from logctl.admin.changes.events import Event, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
-from logctl.admin.nodes.restart import LocalNodeService, RestartNodes, rolled
-from logctl.admin.nodes.rolling import NODE_TIMEOUT_S, RollingOptions
+from logctl.admin.nodes.restart import LocalNodeService, RestartArguments, RestartNodes, rolled
+from logctl.admin.nodes.rolling import NODE_TIMEOUT_S, RollingArguments, RollingOptions
 from logctl.admin.nodes.tiered_switch import ClusterTiering, cluster_tiering
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -53,6 +53,11 @@ METRICS_WARNINGS: Final = {
     "logctl": "a node with metrics.listener starts to serve logctl's metrics after the switch from Apache Kafka to "
     "logctl's own broker: repeat `logctl metrics setup` afterwards, so that Prometheus scrapes the node",
 }
+
+
+class SwitchArguments(RestartArguments):
+    engine: str
+    previous: NotRequired[str]
 
 
 class SwitchLocalNodes(NamedTuple):
@@ -116,12 +121,15 @@ class SwitchLocalNodes(NamedTuple):
         return Plan(title, changes, steps, (), warnings, snapshot.cluster_id, SnapshotRequest(resources=resources))
 
     def _step(self, node: LocalNode, previous: str) -> Step:
-        arguments = {**self.restart.arguments(node), "timeout_s": self.restart.options.timeout_s or NODE_TIMEOUT_S}
+        arguments = self.restart.arguments(node)
+        arguments["timeout_s"] = self.restart.options.timeout_s or NODE_TIMEOUT_S
+        forward: SwitchArguments = {**arguments, "engine": self.engine, "previous": previous}
+        backward = forward.copy()
+        backward["engine"] = backward.pop("previous")
         back = f"restart node {node.node_id} with {ENGINE_NAMES[previous]}"
-        undo = Undo("engine.switch", back, {**arguments, "engine": previous}, Risk.DISRUPTIVE)
+        undo = Undo("engine.switch", back, backward, Risk.DISRUPTIVE)
         sentence = f"restart {self.restart.facts.name(node.node_id)}: it will then run {ENGINE_NAMES[self.engine]}"
         about = (_resource(node.node_id, self.restart.folder),)
-        forward = {**arguments, "engine": self.engine, "previous": previous}
         return Step("engine.switch", sentence, forward, Risk.DISRUPTIVE, about, undo)
 
 
@@ -150,7 +158,7 @@ def observe_engines(session: Session, names: tuple[str, ...]) -> ObservedStates:
 
 
 class _SwitchedService(LocalNodeService):
-    def __init__(self, cluster: Cluster, arguments: Mapping[str, Any]) -> None:
+    def __init__(self, cluster: Cluster, arguments: SwitchArguments) -> None:
         super().__init__(cluster, arguments)
         self._engine: str = arguments["engine"]
         self._previous: str = arguments.get("previous", self._engine)
@@ -217,7 +225,7 @@ def _install_apache(folder: Path, kafka_version: str | None) -> None:
 def or_put_back(
     step: Generator[Event, None, Outcomes],
     put_back: Callable[[Deadline], bool],
-    arguments: Mapping[str, Any],
+    arguments: RollingArguments,
     deadline: Deadline,
 ) -> Generator[Event, None, Outcomes]:
     """Runs the step. If the new process fails, `put_back` starts the node as it was; it returns False if the node was
@@ -236,7 +244,7 @@ def or_put_back(
 
 
 def switch_engine(
-    session: Session, arguments: Mapping[str, Any], dry: bool
+    session: Session, arguments: SwitchArguments, dry: bool
 ) -> Outcomes | Generator[Event, None, Outcomes]:
     """The action of a step."""
     if arguments["engine"] not in ENGINES:

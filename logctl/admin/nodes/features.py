@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
@@ -48,6 +48,11 @@ _NO_PLUGIN: Final = (
 
 RAISE, LOWER, LOWER_EVEN_SO = 1, 2, 3
 """What a change may do, as the protocol has it; the last may lose what the lower level cannot keep."""
+
+
+class UpdateArguments(TypedDict):
+    levels: Mapping[str, int]
+    how: int
 
 
 class Feature(NamedTuple):
@@ -230,7 +235,7 @@ class ChangeFeatures(NamedTuple):
         return Step(
             "feature.update",
             f"{verb} {_levels(wanted)}",
-            {"levels": wanted, "how": self.how},
+            UpdateArguments(levels=wanted, how=self.how),
             risk,
             tuple(change.resource for change in changes),
             None if METADATA_VERSION in wanted or self.how == LOWER_EVEN_SO else self._undo(before),
@@ -239,7 +244,7 @@ class ChangeFeatures(NamedTuple):
     def _undo(self, before: Mapping[str, int]) -> Undo:
         back = LOWER if self.how == RAISE else RAISE
         verb = "lower" if back == LOWER else "raise"
-        arguments = {"levels": dict(before), "how": back}
+        arguments = UpdateArguments(levels=dict(before), how=back)
         return Undo("feature.update", f"{verb} {_levels(before)}", arguments, Risk.DISRUPTIVE)
 
     def _warnings(self, changes: list[Change]) -> tuple[str, ...]:
@@ -273,7 +278,7 @@ def _levels(levels: Mapping[str, int]) -> str:
     return ", ".join(f"{name} to {level_text(name, level)}" for name, level in levels.items())
 
 
-def update_features(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Resource, LogctlError | None]:
+def update_features(session: Session, arguments: UpdateArguments, dry: bool) -> dict[Resource, LogctlError | None]:
     """The action of a ChangeFeatures' step. `dry`: the controller validates only, where it can (UpdateFeatures 1)."""
     refusals = update_feature_levels(
         session.cluster, arguments["levels"], arguments["how"], session.deadline, validate_only=dry

@@ -7,9 +7,9 @@ stopped and not yet started, or started and not yet in sync.
 
 from __future__ import annotations
 
-from collections.abc import Generator, Mapping
+from collections.abc import Generator
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple, NotRequired
 
 from logctl.admin.changes.cluster_lock import only_restart_on
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes
@@ -17,7 +17,14 @@ from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.nodes.local_node import local_nodes_of
-from logctl.admin.nodes.rolling import NodeService, RollingFacts, RollingOptions, roll_node, rolling_facts
+from logctl.admin.nodes.rolling import (
+    NodeService,
+    RollingArguments,
+    RollingFacts,
+    RollingOptions,
+    roll_node,
+    rolling_facts,
+)
 from logctl.admin.nodes.start import resume, start_node
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -29,6 +36,12 @@ if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
 
 RESTARTED: Final = {"restarted": True, BY_STEP: True}
+
+
+class RestartArguments(RollingArguments):
+    log_dir: str
+    folder: str
+    since_ms: NotRequired[int]  # the start of the process to be replaced
 
 
 class RestartRequest(NamedTuple):
@@ -88,12 +101,15 @@ class RestartNodes(NamedTuple):
             SnapshotRequest(resources=resources),
         )
 
-    def arguments(self, node: LocalNode) -> dict[str, Any]:
+    def arguments(self, node: LocalNode) -> RestartArguments:
         """What `LocalNodeService` and `roll_node` need."""
-        return {"node_id": node.node_id, "log_dir": node.log_dir, "folder": self.folder, **self.options._asdict()}
+        blocking, timeout_s = self.options
+        return RestartArguments(
+            node_id=node.node_id, log_dir=node.log_dir, folder=self.folder, blocking=blocking, timeout_s=timeout_s
+        )
 
     def _step(self, node: LocalNode) -> Step:
-        arguments = {**self.arguments(node), "since_ms": node.started_ms}
+        arguments: RestartArguments = {**self.arguments(node), "since_ms": node.started_ms}
         sentence = f"restart {self.facts.name(node.node_id)}, and wait until its replicas are in sync"
         return Step("restart.node", sentence, arguments, Risk.DISRUPTIVE, (_restart(node),))
 
@@ -119,7 +135,7 @@ def observe_restarts(session: Session, names: tuple[str, ...]) -> ObservedStates
 class LocalNodeService:
     """A node of a data folder. Raises LogctlError if the directory is another node's."""
 
-    def __init__(self, cluster: Cluster, arguments: Mapping[str, Any]) -> None:
+    def __init__(self, cluster: Cluster, arguments: RestartArguments) -> None:
         self.node_id, self.folder = int(arguments["node_id"]), Path(arguments["folder"])
         self._log_dir, self._since_ms = Path(arguments["log_dir"]), int(arguments.get("since_ms", 0))
         node = self.describe()
@@ -172,7 +188,7 @@ class LocalNodeService:
 
 
 def rolled(
-    cluster: Cluster, resource: Resource, service: NodeService, arguments: Mapping[str, Any], deadline: Deadline
+    cluster: Cluster, resource: Resource, service: NodeService, arguments: RollingArguments, deadline: Deadline
 ) -> Generator[Event, None, ExplainedOutcomes]:
     """Takes a step's node through `roll_node`; the outcome counts as verified."""
     node_id = int(arguments["node_id"])
@@ -184,7 +200,7 @@ def rolled(
 
 
 def restart_node(
-    session: Session, arguments: Mapping[str, Any], dry: bool
+    session: Session, arguments: RestartArguments, dry: bool
 ) -> Outcomes | Generator[Event, None, Outcomes]:
     """The action of a step: stops the node in order, starts it as it was started before, and waits for its replicas."""
     if dry:

@@ -19,7 +19,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Generator, Mapping
 from types import MappingProxyType
-from typing import Any, Final, NamedTuple, Protocol
+from typing import Final, NamedTuple, NotRequired, Protocol, TypedDict
 
 from logctl.admin.changes.events import Event, Progressed
 from logctl.admin.changes.snapshot import Topic, topic_from
@@ -59,6 +59,14 @@ class NodeService(Protocol):
         """Raises OperationFailed if the new process has ended."""
 
 
+class RollingArguments(TypedDict):
+    """What every step of a rolling operation has: the node, and the `RollingOptions`."""
+
+    node_id: int
+    blocking: NotRequired[bool]
+    timeout_s: NotRequired[float | None]
+
+
 class RollingOptions(NamedTuple):
     """`blocking`: stop a node even if clients are interrupted. `timeout_s`: the longest time without progress for a
     node; None for the timeout of the command."""
@@ -67,7 +75,7 @@ class RollingOptions(NamedTuple):
     timeout_s: float | None = None
 
     @classmethod
-    def of(cls, arguments: Mapping[str, Any]) -> RollingOptions:
+    def of(cls, arguments: RollingArguments) -> RollingOptions:
         """From a step's arguments."""
         timeout_s = arguments.get("timeout_s")
         return cls(bool(arguments.get("blocking")), None if timeout_s is None else float(timeout_s))

@@ -13,7 +13,7 @@ import threading
 from collections.abc import Generator, Iterable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.events import Event, Outcomes, Progressed
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
@@ -36,6 +36,11 @@ if TYPE_CHECKING:
 _KIND: Final = "process"
 _RUNNING: Final = {"state": "running"}
 _METADATA_S: Final = 2.0
+
+
+class StartArguments(TypedDict):
+    cluster_id: str | None
+    nodes: list[dict[str, Any]]  # node_id and log_dir
 
 
 class StartRequest(NamedTuple):
@@ -98,7 +103,7 @@ class StartNodes(NamedTuple):
         cluster_id = self.nodes[0].cluster_id
         if not changes:
             return Plan(title, notes=tuple(notes), cluster_id=cluster_id, wants=self.wants())
-        step = Step("process.start", "; ".join(actions), {"cluster_id": cluster_id, "nodes": nodes}, Risk.SAFE)
+        step = Step("process.start", "; ".join(actions), StartArguments(cluster_id=cluster_id, nodes=nodes), Risk.SAFE)
         return Plan(title, tuple(changes), (step,), tuple(notes), self.warnings, cluster_id, self.wants())
 
 
@@ -180,15 +185,13 @@ def start_node(folder: Path, node_id: int, timeout_s: float) -> None:
         raise OperationFailed(failure.message, failure.hint)
 
 
-def start_nodes(
-    session: Session, arguments: Mapping[str, Any], dry: bool
-) -> Outcomes | Generator[Event, None, Outcomes]:
+def start_nodes(session: Session, arguments: StartArguments, dry: bool) -> Outcomes | Generator[Event, None, Outcomes]:
     """The action of the step."""
     nodes = [_planned_node(entry, arguments["cluster_id"]) for entry in arguments["nodes"]]
     return {} if dry else _starting(session.cluster, nodes, session.deadline)
 
 
-def _planned_node(entry: Mapping[str, Any], cluster_id: str) -> LocalNode:
+def _planned_node(entry: Mapping[str, Any], cluster_id: str | None) -> LocalNode:
     log_dir = Path(entry["log_dir"])
     emptied = {node.log_dir: node for node in emptied_nodes(log_dir.parent)}
     node = emptied.get(str(log_dir)) or local_nodes.describe(log_dir)

@@ -19,7 +19,7 @@ the first is committed.
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
@@ -36,6 +36,12 @@ ALIVE_MS: Final = 10_000
 """A voter that has not been caught up for longer than this counts as gone."""
 _LOOK: Final = "run `logctl cluster quorum -o wide` to list the voters and observers"
 _UPGRADE: Final = "run `logctl cluster feature-upgrade kraft.version=1` to allow adding and removing voters"
+
+
+class VoterArguments(TypedDict):
+    node_id: int
+    directory_id: str | None
+    listeners: list[str]
 
 
 def voter(node_id: int) -> Resource:
@@ -151,7 +157,7 @@ class RemoveVoter(NamedTuple):
 
 def addition(node_id: int, directory_id: str, listeners: Sequence[str]) -> tuple[Change, Step]:
     """The change and the step that give a vote to a node that follows with that directory."""
-    arguments = _arguments(node_id, directory_id, listeners)
+    arguments = VoterArguments(node_id=node_id, directory_id=directory_id, listeners=list(listeners))
     back = Undo("voter.remove", f"remove node {node_id} from the quorum's voters", arguments, Risk.DISRUPTIVE)
     sentence = f"add node {node_id} to the quorum's voters, at {', '.join(listeners)}"
     step = Step("voter.add", sentence, arguments, Risk.SAFE, (voter(node_id),), back)
@@ -160,7 +166,7 @@ def addition(node_id: int, directory_id: str, listeners: Sequence[str]) -> tuple
 
 def removal(node_id: int, known: Mapping[str, Any]) -> tuple[Change, Step]:
     """The change and the step that take the vote of a voter away, which is `known` as it is observed."""
-    arguments = _arguments(node_id, known["directory_id"], known["listeners"])
+    arguments = VoterArguments(node_id=node_id, directory_id=known["directory_id"], listeners=[*known["listeners"]])
     back = Undo("voter.add", f"make node {node_id} a voter again", arguments) if known["listeners"] else None
     sentence = f"remove node {node_id} from the quorum's voters"
     step = Step("voter.remove", sentence, arguments, Risk.DISRUPTIVE, (voter(node_id),), back)
@@ -252,15 +258,11 @@ def parse_listener(text: str) -> tuple[str, str, int]:
     return name, host.strip("[]"), int(port)
 
 
-def _parse_directory(text: str) -> bytes:
+def _parse_directory(text: str | None) -> bytes:
     try:
-        return uuid_from_text(text)
+        return uuid_from_text(text or "")
     except ValueError as wrong:
         raise UsageError(str(wrong), _LOOK) from None
-
-
-def _arguments(node_id: int, directory_id: str | None, listeners: Any) -> dict[str, Any]:
-    return {"node_id": node_id, "directory_id": directory_id, "listeners": list(listeners)}
 
 
 # -- looking -----------------------------------------------------------------------------------------------------------
@@ -308,7 +310,7 @@ def _listeners(quorum: Quorum, node_id: int) -> list[str]:
 # -- doing -----------------------------------------------------------------------------------------------------------
 
 
-def add_voter(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Resource, LogctlError | None]:
+def add_voter(session: Session, arguments: VoterArguments, dry: bool) -> dict[Resource, LogctlError | None]:
     """The action that gives a node a vote. The leader cannot rehearse it; it waits until the node has caught up."""
 
     need(session.cluster, "AddRaftVoter", session.deadline)
@@ -320,7 +322,7 @@ def add_voter(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict
     return {voter(node_id): add_raft_voter(session.cluster, node_id, directory_id, listeners, session.deadline)}
 
 
-def remove_voter(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Resource, LogctlError | None]:
+def remove_voter(session: Session, arguments: VoterArguments, dry: bool) -> dict[Resource, LogctlError | None]:
     """The action that takes a vote away. The guard looks again: a voter may have gone since it was planned."""
 
     need(session.cluster, "RemoveRaftVoter", session.deadline)

@@ -32,6 +32,7 @@ from logctl.admin.listings.units import size_text
 from logctl.admin.remote.executable import LogctlExecutable, digest_of
 from logctl.admin.remote.file_edits import Edits, difference, edit_settings, edit_unit, effective, unit_entries
 from logctl.admin.remote.formatting import Formatting
+from logctl.admin.remote.machines import InstallArguments, RestoreArguments, UninstallArguments
 from logctl.admin.remote.node_files import (
     FILES,
     EngineFlags,
@@ -191,7 +192,7 @@ class InstallNodes(NamedTuple):
         previous = before if any(before[key] for key in FILES) else None
         run_as = unit_entries(unit.text).get("User", "root")
         handover = _handover(node, unit, run_as)
-        arguments = {
+        arguments: InstallArguments = {
             "node": host.name,
             "source": self.executable.path,
             "digest": self.executable.digest,
@@ -312,9 +313,9 @@ def _handover(node: PlannedNode, unit: _PlannedFile, run_as: str) -> dict[str, A
 def _undo(host: RemoteHost, previous: Mapping[str, Any] | None, handover: Mapping[str, Any] | None) -> Undo:
     if previous is None:
         sentence = f"stop {host.service} on {host.name}, and uninstall the node, keeping its log directories"
-        return Undo("machine.uninstall", sentence, {"node": host.name}, Risk.DISRUPTIVE)
+        return Undo("machine.uninstall", sentence, UninstallArguments(node=host.name), Risk.DISRUPTIVE)
     service = "without restarting" if previous["service"] == "active" else "and stop"
     files = f"the executable, settings and systemd unit that {host.name} had before the installation"
     sentence = f"restore {files}, {service} {host.service}"
-    arguments = {"node": host.name, "previous": previous, "handover": handover}
+    arguments: RestoreArguments = {"node": host.name, "previous": previous, "handover": handover}
     return Undo("machine.restore", sentence, arguments, Risk.DISRUPTIVE)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Generator, Mapping, Sequence
-from typing import Any, Final
+from typing import Any, Final, NotRequired, TypedDict
 
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
@@ -12,7 +12,7 @@ from logctl.admin.contexts.inventory import RemoteHost, inventory
 from logctl.admin.contexts.session import Session
 from logctl.admin.remote.events import RemoteDone, RemoteEvent, RemoteFailed, RemoteProgress
 from logctl.admin.remote.executable import digest_of
-from logctl.admin.remote.file_edits import edit_settings, edit_unit
+from logctl.admin.remote.file_edits import Edits, edit_settings, edit_unit
 from logctl.admin.remote.first_start import ServiceEnded, refuse_taken_ports, wait_until_listening
 from logctl.admin.remote.joining import wait_until_joined
 from logctl.admin.remote.node_files import FILES, file_bytes, places_of
@@ -164,6 +164,39 @@ systemctl daemon-reload
 """
 
 
+class UninstallArguments(TypedDict):
+    node: str
+    checks_cluster: NotRequired[bool]
+
+
+class RestoreArguments(TypedDict):
+    node: str
+    previous: NotRequired[Mapping[str, Any] | None]  # the machine's state before the installation
+    handover: NotRequired[Mapping[str, Any] | None]
+
+
+class InstallArguments(RestoreArguments):
+    """`install.py` explains the values. Plans of earlier releases lack the optional keys."""
+
+    source: str
+    digest: str
+    files: dict[str, str]
+    python: str
+    run_as: str
+    cluster_id: str
+    directories: list[str]
+    flags: list[str]
+    edits: NotRequired[dict[str, Edits]]
+    differences: NotRequired[dict[str, list[str]]]
+    formatted: NotRequired[list[str]]
+    checks_settings: NotRequired[bool]
+    read_files: NotRequired[list[list[str]]]
+    start: NotRequired[dict[str, Any] | None]
+    has_admin: NotRequired[bool]
+    awaited: NotRequired[Mapping[str, Any] | None]
+    certificate: NotRequired[dict[str, Any]]
+
+
 def machines_of(cluster: Cluster) -> RemoteNodes:
     """The machines of the context in force. Raises UsageError."""
     return RemoteNodes(inventory(cluster.context)[1], cluster.ask_operator, warn=cluster.warn_operator)
@@ -229,7 +262,7 @@ def run_script(nodes: RemoteNodes, host: RemoteHost, script: str, words: Sequenc
     refuse_failure(last_event(nodes.run([host.name], command, sudo=host.sudo, timeout_s=_SETUP_TIMEOUT_S)), failure)
 
 
-def install(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes | Generator[Event, None, Outcomes]:
+def install(session: Session, arguments: InstallArguments, dry: bool) -> Outcomes | Generator[Event, None, Outcomes]:
     """The action that brings a node to a machine; it does again what an interrupted run has done."""
     name, data = str(arguments["node"]), read_file(arguments["source"], ARTIFACT_MAX_BYTES)
     if digest_of(data) != arguments["digest"]:
@@ -241,7 +274,7 @@ def install(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcom
 
 
 def _install(
-    cluster: Cluster, name: str, data: bytes, arguments: Mapping[str, Any], deadline: Deadline
+    cluster: Cluster, name: str, data: bytes, arguments: InstallArguments, deadline: Deadline
 ) -> Generator[Event, None, Outcomes]:
     with machines_of(cluster) as nodes:
         host, previous = nodes.hosts[name], arguments.get("previous")
@@ -266,7 +299,7 @@ def _install(
         return _started(cluster, nodes, host, arguments, deadline)
 
 
-def _set_up_user(nodes: RemoteNodes, host: RemoteHost, arguments: Mapping[str, Any]) -> None:
+def _set_up_user(nodes: RemoteNodes, host: RemoteHost, arguments: InstallArguments) -> None:
     words = [arguments["run_as"], host.home, places_of(host).keystore]
     run_script(nodes, host, _ADD_USER, words, "cannot create the node's folder and user")
     if handover := arguments.get("handover"):
@@ -277,7 +310,7 @@ def _hand_over(nodes: RemoteNodes, host: RemoteHost, old: str, new: str, paths: 
     run_script(nodes, host, _HAND_OVER, [old, new, *paths], f"cannot make user {new} the owner of the node's files")
 
 
-def _roll_back(nodes: RemoteNodes, host: RemoteHost, arguments: Mapping[str, Any], error: OperationFailed) -> None:
+def _roll_back(nodes: RemoteNodes, host: RemoteHost, arguments: InstallArguments, error: OperationFailed) -> None:
     """Restores the previous files, if the machine had any, and adds that to the error's hint."""
     if arguments.get("previous"):
         _restore(nodes, host, arguments)
@@ -289,7 +322,7 @@ def _restored_text(name: str) -> str:
 
 
 def _awaited_result(
-    cluster: Cluster, nodes: RemoteNodes, host: RemoteHost, arguments: Mapping[str, Any], deadline: Deadline
+    cluster: Cluster, nodes: RemoteNodes, host: RemoteHost, arguments: InstallArguments, deadline: Deadline
 ) -> str:
     """Waits for the listeners and for the membership; returns the end of the step's message."""
     start, awaited = arguments.get("start"), arguments.get("awaited")
@@ -306,7 +339,7 @@ def _awaited_result(
 
 
 def _started(
-    cluster: Cluster, nodes: RemoteNodes, host: RemoteHost, arguments: Mapping[str, Any], deadline: Deadline
+    cluster: Cluster, nodes: RemoteNodes, host: RemoteHost, arguments: InstallArguments, deadline: Deadline
 ) -> Outcomes:
     """An installed node whose process ends gets its previous files back. Any other failure is reported for the cluster,
     not for the machine: the files stay, and `audit undo` must remove them."""
@@ -327,7 +360,7 @@ def _started(
     return outcomes
 
 
-def _write_stores(nodes: RemoteNodes, host: RemoteHost, arguments: Mapping[str, Any]) -> None:
+def _write_stores(nodes: RemoteNodes, host: RemoteHost, arguments: InstallArguments) -> None:
     security, places = SiteSecurity.of_step(arguments), places_of(host)
     security.create(with_admin=arguments["has_admin"])
     run_script(nodes, host, 'mkdir -p -m 755 "$1"', [places.tls], "cannot create the folder for certificates")
@@ -340,7 +373,7 @@ def write_secret(nodes: RemoteNodes, host: RemoteHost, data: bytes, path: str, o
     last_event(nodes.upload([host.name], data, path, mode=0o600, owner=owner, sudo=host.sudo))
 
 
-def _set_up(nodes: RemoteNodes, host: RemoteHost, arguments: Mapping[str, Any]) -> None:
+def _set_up(nodes: RemoteNodes, host: RemoteHost, arguments: InstallArguments) -> None:
     places, script = places_of(host), _SET_UP
     words = [arguments["run_as"], host.home, arguments["python"], places.settings, host.service]
     if files := arguments.get("read_files"):
@@ -360,7 +393,7 @@ def _set_up(nodes: RemoteNodes, host: RemoteHost, arguments: Mapping[str, Any]) 
 
 
 def _write_files(
-    nodes: RemoteNodes, host: RemoteHost, data: bytes, arguments: Mapping[str, Any], deadline: Deadline
+    nodes: RemoteNodes, host: RemoteHost, data: bytes, arguments: InstallArguments, deadline: Deadline
 ) -> Generator[Event, None, None]:
     name, places, sudo = host.name, places_of(host), host.sudo
     mode = None if (arguments.get("previous") or {}).get("executable") else 0o755
@@ -378,7 +411,7 @@ def _write_files(
         last_event(nodes.upload([name], file_bytes(text), path, sudo=sudo))
 
 
-def restore(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def restore(session: Session, arguments: RestoreArguments, dry: bool) -> Outcomes:
     """The action that puts back the files that an installation replaced, and stops a service that it started."""
     name = str(arguments["node"])
     if dry:
@@ -389,8 +422,8 @@ def restore(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcom
     return _outcome(name, _restored_text(name))
 
 
-def _restore(nodes: RemoteNodes, host: RemoteHost, arguments: Mapping[str, Any]) -> None:
-    previous = arguments["previous"]
+def _restore(nodes: RemoteNodes, host: RemoteHost, arguments: RestoreArguments) -> None:
+    previous = arguments["previous"] or {}
     stop = "" if previous["service"] == "active" else "stop" if previous["unit"] else "disable --now"
     words = [host.service, stop, *_kept_files(host, previous)]
     failure = "the node's previous executable, settings file and systemd unit could not be restored"
@@ -404,7 +437,7 @@ def _kept_files(host: RemoteHost, digests: Mapping[str, Any]) -> list[str]:
     return [places.previous, *(word for key in FILES for word in (getattr(places, key), digests[key] or ""))]
 
 
-def uninstall(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def uninstall(session: Session, arguments: UninstallArguments, dry: bool) -> Outcomes:
     """The action that stops the service and removes its files; the data stays."""
     name = str(arguments["node"])
     if dry:

@@ -11,7 +11,7 @@ program. It is taken at once for a node whose new process fails.
 from __future__ import annotations
 
 from collections.abc import Generator, Mapping
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, NotRequired
 
 from logctl.admin.changes.events import Event, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
@@ -34,7 +34,7 @@ from logctl.admin.remote.machines import (
 )
 from logctl.admin.remote.node_files import EngineFlags, file_bytes, places_of
 from logctl.admin.remote.nodes import RemoteNodes
-from logctl.admin.remote.services import InventoryNodes, RemoteService, host_named, service_run
+from logctl.admin.remote.services import InventoryNodes, RemoteRollingArguments, RemoteService, host_named, service_run
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import OperationFailed, StalePlan, UsageError
@@ -80,6 +80,12 @@ set -e
 [ -e "$1/$2" ] || { echo "the backup copy is missing: $1/$2" >&2; exit 1; }
 cp -p "$1/$2" "$1/new"; mv -f "$1/new" "$3"
 """
+
+
+class ReplaceArguments(RemoteRollingArguments):
+    program: dict[str, Any]  # as `NodeProgram.state`
+    previous: NotRequired[dict[str, Any]]
+    source: str | None
 
 
 class NodeProgram(NamedTuple):
@@ -235,11 +241,12 @@ class ReplacePrograms(NamedTuple):
     def _step(self, host: RemoteHost) -> Step:
         installed, wanted = self.programs[host.name]
         arguments, executable = self.nodes.arguments(host), self.choice.executable
-        back = {**arguments, "program": installed.state(), "source": None}
+        source, program, previous = executable.path if executable else None, wanted.state(), installed.state()
+        forward: ReplaceArguments = {**arguments, "program": program, "previous": previous, "source": source}
+        back = forward.copy()
+        back["program"], back["source"] = back.pop("previous"), None
         back_sentence = f"restart the node on {host.name}: it will then run {installed}"
         undo = Undo("program.replace", back_sentence, back, Risk.DISRUPTIVE)
-        source = executable.path if executable else None
-        forward = {**arguments, "program": wanted.state(), "previous": installed.state(), "source": source}
         sentence = f"restart {self.nodes.name(host)}: it will then run {wanted}"
         return Step("program.replace", sentence, forward, Risk.DISRUPTIVE, (Resource(_KIND, host.name),), undo)
 
@@ -317,7 +324,7 @@ class _ReplacedService(RemoteService):
 
 
 def replace_program(
-    session: Session, arguments: Mapping[str, Any], dry: bool
+    session: Session, arguments: ReplaceArguments, dry: bool
 ) -> Outcomes | Generator[Event, None, Outcomes]:
     """The action of a step."""
     wanted, source = NodeProgram.of(arguments["program"]), arguments["source"]
@@ -333,7 +340,7 @@ def replace_program(
 
 
 def _replacing(
-    cluster: Cluster, wanted: NodeProgram, data: bytes | None, arguments: Mapping[str, Any], deadline: Deadline
+    cluster: Cluster, wanted: NodeProgram, data: bytes | None, arguments: ReplaceArguments, deadline: Deadline
 ) -> Generator[Event, None, Outcomes]:
     def step(service: _ReplacedService) -> Generator[Event, None, Outcomes]:
         outcomes = yield from rolled(cluster, Resource(_KIND, arguments["node"]), service, arguments, deadline)

@@ -16,7 +16,7 @@ from __future__ import annotations
 import json
 import os
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, joined_plans
@@ -66,6 +66,17 @@ for name, host, port in json.loads(sys.argv[2]):
         found["presented"][name] = None
 print(json.dumps(found))
 """
+
+
+class VerifyArguments(TypedDict):
+    node: str
+    resource: str
+
+
+class RenewArguments(VerifyArguments):
+    cluster_id: str
+    certificate: dict[str, Any]  # hosts, ca and days
+    run_as: str
 
 
 class RenewalRequest(NamedTuple):
@@ -181,7 +192,7 @@ class _Renewal(NamedTuple):
 
     def _write_step(self, node: _RenewedNode) -> Step:
         hosts = host_names(node.host, node.machine.settings)
-        arguments = {
+        arguments: RenewArguments = {
             "node": node.host.name,
             "resource": node.resource.name,
             "cluster_id": self.security.cluster_id,
@@ -195,7 +206,7 @@ class _Renewal(NamedTuple):
 
 def _verify_step(node: _RenewedNode) -> Step:
     sentence = f"check that each listener of {node.host.name} presents the new certificate"
-    arguments = {"node": node.host.name, "resource": node.resource.name}
+    arguments: VerifyArguments = {"node": node.host.name, "resource": node.resource.name}
     return Step("certificate.verify", sentence, arguments, Risk.SAFE, (node.resource,))
 
 
@@ -223,7 +234,7 @@ def observe_certificates(session: Session, names: tuple[str, ...]) -> ObservedSt
     return observe_each(session.cluster, names, observe)
 
 
-def renew(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def renew(session: Session, arguments: RenewArguments, dry: bool) -> Outcomes:
     if dry:
         return {}
     security, wanted = SiteSecurity.of_step(arguments), arguments["certificate"]
@@ -237,7 +248,7 @@ def renew(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes
     return {Resource(_KIND, arguments["resource"]): None}
 
 
-def verify(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def verify(session: Session, arguments: VerifyArguments, dry: bool) -> Outcomes:
     cluster, deadline = session.cluster, session.deadline
     if dry:
         return {}

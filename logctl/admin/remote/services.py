@@ -8,14 +8,14 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Generator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.changes.events import Event, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.inventory import RemoteHost, inventory, select
 from logctl.admin.nodes.restart import RESTARTED, rolled
-from logctl.admin.nodes.rolling import NODE_TIMEOUT_S, RollingFacts, RollingOptions, rolling_facts
+from logctl.admin.nodes.rolling import NODE_TIMEOUT_S, RollingArguments, RollingFacts, RollingOptions, rolling_facts
 from logctl.admin.remote.identity import verify_identity
 from logctl.admin.remote.machines import last_event, machines_of, observe_each, refuse_failure
 from logctl.admin.remote.nodes import RemoteNodes
@@ -27,6 +27,15 @@ if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
 
 _KIND: Final = "service"
+
+
+class RemoteRollingArguments(RollingArguments):
+    node: str
+
+
+class RestartServiceArguments(RemoteRollingArguments):
+    since: str
+    command: list[str]
 
 
 def service_run(nodes: RemoteNodes, host: RemoteHost) -> str:
@@ -94,8 +103,10 @@ class InventoryNodes(NamedTuple):
         controller = ", the active controller" if host.node_id == self.facts.controller else ""
         return f"node {host.node_id} on {host.name}{controller}"
 
-    def arguments(self, host: RemoteHost) -> dict[str, Any]:
-        return {"node": host.name, "node_id": host.node_id, **self.options._asdict()}
+    def arguments(self, host: RemoteHost) -> RemoteRollingArguments:
+        assert host.node_id is not None
+        blocking, timeout_s = self.options
+        return {"node": host.name, "node_id": host.node_id, "blocking": blocking, "timeout_s": timeout_s}
 
     def warnings(self, snapshot: Snapshot) -> tuple[str, ...]:
         """Raises Declined for restarts that would interrupt clients."""
@@ -170,7 +181,8 @@ class RestartServices(NamedTuple):
 
     def _step(self, host: RemoteHost) -> Step:
         since = self.nodes.runs[host.name]
-        arguments = {**self.nodes.arguments(host), "since": since, "command": list(self.command)}
+        rolling = self.nodes.arguments(host)
+        arguments: RestartServiceArguments = {**rolling, "since": since, "command": list(self.command)}
         first = f"run `{shlex.join(self.command)}`{' as root' if host.sudo else ''}, " if self.command else ""
         sentence = f"{first}restart {self.nodes.name(host)}, and wait until its replicas are in sync"
         return Step("service.restart", sentence, arguments, Risk.DISRUPTIVE, (_resource(host.name, since),))
@@ -196,13 +208,15 @@ def observe_services(session: Session, names: tuple[str, ...]) -> ObservedStates
 
 
 def restart_service(
-    session: Session, arguments: Mapping[str, Any], dry: bool
+    session: Session, arguments: RestartServiceArguments, dry: bool
 ) -> Outcomes | Generator[Event, None, Outcomes]:
     """The action of a step."""
     return {} if dry else _restarting(session.cluster, arguments, session.deadline)
 
 
-def _restarting(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline) -> Generator[Event, None, Outcomes]:
+def _restarting(
+    cluster: Cluster, arguments: RestartServiceArguments, deadline: Deadline
+) -> Generator[Event, None, Outcomes]:
     name, since = arguments["node"], arguments["since"]
     with machines_of(cluster) as nodes:
         service = RemoteService(nodes, host_named(nodes, name), since, arguments["command"])

@@ -7,14 +7,14 @@ is the machine, and its state is whether the quorum has a voter with the machine
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import Final, TypedDict
 
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.contexts.session import Session
-from logctl.admin.nodes.voters import add_voter, remove_voter
+from logctl.admin.nodes.voters import VoterArguments, add_voter, remove_voter
 from logctl.admin.remote.machines import machines_of
 from logctl.admin.remote.services import host_named
 from logctl.admin.remote.survey import survey_of
@@ -26,18 +26,24 @@ from logctl.common.errors import LogctlError, OperationFailed
 _KIND: Final = "vote"
 
 
+class VoteArguments(TypedDict):
+    node: str
+    listeners: list[str]
+
+
 def vote_step(host: RemoteHost, listener: str) -> tuple[Change, Step]:
-    resource, arguments = Resource(_KIND, host.name), {"node": host.name, "listeners": [listener]}
+    resource, arguments = Resource(_KIND, host.name), VoteArguments(node=host.name, listeners=[listener])
     undo = Undo("vote.remove", f"remove node {host.node_id} from the quorum's voters", arguments, Risk.DISRUPTIVE)
     sentence = f"add node {host.node_id} on {host.name} to the quorum's voters, at {listener}"
     step = Step("vote.add", sentence, arguments, Risk.SAFE, (resource,), undo)
     return Change(resource, {"votes": False}, {"votes": True}), step
 
 
-def _identity(cluster: Cluster, name: str) -> dict[str, Any]:
+def _identity(cluster: Cluster, name: str) -> VoterArguments:
     with machines_of(cluster) as nodes:
         host = host_named(nodes, name)
-        return {"node_id": host.node_id, "directory_id": survey_of(nodes, host).directory_id}
+        node_id = -1 if host.node_id is None else host.node_id
+        return {"node_id": node_id, "directory_id": survey_of(nodes, host).directory_id, "listeners": []}
 
 
 def _voting_directory(cluster: Cluster, node_id: int, deadline: Deadline) -> str | None:
@@ -54,13 +60,13 @@ def observe_votes(session: Session, names: tuple[str, ...]) -> ObservedStates:
     return ObservedStates(states, {})
 
 
-def add_vote(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def add_vote(session: Session, arguments: VoteArguments, dry: bool) -> Outcomes:
     """Replaces the vote of a lost directory too. The node may be doing the same, so refusals are tried again."""
     cluster, deadline = session.cluster, session.deadline
     if dry:
         return {}
     name = arguments["node"]
-    voter = {**_identity(cluster, name), "listeners": arguments["listeners"]}
+    voter: VoterArguments = {**_identity(cluster, name), "listeners": arguments["listeners"]}
     if voter["directory_id"] is None:
         raise OperationFailed(f"{name} cannot become a quorum voter: its log directories are not formatted")
     deadline.renew()
@@ -85,7 +91,7 @@ def _raise_refusal(name: str, outcomes: Mapping[Resource, LogctlError | None]) -
         raise OperationFailed(error.message, hint)
 
 
-def remove_vote(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def remove_vote(session: Session, arguments: VoteArguments, dry: bool) -> Outcomes:
     if dry:
         return {}
     [error] = remove_voter(session, _identity(session.cluster, arguments["node"]), False).values()

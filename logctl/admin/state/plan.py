@@ -25,7 +25,7 @@ from logctl.admin.access.acl_rules import Rule
 from logctl.admin.changes.config_values import Types, same_value
 from logctl.admin.changes.operation import Change, Operation, Plan, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, State, Topic
-from logctl.admin.configs.changes import ChangeSettings
+from logctl.admin.configs.changes import ChangeSettings, ConfigArguments
 from logctl.admin.configs.losses import inherited
 from logctl.admin.configs.setting_names import OF_TOPICS, settings_known
 from logctl.admin.state.files import Declared, DeclaredQuota, DeclaredTopic, DeclaredUser, Item
@@ -327,7 +327,8 @@ def _undoable(step: Step, have: Mapping[str, str]) -> Step:
         return step
     before = {name: have.get(name) for name in step.arguments["changes"]}
     sentence = f"undo the change to {', '.join(before)} of topic {step.arguments['name']}"
-    return step._replace(undo=Undo(step.action, sentence, {**step.arguments, "changes": before}))
+    arguments = ConfigArguments(kind=step.arguments["kind"], name=step.arguments["name"], changes=before)
+    return step._replace(undo=Undo(step.action, sentence, arguments))
 
 
 def _unknown_settings(wanted: DeclaredTopic, where: str, known: Iterable[str]) -> Iterator[str]:

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import os
 from collections.abc import Generator, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypedDict
 
-from logctl.admin.changes.events import Action, Event, ExplainedOutcomes, Outcomes, Progressed
+from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, SnapshotRequest, observe_topics
 from logctl.admin.listings.units import size_text
@@ -38,6 +38,13 @@ _NO_COPY_HINT: Final = (
     "backup, or give up their records with `logctl topic trim`"
 )
 _FAILED_HINT: Final = "remove the causes named above, such as a full store or a stopped broker, and repeat the command"
+
+
+class UploadArguments(TypedDict):
+    url: str
+    store_settings: dict[str, str]
+    segments: list[dict[str, Any]]
+    left: list[str]
 
 
 class _FaultySegment(NamedTuple):
@@ -120,8 +127,8 @@ class RepairSegments(NamedTuple):
             return Plan(title, notes=(note,), warnings=warnings, cluster_id=snapshot.cluster_id)
         held = [one.segment for one in self.faulty if one.holders]
         left = [*(_line(one) for one in self.faulty if not one.holders), *self.left]
-        arguments = {
-            "url": request.url,
+        arguments: UploadArguments = {
+            "url": request.url or "",
             "store_settings": dict(request.store_settings),
             "segments": list(map(_document, held)),
             "left": left,
@@ -174,7 +181,7 @@ def _segment(document: Mapping[str, Any]) -> RemoteSegment:
 
 
 class _RepairRun:
-    def __init__(self, cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline) -> None:
+    def __init__(self, cluster: Cluster, arguments: UploadArguments, deadline: Deadline) -> None:
         self._cluster = cluster
         self._deadline = deadline
         self._segments = list(map(_segment, arguments["segments"]))
@@ -237,8 +244,8 @@ class _RepairRun:
             backoff.pause(self._deadline)
 
 
-def _upload(session: Session, arguments: Mapping[str, Any], dry: bool) -> Generator[Event, None, Outcomes]:
+def _upload(session: Session, arguments: UploadArguments, dry: bool) -> Generator[Event, None, Outcomes]:
     return _RepairRun(session.cluster, arguments, session.deadline).events()
 
 
-ACTIONS: Final[Mapping[str, Action]] = {"upload": _upload}
+ACTIONS: Final = {"upload": _upload}

@@ -10,12 +10,12 @@ from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, SnapshotR
 from logctl.admin.listings.units import size_text
 from logctl.admin.tier.histories import histories_text
 from logctl.admin.tier.restore_batches import RestoredBatches
-from logctl.admin.tier.restore_run import KEPT_SETTINGS, check_target, refuse_faults, restored_resource
+from logctl.admin.tier.restore_run import KEPT_SETTINGS, CopyArguments, check_target, refuse_faults, restored_resource
 from logctl.admin.tier.restore_selection import PartitionSelection, select_records
 from logctl.admin.tier.restore_target import RestoreCheckpoint, TargetRecords, other_records
 from logctl.admin.tier.store_access import open_named_store
 from logctl.admin.tier.store_contents import replaced_text, segment_name
-from logctl.admin.topics.changes import CreateTopic, create
+from logctl.admin.topics.changes import CreateTopic, CreateTopicArguments, create
 from logctl.admin.wording import counted_plain, listed
 from logctl.client.names import check_name, near_names
 from logctl.client.positions import ranges
@@ -138,7 +138,7 @@ class RestoreRequest(NamedTuple):
 
 def _timestamp_settings(session: Session, name: str) -> Mapping[str, str]:
     """The settings with which this cluster accepts records of any time."""
-    trial = {"name": name, "partitions": 1, "replication_factor": 1, "configs": _ANY_TIMESTAMP, "assignment": ()}
+    trial = CreateTopicArguments(name=name, partitions=1, replication_factor=1, configs=_ANY_TIMESTAMP, assignment=[])
     refusals = create(session, trial, True).values()
     is_older = any(error is not None and error.kafka_name == "INVALID_CONFIG" for error in refusals)
     return _ANY_TIMESTAMP_BEFORE_3_6 if is_older else _ANY_TIMESTAMP
@@ -164,7 +164,7 @@ class RestoreTopic(NamedTuple):
         request, name = self.request, self.request.create.name
         creation = self._creation(snapshot)
         resource, used = restored_resource(name), [one for one in self.selections if one.ranges]
-        arguments = {
+        arguments: CopyArguments = {
             "name": name,
             "url": url_of(request.url),
             "store_settings": dict(request.store_settings),

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Generator, Iterator, Mapping, Sequence
-from typing import Any, Final, NamedTuple
+from collections.abc import Generator, Iterator, Sequence
+from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed
 from logctl.admin.changes.snapshot import BY_STEP, Resource, SnapshotRequest, Topic, observe_topics
@@ -32,6 +32,18 @@ KEPT_SETTINGS: Final = {
 _PROGRESS_S: Final = 0.2
 _CHECKPOINT_BYTES: Final = 16 << 20
 _REPEAT_HINT: Final = "repeat the command: the restore continues after the records already restored"
+
+
+class CopyArguments(TypedDict):
+    name: str
+    url: str
+    store_settings: dict[str, str]
+    folder: str
+    partitions: dict[str, dict[str, Any]]  # by number: newest and offsets
+    skip_damaged: bool
+    lost_offsets: int
+    unknown_ends: int
+    has_faults: bool
 
 
 def restored_resource(topic: str) -> Resource:
@@ -70,7 +82,7 @@ class _Resumption(NamedTuple):
 
 
 class _RestoreRun:
-    def __init__(self, cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline) -> None:
+    def __init__(self, cluster: Cluster, arguments: CopyArguments, deadline: Deadline) -> None:
         self._cluster = cluster
         self._deadline = deadline
         self._topic = str(arguments["name"])
@@ -258,7 +270,7 @@ def _behind(batches: Iterator[PlainBatch], count: int) -> Iterator[PlainBatch]:
             yield batch
 
 
-def restore(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes | Generator[Event, None, Outcomes]:
+def restore(session: Session, arguments: CopyArguments, dry: bool) -> Outcomes | Generator[Event, None, Outcomes]:
     run = _RestoreRun(session.cluster, arguments, session.deadline)
     return {} if dry else run.events()
 

@@ -12,7 +12,7 @@ from typing import Any, Final
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.changes.tier_undo import TOTAL_LIMITS
-from logctl.admin.configs.changes import change_settings
+from logctl.admin.configs.changes import ConfigArguments, change_settings
 from logctl.admin.configs.losses import inherited
 from logctl.admin.contexts.session import Session
 from logctl.admin.topics.tier_status import COPY_DISABLE, described_tiers, is_true
@@ -70,7 +70,7 @@ def observe_stores(session: Session, names: tuple[str, ...]) -> ObservedStates:
     return ObservedStates({STORES.name: {"without": sorted(without), "problems": problems}}, {})
 
 
-def configure(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def configure(session: Session, arguments: ConfigArguments, dry: bool) -> Outcomes:
     """Changes the settings of a topic, with the arguments of `config.change`."""
     outcomes = change_settings(session, arguments, dry)
     return {tier_of(resource.name): error for resource, error in outcomes.items()}

@@ -9,7 +9,7 @@ from logctl.admin.changes.config_values import entries_of
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.changes.tier_undo import CONFIGURE, TOTAL_LIMITS
-from logctl.admin.configs.changes import ChangeSettings
+from logctl.admin.configs.changes import ChangeSettings, config_arguments
 from logctl.admin.configs.local_size import local_size_warnings
 from logctl.admin.configs.losses import inherited
 from logctl.admin.tier.listing import limits_text
@@ -164,7 +164,7 @@ class EnableTier(NamedTuple):
         """`without_lower_retention` decides at the time of the undo which total limits are restored."""
         totals = {name: settings.own(name) for name in TOTAL_LIMITS if name in self.limits}
         sentence = f"stop the uploads of topic {self.topic} to remote storage, and keep its remote records readable"
-        arguments = {**settings.entity._asdict(), "changes": settings.stopping() | totals}
+        arguments = config_arguments(settings.entity, settings.stopping() | totals)
         return Undo(CONFIGURE, sentence, arguments, Risk.DISRUPTIVE)
 
     def _summary(self, after: Edits) -> str:

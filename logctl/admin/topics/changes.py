@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from types import MappingProxyType
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.config_values import same_value
 from logctl.admin.changes.events import ExplainedOutcomes
@@ -28,6 +28,23 @@ from logctl.client.names import check_name, refuse_patterns, unknown_topics
 from logctl.client.routing import Cluster
 from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageError
 from logctl.tier.names import METADATA_TOPIC, TOPIC_SWITCH
+
+
+class TopicArguments(TypedDict):
+    name: str
+
+
+class CreateTopicArguments(TopicArguments):
+    partitions: int | None
+    replication_factor: int | None
+    configs: Mapping[str, str]
+    assignment: list[list[int]]
+
+
+class AddPartitionsArguments(TopicArguments):
+    total: int
+    assignment: list[list[int]]
+
 
 # -- several at once -------------------------------------------------------------------------------------------------
 
@@ -105,7 +122,7 @@ class CreateTopic(NamedTuple):
         back = Undo(
             "topic.delete",
             f"delete topic {self.name} with every record written since its creation",
-            {"name": self.name},
+            TopicArguments(name=self.name),
             Risk.DESTRUCTIVE,
         )
         step = Step("topic.create", self._sentence(), self._arguments(), about=(there,), undo=back)
@@ -166,7 +183,7 @@ class CreateTopic(NamedTuple):
             factor = f"replication factor {self.replication_factor}"
         return f"create topic {self.name} with {partitions} and {factor}"
 
-    def _arguments(self) -> dict[str, Any]:
+    def _arguments(self) -> CreateTopicArguments:
         return {
             "name": self.name,
             "partitions": self.partitions,
@@ -182,7 +199,7 @@ class CreateTopic(NamedTuple):
         yield from local_size_warnings(self.name, {**defaults, **self.configs})
 
 
-def create(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Any, Any]:
+def create(session: Session, arguments: CreateTopicArguments, dry: bool) -> dict[Any, Any]:
     """The action of a CreateTopic's step. `dry`: the broker validates only."""
     name, partitions, factor = arguments["name"], arguments["partitions"], arguments["replication_factor"]
     counts = -1 if partitions is None else partitions, -1 if factor is None else factor
@@ -253,7 +270,7 @@ class AddPartitions(NamedTuple):
         there = Resource("topic", self.name)
         change = Change(there, {"partitions": have}, {"partitions": self.total})
         sentence = f"add {counted_plain(self.total - have, 'partition')} to topic {self.name}, which has {have}"
-        arguments = {"name": self.name, "total": self.total, "assignment": [list(one) for one in self.assignment]}
+        arguments = AddPartitionsArguments(name=self.name, total=self.total, assignment=[*map(list, self.assignment)])
         risk = Risk.DESTRUCTIVE if self.name in _LOST_BY_GROWTH else Risk.DISRUPTIVE
         step = Step("topic.add_partitions", sentence, arguments, risk, (there,))
         remapped = (
@@ -277,7 +294,7 @@ class AddPartitions(NamedTuple):
             )
 
 
-def add_partitions(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Any, Any]:
+def add_partitions(session: Session, arguments: AddPartitionsArguments, dry: bool) -> dict[Any, Any]:
     """The action of an AddPartitions' step. `dry`: the broker validates only."""
     name, assignment = arguments["name"], arguments["assignment"]
     totals = {name: arguments["total"]}
@@ -367,10 +384,12 @@ def _deletion(topic: Topic) -> Step:
     sentence = (
         f"delete topic {topic.name}, its {counted_plain(len(topic.partitions), 'partition')} and every record in it"
     )
-    return Step("topic.delete", sentence, {"name": topic.name}, Risk.DESTRUCTIVE, (Resource("topic", topic.name),))
+    return Step(
+        "topic.delete", sentence, TopicArguments(name=topic.name), Risk.DESTRUCTIVE, (Resource("topic", topic.name),)
+    )
 
 
-def delete(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Any, Any]:
+def delete(session: Session, arguments: TopicArguments, dry: bool) -> dict[Any, Any]:
     """The action of one step of DeleteTopics. Kafka cannot rehearse it."""
     cluster, deadline = session.cluster, session.deadline
     name = arguments["name"]

@@ -17,14 +17,14 @@ so only its first time counts.
 from __future__ import annotations
 
 from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed
 from logctl.admin.changes.history import DONE, read_history
 from logctl.admin.changes.journal import Journal, entry_time
 from logctl.admin.changes.operation import Change, Plan, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
-from logctl.admin.configs.changes import change_settings
+from logctl.admin.configs.changes import ConfigArguments, change_settings, config_arguments
 from logctl.admin.listings.units import size_text
 from logctl.admin.topics.superseded import KeySample, sample_keys
 from logctl.admin.wording import counted_plain
@@ -48,6 +48,14 @@ _NOT_CLEANED: Final = "this cluster compacts neither the active segment nor reco
 
 TopicSettings = Mapping[str, str | None]
 """Settings of a topic itself by name; None where it inherits the value."""
+
+
+class RestoreSettingsArguments(TypedDict):
+    before: Mapping[str, TopicSettings]
+
+
+class HurryArguments(RestoreSettingsArguments):
+    places: list[list[Any]]  # [topic, partition]
 
 
 def compaction_of(topic: str) -> Resource:
@@ -103,18 +111,18 @@ def refuse_running(triggers: Mapping[str, OpenTrigger], topics: Iterable[str]) -
 
 
 def trigger_by_settings(
-    session: Session, arguments: Mapping[str, Any], dry: bool
+    session: Session, arguments: HurryArguments, dry: bool
 ) -> Outcomes | Generator[Event, None, Outcomes]:
     """The action that sets the temporary values, waits for the cleaner, and restores the settings."""
-    before: dict[str, TopicSettings] = arguments["before"]
+    before = arguments["before"]
     if dry:
         checked = change_settings(session, _edits(dict.fromkeys(before, TEMPORARY)), True)
         return {compaction_of(entity.name): error for entity, error in checked.items()}
     return _trigger(session, [(str(topic), int(number)) for topic, number in arguments["places"]], before)
 
 
-def _edits(settings: Mapping[str, TopicSettings]) -> dict[str, Any]:
-    return {"each": [{**Entity("topic", topic)._asdict(), "changes": dict(new)} for topic, new in settings.items()]}
+def _edits(settings: Mapping[str, TopicSettings]) -> ConfigArguments:
+    return {"each": [config_arguments(Entity("topic", topic), dict(new)) for topic, new in settings.items()]}
 
 
 def _trigger(
@@ -268,7 +276,7 @@ def _restore(session: Session, before: Mapping[str, TopicSettings]) -> dict[str,
     return outcomes
 
 
-def restore(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def restore(session: Session, arguments: RestoreSettingsArguments, dry: bool) -> Outcomes:
     """The action of `compact restore`."""
     outcomes = {} if dry else _restore(session, arguments["before"])
     return {Resource("topic", topic): error for topic, error in outcomes.items()}
@@ -314,7 +322,7 @@ class CloseTriggers(NamedTuple):
             sentence = (
                 f"restore the settings of topic {topic} changed by `logctl compact trigger` (plan id {trigger.plan_id})"
             )
-            arguments = {"before": {topic: wanted}}
+            arguments = RestoreSettingsArguments(before={topic: wanted})
             steps.append(Step("compaction.restore", sentence, arguments, about=(resource,), undo=undo))
             kept = [name for name in TEMPORARY if wanted[name] != trigger.before.get(name)]
             warnings += [

@@ -12,7 +12,7 @@ changes settings for a while (`cleaner_settings.py`).
 from __future__ import annotations
 
 from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step
@@ -21,6 +21,7 @@ from logctl.admin.listings.units import size_text
 from logctl.admin.topics.cleaner_settings import (
     BY_SETTINGS,
     TEMPORARY,
+    HurryArguments,
     LogSizes,
     OpenTrigger,
     compaction_of,
@@ -56,6 +57,11 @@ _RATIO: Final = "min.cleanable.dirty.ratio"
 _AT_REST: Final = ("clean", "held")
 _PAUSE_S: Final = 0.3
 _TRIGGER: Final = "compaction.trigger"
+
+
+class TriggerArguments(TypedDict):
+    places: list[list[Any]]  # [topic, partition]
+    waits: bool
 
 
 class CompactedReplica(NamedTuple):
@@ -270,10 +276,10 @@ class TriggerCompaction(NamedTuple):
             Change(compaction_of(name), {"configs": dict(own)}, {"configs": dict(own)})
             for name, own in self.settings.items()
         )
-        arguments: dict[str, Any] = {"places": [list(place) for place in self.places]}
+        partitions = [list(partition) for partition in self.places]
         if self.has_request:
             sentence = f"compact {counted_plain(len(self.places), 'partition')} now"
-            step = Step(_TRIGGER, sentence, {**arguments, "waits": self.waits})
+            step = Step(_TRIGGER, sentence, TriggerArguments(places=partitions, waits=self.waits))
             return Plan(f"compact {what}", stays, (step,), (), (), snapshot.cluster_id, self.wants())
         temporary = ", ".join(f"{name}={value}" for name, value in TEMPORARY.items())
         sentence = f"set {temporary} on {what}, wait for the log cleaner, and restore the settings"
@@ -282,7 +288,7 @@ class TriggerCompaction(NamedTuple):
             Change(compaction_of(name), {"configs": dict(own)}, {"configs": {**own, **before[name]}})
             for name, own in self.settings.items()
         )
-        step = Step(BY_SETTINGS, sentence, {**arguments, "before": before}, Risk.DISRUPTIVE)
+        step = Step(BY_SETTINGS, sentence, HurryArguments(places=partitions, before=before), Risk.DISRUPTIVE)
         warnings = [
             f"topic {name} already has {temporary}, which `logctl compact trigger` normally sets only temporarily, and "
             "will keep these values after the compaction; if an interrupted `logctl compact trigger` on another "
@@ -294,7 +300,7 @@ class TriggerCompaction(NamedTuple):
         return Plan(f"compact {what}", changes, (step,), (), tuple(warnings), snapshot.cluster_id, self.wants())
 
 
-def trigger(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes | Generator[Event, None, Outcomes]:
+def trigger(session: Session, arguments: TriggerArguments, dry: bool) -> Outcomes | Generator[Event, None, Outcomes]:
     """The action for nodes of logctl: every broker that holds a replica is asked."""
     places = [(str(topic), int(number)) for topic, number in arguments["places"]]
     return {} if dry else _trigger(session.cluster, places, bool(arguments["waits"]), session.deadline)

@@ -16,7 +16,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterable, Mapping
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
@@ -51,6 +51,10 @@ Wanted = Mapping[str, tuple[int, ...] | None]
 """Topics and their partitions, None for all of them."""
 
 _NAMED_AT_MOST: Final = 5
+
+
+class TrimArguments(TypedDict):
+    cuts: list[list[Any]]  # [topic, partition, first offset that stays]
 
 
 class OffsetBeyondEnd(OperationFailed):
@@ -149,7 +153,7 @@ def _step(topic: str, cuts: Mapping[TopicPartition, tuple[int, Mapping[str, Any]
     more = "" if len(mine) <= _NAMED_AT_MOST else f" and {len(mine) - _NAMED_AT_MOST} more"
     noun = "record" if records == 1 else "records"
     sentence = f"delete {records:,} {noun} of topic {topic}{about}: {where}{more}"
-    arguments = {"cuts": [[name, number, offset] for (name, number), (offset, _) in mine.items()]}
+    arguments: TrimArguments = {"cuts": [[name, number, offset] for (name, number), (offset, _) in mine.items()]}
     return Step("log.trim", sentence, arguments, Risk.DESTRUCTIVE, tuple(map(_log, mine)))
 
 
@@ -308,7 +312,7 @@ def _sizes(cluster: Cluster, places: list[TopicPartition], deadline: Deadline) -
 # -- doing -----------------------------------------------------------------------------------------------------------
 
 
-def trim(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Any, Any]:
+def trim(session: Session, arguments: TrimArguments, dry: bool) -> dict[Any, Any]:
     """The action of a Trim's step. Kafka cannot rehearse it."""
     if dry:
         return {}

@@ -9,9 +9,9 @@ A partition is observed as 'orders:3': its leader and its preferred leader.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from enum import Enum
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import (
@@ -37,6 +37,11 @@ from logctl.wire import errors
 _NAMED_AT_MOST: Final = 5
 _IN_SYNC: Final = "run `logctl partition list --no-preferred-leader` to see the in-sync replicas"
 _HOPE: Final = f"{_IN_SYNC}; start the offline brokers"
+
+
+class ElectArguments(TypedDict):
+    kind: str
+    partitions: Sequence[Sequence[Any]]  # [topic, partition]
 
 
 class ElectionType(Enum):
@@ -139,7 +144,7 @@ class Elect(NamedTuple):
         sentence = f"make {change} of {_listed(places)}" + (
             ", losing the records that the new leader lacks" if unclean else ""
         )
-        arguments = {"kind": self.kind.name.lower(), "partitions": [list(place) for place in places]}
+        arguments: ElectArguments = {"kind": self.kind.name.lower(), "partitions": [list(place) for place in places]}
         risk = Risk.DESTRUCTIVE if unclean else Risk.SAFE
         return Step("partition.elect", sentence, arguments, risk, tuple(_resource(place) for place in places))
 
@@ -217,7 +222,7 @@ def _state(one: Partition) -> dict[str, Any]:
     }
 
 
-def elect(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Any, Any]:
+def elect(session: Session, arguments: ElectArguments, dry: bool) -> dict[Any, Any]:
     """The action of an Elect's step. Kafka cannot rehearse it. A partition that needs no election any more has what
     was wanted."""
 

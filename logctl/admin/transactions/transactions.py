@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
@@ -38,6 +38,20 @@ from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, Usa
 from logctl.wire import errors
 
 _OPEN_NAME: Final = re.compile(r"(.+)-(\d+)@(\d+)")
+
+
+class AbortArguments(TypedDict):
+    topic: str
+    partition: int
+    start_offset: int
+    producer_id: int
+    producer_epoch: int
+    coordinator_epoch: int
+
+
+class TerminateArguments(TypedDict):
+    transactional_id: str
+    timeout_ms: int
 
 
 # -- one that hangs in a partition -----------------------------------------------------------------------------------
@@ -80,7 +94,7 @@ class AbortHanging(NamedTuple):
             note = f"no transaction that begins at offset {self.start_offset} is open in {where}"
             return Plan(title, notes=(note,), cluster_id=snapshot.cluster_id, wants=self.wants())
         warnings = self._judge(before)
-        arguments = {
+        arguments: AbortArguments = {
             "topic": self.topic,
             "partition": self.partition,
             "start_offset": self.start_offset,
@@ -170,7 +184,7 @@ def _see(cluster: Cluster, name: str, state: ProducerState, seen: ObservedStates
     }
 
 
-def abort(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Any, Any]:
+def abort(session: Session, arguments: AbortArguments, dry: bool) -> dict[Any, Any]:
     """The action of an AbortHanging's step. Nothing checks it but doing it."""
     place = arguments["topic"], arguments["partition"]
     resource = Resource("open-transaction", open_name(place, arguments["start_offset"]))
@@ -228,7 +242,7 @@ class Terminate(NamedTuple):
         step = Step(
             "transaction.terminate",
             sentence,
-            {"transactional_id": self.transactional_id, "timeout_ms": before["timeout_ms"]},
+            TerminateArguments(transactional_id=self.transactional_id, timeout_ms=before["timeout_ms"]),
             Risk.DESTRUCTIVE,
             (self.resource,),
         )
@@ -262,7 +276,7 @@ def _identity(transaction: TransactionDescription) -> str:
     return f"epoch {transaction.producer_epoch}, begun at {iso_time(transaction.start_ms)}{committed}"
 
 
-def terminate(session: Session, arguments: Mapping[str, Any], dry: bool) -> dict[Any, Any]:
+def terminate(session: Session, arguments: TerminateArguments, dry: bool) -> dict[Any, Any]:
     """The action of a Terminate's step."""
     name = arguments["transactional_id"]
     resource = Resource("transaction", name)

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from functools import partial
-from typing import Any, Final
+from functools import partial, update_wrapper
+from typing import Any, Final, TypeVar
 
 from logctl.admin.changes.events import Action, ExplainedOutcomes, Outcomes
 from logctl.admin.changes.snapshot import Resource, State
@@ -16,7 +16,13 @@ from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError
 from logctl.security.secrets import HIDDEN
 from logctl.services.connect.admin import loggers, offsets
 from logctl.services.connect.admin.observers import CONNECTOR, ObservedConnector
-from logctl.services.connect.admin.operations import VERBS
+from logctl.services.connect.admin.operations import (
+    VERBS,
+    ConnectorArguments,
+    CreateArguments,
+    RestartConnectorArguments,
+    SettingsArguments,
+)
 from logctl.services.connect.admin.plugins import masking_rules, validate
 from logctl.services.connect.admin.rest import ConnectApi, NotFound, connector_path
 from logctl.services.connect.admin.settling import Expectation, settled, summary
@@ -30,12 +36,12 @@ from logctl.services.connect.admin.status import (
 )
 from logctl.services.connect.model.masking import revealed, secrets_in
 
-Arguments = Mapping[str, Any]
+_Arguments = TypeVar("_Arguments", bound=ConnectorArguments)
 Result = tuple[str, State]
 """The message, and the state that was seen."""
 
 
-def check_settings(api: ConnectApi, action: str, arguments: Arguments) -> None:
+def check_settings(api: ConnectApi, action: str, arguments: Any) -> None:
     """Have the worker validate the settings that a step would store. Raises OperationFailed."""
     if action in ("connector.create", "connector.update"):
         present = _existing(api, arguments["name"]).config if action == "connector.update" else {}
@@ -43,7 +49,7 @@ def check_settings(api: ConnectApi, action: str, arguments: Arguments) -> None:
         validate(api, _config(present, arguments))
 
 
-def _config(present: Mapping[str, str], arguments: Arguments) -> dict[str, str]:
+def _config(present: Mapping[str, str], arguments: SettingsArguments) -> dict[str, str]:
     changed = {key: revealed(value) for key, value in arguments["set"].items()}
     for key, value in changed.items():
         if HIDDEN in value:
@@ -67,7 +73,7 @@ def _result(verb: str, connector: Connector) -> Result:
     return f"{verb} connector {connector.name}: {summary(connector)}", dict(ObservedConnector(connector))
 
 
-def _create(api: ConnectApi, arguments: Arguments) -> Result:
+def _create(api: ConnectApi, arguments: CreateArguments) -> Result:
     name, state, config = arguments["name"], arguments["state"], _config({}, arguments)
     body = {"name": name, "config": config, **({} if state == RUNNING else {"initial_state": state.upper()})}
     with suppress(DeadlineExceeded):  # the response was lost: the connector's state decides
@@ -75,7 +81,7 @@ def _create(api: ConnectApi, arguments: Arguments) -> Result:
     return _result("created", settled(api, Expectation(name, state, None, lambda seen: seen.config == config)))
 
 
-def _update(api: ConnectApi, arguments: Arguments) -> Result:
+def _update(api: ConnectApi, arguments: SettingsArguments) -> Result:
     before = _existing(api, arguments["name"])
     config = _config(before.config, arguments)
     secrets = before.secrets | secrets_in(config, masking_rules(api, config))
@@ -85,7 +91,7 @@ def _update(api: ConnectApi, arguments: Arguments) -> Result:
     return _result("changed", settled(api, expected._replace(secrets=secrets)))
 
 
-def _delete(api: ConnectApi, arguments: Arguments) -> Result:
+def _delete(api: ConnectApi, arguments: ConnectorArguments) -> Result:
     name = arguments["name"]
     with suppress(DeadlineExceeded, NotFound):
         api.send("DELETE", connector_path(name))
@@ -100,7 +106,7 @@ def _delete(api: ConnectApi, arguments: Arguments) -> Result:
     )
 
 
-def _set_state(state: str, api: ConnectApi, arguments: Arguments) -> Result:
+def _set_state(state: str, api: ConnectApi, arguments: ConnectorArguments) -> Result:
     before = _existing(api, arguments["name"])
     try:
         with suppress(DeadlineExceeded):
@@ -121,14 +127,14 @@ def _set_state(state: str, api: ConnectApi, arguments: Arguments) -> Result:
     return (f"{message}; {after.cause}" if after.failures else message), seen
 
 
-def _restart(api: ConnectApi, arguments: Arguments) -> Result:
+def _restart(api: ConnectApi, arguments: RestartConnectorArguments) -> Result:
     before = _existing(api, arguments["name"])
     tasks, only_failed, with_tasks = arguments["tasks"], arguments["failed"], arguments["with_tasks"]
     failed = {failure.task for failure in before.failures}
 
     def is_restarted(instance: Instance) -> bool:
         if tasks or not with_tasks:
-            return instance.task in (tasks or [None])
+            return instance.task in tasks if tasks else instance.task is None
         return not only_failed or None in failed or instance.task in failed
 
     paths = [f"/tasks/{int(task)}/restart" for task in tasks]
@@ -142,16 +148,21 @@ def _restart(api: ConnectApi, arguments: Arguments) -> Result:
     return _result("restarted", settled(api, expected))
 
 
-def _action(verb: str, kind: str, perform: Callable[[ConnectApi, Arguments], Result]) -> Action:
-    def act(session: Session, arguments: Arguments, dry: bool) -> Outcomes:
+def _check(api: ConnectApi, verb: str, arguments: Any) -> None:
+    if verb == "set_offsets":
+        offsets.check_offsets(api, arguments["name"], arguments["offsets"])
+    else:
+        check_settings(api, f"connector.{verb}", arguments)
+
+
+def _action(verb: str, kind: str, perform: Callable[[ConnectApi, _Arguments], Result]) -> Action:
+    def act(session: Session, arguments: _Arguments, dry: bool) -> Outcomes:
         resource, api = Resource(kind, arguments["name"]), ConnectApi(session.cluster, session.deadline)
         outcomes = ExplainedOutcomes([resource])
         session.deadline.renew()
         try:
-            if dry and verb == "set_offsets":
-                offsets.check_offsets(api, arguments["name"], arguments["offsets"])
-            elif dry:
-                check_settings(api, f"connector.{verb}", arguments)
+            if dry:
+                _check(api, verb, arguments)
             else:
                 outcomes.sentences[resource], outcomes.seen[resource] = perform(api, arguments)
         except (DeadlineExceeded, OperationFailed) as error:
@@ -159,7 +170,7 @@ def _action(verb: str, kind: str, perform: Callable[[ConnectApi, Arguments], Res
         session.deadline.renew()
         return outcomes
 
-    return act
+    return update_wrapper(act, perform)
 
 
 ACTIONS: Final = {

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.operation import Change, Plan, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
@@ -15,6 +15,12 @@ from logctl.services.connect.admin.rest import ConnectApi, segment
 KIND: Final = "connector-logger"
 LEVELS: Final = ("OFF", "FATAL", "ERROR", "WARN", "INFO", "DEBUG", "TRACE")
 _ROOT: Final = "root"
+
+
+class LevelArguments(TypedDict):
+    name: str
+    level: str
+    scope: str
 
 
 def read_loggers(api: ConnectApi) -> dict[str, Mapping[str, Any]]:
@@ -69,11 +75,11 @@ class SetLogLevel(NamedTuple):
 
     def _act(self, level: str) -> Undo:
         scope, workers = ("worker", "one Connect worker") if self.one_worker else ("cluster", "all Connect workers")
-        arguments = {"name": self.logger, "level": level, "scope": scope}
+        arguments: LevelArguments = {"name": self.logger, "level": level, "scope": scope}
         return Undo("connector.log_level", f"set logger {self.logger} to {level} on {workers}", arguments)
 
 
-def store_level(api: ConnectApi, arguments: Mapping[str, Any]) -> tuple[str, State]:
+def store_level(api: ConnectApi, arguments: LevelArguments) -> tuple[str, State]:
     name, level, scope = arguments["name"], arguments["level"], arguments["scope"]
     changed = api.send("PUT", f"/admin/loggers/{segment(name)}?scope={segment(scope)}", {"level": level})
     is_local = changed is not None  # workers before Apache Kafka 3.7 ignore the scope

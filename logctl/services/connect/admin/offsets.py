@@ -6,7 +6,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
@@ -26,6 +26,11 @@ from logctl.services.connect.model.masked_texts import masked_text, unmistakable
 KIND: Final = "connector-offsets"
 Offsets = Mapping[str, str | None]
 _FILE_HINT: Final = "write the offsets file like the output of `logctl connector offsets NAME -o json`"
+
+
+class OffsetsArguments(TypedDict):
+    name: str
+    offsets: Mapping[str, Any]  # by partition; None removes the offset
 
 
 def canonical(value: Any) -> str:
@@ -140,12 +145,12 @@ class ChangeOffsets(NamedTuple):
             )
             raise UsageError(message, hint)
         before = {partition: present.get(partition) for partition in after}
-        restore = {"name": name, "offsets": before}
+        restore = OffsetsArguments(name=name, offsets=before)
         undo = Undo("connector.set_offsets", f"restore the offsets of connector {name}", restore, Risk.DESTRUCTIVE)
         step = Step(
             "connector.reset_offsets" if self.offsets is None else "connector.set_offsets",
             f"{title} in {counted(len(after), 'partition')}",
-            {"name": name, "offsets": after},
+            OffsetsArguments(name=name, offsets=after),
             Risk.DESTRUCTIVE,
             (resource,),
             None if _has_secret(before) else undo,
@@ -171,7 +176,7 @@ def _differing(wanted: Offsets, seen: Offsets) -> dict[str, str | None]:
     return {partition: offset for partition, offset in wanted.items() if seen.get(partition) != offset}
 
 
-def store_offsets(api: ConnectApi, arguments: Mapping[str, Any]) -> tuple[str, State]:
+def store_offsets(api: ConnectApi, arguments: OffsetsArguments) -> tuple[str, State]:
     if _has_secret(arguments["offsets"]):
         raise UsageError(
             f"an offset to be written for connector {arguments['name']} contains {HIDDEN!r}, which logctl prints in "
@@ -181,7 +186,7 @@ def store_offsets(api: ConnectApi, arguments: Mapping[str, Any]) -> tuple[str, S
     return _changed(api, arguments["name"], arguments["offsets"], "set")
 
 
-def delete_offsets(api: ConnectApi, arguments: Mapping[str, Any]) -> tuple[str, State]:
+def delete_offsets(api: ConnectApi, arguments: OffsetsArguments) -> tuple[str, State]:
     return _changed(api, arguments["name"], arguments["offsets"], "reset")
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from difflib import get_close_matches
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest
@@ -23,6 +23,26 @@ from logctl.services.connect.model.masking import DEFAULT_RULES, MaskingRules, g
 
 VERBS: Final = {RUNNING: "resume", PAUSED: "pause", STOPPED: "stop"}
 _NAMED_MAX: Final = 4
+
+
+class ConnectorArguments(TypedDict):
+    name: str
+
+
+class SettingsArguments(ConnectorArguments):
+    set: dict[str, str | Secret]
+    unset: list[str]
+    diff: list[str]  # for the preview
+
+
+class CreateArguments(SettingsArguments):
+    state: str
+
+
+class RestartConnectorArguments(ConnectorArguments):
+    failed: bool
+    tasks: list[int]
+    with_tasks: bool
 
 
 class ApplyConnectors(NamedTuple):
@@ -139,7 +159,12 @@ class RestartConnectors(NamedTuple):
         else:
             sentence = f"restart connector {name} {'without' if self.without_tasks else 'and'} its tasks"
         resource = Resource(CONNECTOR, name)
-        arguments = {"name": name, "failed": self.failed, "tasks": [*self.tasks], "with_tasks": not self.without_tasks}
+        arguments: RestartConnectorArguments = {
+            "name": name,
+            "failed": self.failed,
+            "tasks": [*self.tasks],
+            "with_tasks": not self.without_tasks,
+        }
         risk = Risk.SAFE if self.failed else Risk.DISRUPTIVE
         step = Step("connector.restart", sentence, arguments, risk, (resource,))
         return Plan("", (Change(resource, {}, {}),), (step,))
@@ -170,7 +195,8 @@ def _failure_warnings(connector: Connector) -> tuple[str, ...]:
 def _state_step(name: str, present: str, wanted: str) -> Step:
     def act(state: str) -> Undo:
         risk = Risk.SAFE if state == RUNNING else Risk.DISRUPTIVE
-        return Undo(f"connector.{VERBS[state]}", f"{VERBS[state]} connector {name}", {"name": name}, risk)
+        verb = VERBS[state]
+        return Undo(f"connector.{verb}", f"{verb} connector {name}", ConnectorArguments(name=name), risk)
 
     return _step(name, act(wanted), act(present))
 
@@ -230,12 +256,13 @@ def _misspelt(name: str, keys: Iterable[str], known: Sequence[str]) -> list[str]
 
 
 def _creation(name: str, config: Mapping[str, str], rules: MaskingRules, state: str) -> Undo:
-    arguments = {"name": name, "state": state, **_differences({}, config, rules)}
+    arguments: CreateArguments = {"name": name, "state": state, **_differences(name, {}, config, rules)}
     return Undo("connector.create", f"create connector {name}{'' if state == RUNNING else f', {state}'}", arguments)
 
 
 def _deletion(name: str) -> Undo:
-    return Undo("connector.delete", f"delete connector {name}; its offsets are kept", {"name": name}, Risk.DESTRUCTIVE)
+    sentence = f"delete connector {name}; its offsets are kept"
+    return Undo("connector.delete", sentence, ConnectorArguments(name=name), Risk.DESTRUCTIVE)
 
 
 def _created(name: str, config: Mapping[str, str], rules: MaskingRules, state: str) -> Plan:
@@ -262,10 +289,10 @@ def _updated(present: Connector, config: Mapping[str, str], rules: MaskingRules,
         risk = Risk.SAFE if present.target_state == STOPPED else Risk.DISRUPTIVE
         named = ", ".join(keys) if len(keys) <= _NAMED_MAX else counted(len(keys), "setting")
         act, undo = (
-            Undo("connector.update", f"{verb} {named} of connector {name}", {"name": name, **differences}, risk)
+            Undo("connector.update", f"{verb} {named} of connector {name}", differences, risk)
             for verb, differences in (
-                ("change", _differences(old, config, rules)),
-                ("restore", _differences(config, old, rules)),
+                ("change", _differences(name, old, config, rules)),
+                ("restore", _differences(name, config, old, rules)),
             )
         )
         steps.append(_step(name, act, undo))
@@ -282,10 +309,10 @@ def _changed_keys(old: Mapping[str, str], new: Mapping[str, str]) -> list[str]:
     return sorted(key for key in {*old, *new} if old.get(key) != new.get(key))
 
 
-def _differences(old: Mapping[str, str], new: Mapping[str, str], rules: MaskingRules) -> dict[str, Any]:
-    """Arguments of a step: the settings to `set` and `unset`, and the `diff` for the preview."""
+def _differences(name: str, old: Mapping[str, str], new: Mapping[str, str], rules: MaskingRules) -> SettingsArguments:
     keys = _changed_keys(old, new)
     return {
+        "name": name,
         "set": {key: guarded(key, new[key], rules) for key in keys if key in new},
         "unset": [key for key in keys if key not in new],
         "diff": [_diff_line(key, old.get(key), new.get(key), rules) for key in keys],

@@ -15,7 +15,7 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed, StalePlan
 from logctl.services.mirror.admin.catch_up import CatchUp, FailoverRefused
 from logctl.services.mirror.admin.delete import delete_mirror
-from logctl.services.mirror.admin.failover import refuse_groups, source_for_failover
+from logctl.services.mirror.admin.failover import MoveGroupsArguments, StopArguments, refuse_groups, source_for_failover
 from logctl.services.mirror.admin.finding import FoundMirror, read_mirror
 from logctl.services.mirror.admin.groups import by_group, group_exceptions, group_loss, is_movable
 from logctl.services.mirror.admin.held_back import held_back_digest, held_back_plans
@@ -23,6 +23,7 @@ from logctl.services.mirror.admin.partition_progress import partition_label, run
 from logctl.services.mirror.admin.resume import accept_stops
 from logctl.services.mirror.admin.states import (
     FailoverStage,
+    MirrorArguments,
     failover_resource,
     failover_stage,
     group_resource,
@@ -37,7 +38,7 @@ _PROPAGATION_S: Final = 10.0
 _REPEAT: Final = "repeat `logctl mirror failover`"
 
 
-def _stop(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes | Generator[Event, None, Outcomes]:
+def _stop(session: Session, arguments: StopArguments, dry: bool) -> Outcomes | Generator[Event, None, Outcomes]:
     check_mirror_name(arguments["mirror"])
     quiet_s = None if arguments["source_lost"] else float(arguments["quiet_s"])
     name, digest = arguments["mirror"], arguments["held_back"]
@@ -132,7 +133,7 @@ def _stopped_mirror(cluster: Cluster, name: str, deadline: Deadline) -> FoundMir
     return mirror
 
 
-def _move_groups(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def _move_groups(session: Session, arguments: MoveGroupsArguments, dry: bool) -> Outcomes:
     """Groups that an earlier run has recorded are left alone: their consumers may have started on the target."""
     cluster, deadline = session.cluster, session.deadline
     name, planned, is_source_lost = arguments["mirror"], list(arguments["groups"]), arguments["source_lost"]
@@ -207,7 +208,7 @@ def _report(
     return f"{sentence}: {loss.sentence()}", state | loss._asdict()
 
 
-def _complete(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def _complete(session: Session, arguments: MirrorArguments, dry: bool) -> Outcomes:
     cluster, deadline = session.cluster, session.deadline
     name = arguments["mirror"]
     if dry:

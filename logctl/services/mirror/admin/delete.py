@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from contextlib import suppress
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
@@ -19,6 +18,7 @@ from logctl.common.errors import OperationFailed
 from logctl.services.mirror.admin.finding import mirror_name
 from logctl.services.mirror.admin.states import (
     FailoverStage,
+    MirrorArguments,
     PlannedMirrorChange,
     failover_stage,
     mirror_resource,
@@ -45,7 +45,7 @@ class DeleteMirror(NamedTuple):
         _refuse_running(cluster, name, session.deadline)
         resource = mirror_resource(name)
         sentence = f"delete the configuration, the copy progress and the offset translations of mirror {name}"
-        step = Step("mirror.delete", sentence, {"mirror": name}, Risk.DESTRUCTIVE, (resource,))
+        step = Step("mirror.delete", sentence, MirrorArguments(mirror=name), Risk.DESTRUCTIVE, (resource,))
         # An interrupted deletion leaves the control topic, which is deleted last.
         before = {"topics": {topic: found for topic, found in state["topics"].items() if topic == control_topic(name)}}
         warnings = (_consequence(cluster, name, session.deadline),)
@@ -81,7 +81,7 @@ def _refuse_running(cluster: Cluster, name: str, deadline: Deadline) -> None:
         )
 
 
-def delete_mirror(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def delete_mirror(session: Session, arguments: MirrorArguments, dry: bool) -> Outcomes:
     name = arguments["mirror"]
     check_mirror_name(name)
     _refuse_running(session.cluster, name, session.deadline)

@@ -6,8 +6,8 @@ about every resource of the plan, so nothing else is done if that step fails.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from typing import Any, Final, NamedTuple
+from collections.abc import Sequence
+from typing import Final, NamedTuple, NotRequired
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import SnapshotRequest
@@ -31,6 +31,7 @@ from logctl.services.mirror.admin.held_back import (
 from logctl.services.mirror.admin.partition_progress import running_statuses
 from logctl.services.mirror.admin.states import (
     FailoverStage,
+    MirrorArguments,
     PlannedMirrorChange,
     failover_resource,
     failover_stage,
@@ -43,6 +44,22 @@ from logctl.services.mirror.model.group_rules import unmoved_groups
 from logctl.services.mirror.model.group_sync import GroupsPlan, plan_groups
 
 _QUIET_PERIOD: Final = "2s"
+
+
+class FailoverArguments(MirrorArguments):
+    source: str | None
+    source_lost: bool
+
+
+class StopArguments(FailoverArguments):
+    held_back: str  # the digest of the held-back settings and ACLs
+    quiet_s: NotRequired[float]  # unless the source is lost
+
+
+class MoveGroupsArguments(FailoverArguments):
+    groups: list[str]
+    diff: list[str]
+    warned: list[str]
 
 
 class FailOverMirror(NamedTuple):
@@ -67,7 +84,7 @@ class FailOverMirror(NamedTuple):
             note = f"mirror {name} already failed over to the target cluster at {time_text(phase.failed_over_ms)}"
             return PlannedMirrorChange(Plan(title, notes=(note,)))
         is_source_lost = self.is_source_lost or phase.is_source_lost
-        arguments = {"mirror": name, "source": self.source, "source_lost": is_source_lost}
+        arguments: FailoverArguments = {"mirror": name, "source": self.source, "source_lost": is_source_lost}
         source = None if is_source_lost else source_for_failover(target, mirror.definition, self.source, deadline)
         groups = plan_groups(source, target, mirror.definition, deadline)
         warnings = _loss_warnings(session, mirror) if source is None else []
@@ -80,8 +97,9 @@ class FailOverMirror(NamedTuple):
                 raise catch_up.refusal(changed, FOLLOW_HINT)
             mirror = read_mirror(target, name, deadline)
         warnings += acl_warnings(source, target, mirror, deadline)
-        digest = {"held_back": held_back_digest(mirror.control)}
-        stops = () if stage is FailoverStage.STOPPED else (self._stop_step(arguments | digest),)
+        digest = held_back_digest(mirror.control)
+        stopping = StopArguments(mirror=name, source=self.source, source_lost=is_source_lost, held_back=digest)
+        stops = () if stage is FailoverStage.STOPPED else (self._stop_step(stopping),)
         plans = [
             Plan("", steps=stops, warnings=tuple(warnings)),
             _groups_plan(mirror, groups, arguments),
@@ -90,14 +108,14 @@ class FailOverMirror(NamedTuple):
         ]
         return PlannedMirrorChange(_joined(title, plans))
 
-    def _stop_step(self, arguments: Mapping[str, Any]) -> Step:
+    def _stop_step(self, arguments: StopArguments) -> Step:
         name = arguments["mirror"]
         if arguments["source_lost"]:
             sentence = f"stop mirror {name} permanently, and give up the records that it has not copied"
             return Step("mirror.stop", sentence, arguments, Risk.DESTRUCTIVE)
         sentence = f"wait until mirror {name} has copied every record, then stop the mirror permanently"
         quiet_s = parse_duration_s(self.quiet_period or _QUIET_PERIOD)
-        return Step("mirror.stop", sentence, {**arguments, "quiet_s": quiet_s}, Risk.DISRUPTIVE)
+        return Step("mirror.stop", sentence, StopArguments({**arguments, "quiet_s": quiet_s}), Risk.DISRUPTIVE)
 
 
 def source_for_failover(
@@ -143,7 +161,7 @@ def _completion_plan(name: str, stage: FailoverStage) -> Plan:
     """As a disruptive step, this step is skipped after any failure."""
     resource, sentence = failover_resource(name), f"mark the failover of mirror {name} as complete"
     change = Change(resource, failover_state(stage), failover_state(FailoverStage.COMPLETE))
-    step = Step("mirror.complete", sentence, {"mirror": name}, Risk.DISRUPTIVE, (resource,))
+    step = Step("mirror.complete", sentence, MirrorArguments(mirror=name), Risk.DISRUPTIVE, (resource,))
     return Plan("", (change,), (step,), wants=SnapshotRequest(resources=(resource,)))
 
 
@@ -155,7 +173,7 @@ def _loss_warnings(session: Session, mirror: FoundMirror) -> list[str]:
     return warnings
 
 
-def _groups_plan(mirror: FoundMirror, groups: GroupsPlan, arguments: Mapping[str, Any]) -> Plan:
+def _groups_plan(mirror: FoundMirror, groups: GroupsPlan, arguments: FailoverArguments) -> Plan:
     """The step is there even without groups, because a group may commit its first offset before the mirror stops."""
     pending = by_group(one for one in groups.translations if one.group not in mirror.control.phase.groups)
     moved = {name: found for name, found in pending.items() if any(map(is_movable, found))}
@@ -169,7 +187,7 @@ def _groups_plan(mirror: FoundMirror, groups: GroupsPlan, arguments: Mapping[str
     step = Step(
         "mirror.move_groups",
         f"commit the translated offsets of {counted(len(moved), 'group')} on the target cluster",
-        {**arguments, "groups": list(moved), "diff": lines, "warned": list(warnings)},
+        MoveGroupsArguments({**arguments, "groups": list(moved), "diff": lines, "warned": list(warnings)}),
         about=resources or (failover_resource(mirror.name),),
     )
     changes = tuple(Change(resource, None, {}) for resource in resources)

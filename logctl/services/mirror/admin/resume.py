@@ -17,7 +17,7 @@ from logctl.client.positions import TopicPartition
 from logctl.common.errors import DeadlineExceeded, OperationFailed
 from logctl.services.mirror.admin.finding import FoundMirror, find_mirror
 from logctl.services.mirror.admin.partition_progress import partition_label, running_statuses
-from logctl.services.mirror.admin.states import PlannedMirrorChange, stop_resource, stop_state
+from logctl.services.mirror.admin.states import MirrorArguments, PlannedMirrorChange, stop_resource, stop_state
 from logctl.services.mirror.model.control import ControlReader, ControlWriter, MirrorControl, is_accepted
 from logctl.services.mirror.model.control_json import stop_from_json, stop_to_json
 from logctl.services.mirror.model.positions import read_positions
@@ -33,6 +33,11 @@ _EFFECTS: Final = {
     StopCause.TARGET_RECREATED: "the target topic was deleted earlier, so records that existed only there are lost",
     StopCause.FOREIGN_RECORDS: "records that the mirror did not write stay in the target topic",
 }
+
+
+class ResumeArguments(MirrorArguments):
+    stops: list[list[Any]]  # [topic, partition, stop]
+    diff: list[str]
 
 
 class ResumeMirror(NamedTuple):
@@ -53,7 +58,7 @@ class ResumeMirror(NamedTuple):
             return PlannedMirrorChange(Plan(title, notes=notes))
         changes = tuple(Change(stop_resource(mirror.name, one), stop_state(stop), None) for one, stop in stops.items())
         resources = tuple(change.resource for change in changes)
-        arguments = {
+        arguments: ResumeArguments = {
             "mirror": mirror.name,
             "stops": [[*partition, stop_to_json(stop)] for partition, stop in stops.items()],
             "diff": [
@@ -145,7 +150,7 @@ def _new_settings(control: MirrorControl, stops: Mapping[TopicPartition, Partiti
     return lines
 
 
-def accept_stops(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def accept_stops(session: Session, arguments: ResumeArguments, dry: bool) -> Outcomes:
     cluster, deadline = session.cluster, session.deadline
     name = arguments["mirror"]
     stops = {(topic, number): stop_from_json(fields) for topic, number, fields in arguments["stops"]}

@@ -6,7 +6,7 @@ A failover stores its stage in the control topic, so that a repeated command doe
 from __future__ import annotations
 
 from enum import IntEnum
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypedDict
 
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State, topics_of
@@ -26,6 +26,10 @@ from logctl.services.mirror.model.control import (
 from logctl.services.mirror.model.control_json import encode
 from logctl.services.mirror.model.names import state_topics
 from logctl.services.mirror.model.progress import PartitionStop
+
+
+class MirrorArguments(TypedDict):
+    mirror: str
 
 
 class FailoverStage(IntEnum):

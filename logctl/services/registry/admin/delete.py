@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Collection, Iterable, Mapping
 from graphlib import CycleError, TopologicalSorter
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
@@ -43,6 +43,24 @@ from logctl.services.registry.admin.subjects import (
     version_states,
     versions_by_subject,
 )
+
+
+class VersionsArguments(TypedDict):
+    subject: str
+    ids: dict[str, Any]  # schema ids by version
+
+
+class DeleteArguments(VersionsArguments):
+    whole: bool
+    permanent: bool
+
+
+class RestoreVersionsArguments(VersionsArguments):
+    """The subject's own settings before the deletion; a level is restored only with the last version."""
+
+    compatibility: Any
+    mode: str | None
+    config: NotRequired[Mapping[str, Any] | None]
 
 
 class DeleteSchemas(NamedTuple):
@@ -114,8 +132,11 @@ class DeleteSchemas(NamedTuple):
         lost += [f"setting {name}" for name in other]
         named = self._named(subject) + (f" (versions {listed(versions, 10)})" if self.version is None else "")
         named += f" together with its subject-level {' and '.join(lost)}" if lost else ""
-        arguments = {"subject": subject, "ids": {str(version): ids.get(str(version)) for version in versions}}
-        deleting = {**arguments, "whole": self.version is None, "permanent": self.permanent}
+        arguments: VersionsArguments = {
+            "subject": subject,
+            "ids": {str(version): ids.get(str(version)) for version in versions},
+        }
+        deleting: DeleteArguments = {**arguments, "whole": self.version is None, "permanent": self.permanent}
         stored = state["stored"]
         if self.permanent:
             left = [version for version in stored if version not in versions]
@@ -124,8 +145,9 @@ class DeleteSchemas(NamedTuple):
             return Change(resource, {"stored": stored}, {"stored": left, BY_STEP: True}), step
         before = {"stored": stored, "versions": dict.fromkeys(map(str, versions), LIVE)}
         after = {"stored": stored, "versions": dict.fromkeys(map(str, versions), DELETED), BY_STEP: True}
-        restoring = {**arguments, COMPATIBILITY: is_last and settings.get(COMPATIBILITY), MODE: settings.get(MODE)}
-        undo = Undo("subject.restore", f"restore {named}", {**restoring, OTHER_CONFIG: other})
+        level, mode = is_last and settings.get(COMPATIBILITY), settings.get(MODE)
+        restoring: RestoreVersionsArguments = {**arguments, COMPATIBILITY: level, MODE: mode, OTHER_CONFIG: other}
+        undo = Undo("subject.restore", f"restore {named}", restoring)
         step = Step("subject.delete", f"soft-delete {named}", deleting, Risk.DISRUPTIVE, (resource,), undo)
         return Change(resource, before, after), step
 
@@ -216,11 +238,11 @@ def _stale(subject: str, difference: str) -> StalePlan:
     return StalePlan(f"subject {subject} has changed since the plan was made: {difference}", "repeat the command")
 
 
-def _ids(arguments: Mapping[str, Any]) -> dict[int, int]:
+def _ids(arguments: VersionsArguments) -> dict[int, int]:
     return {int(version): schema_id for version, schema_id in arguments["ids"].items()}
 
 
-def _delete(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def _delete(session: Session, arguments: DeleteArguments, dry: bool) -> Outcomes:
     subject, ids = str(arguments["subject"]), _ids(arguments)
     whole, permanent = bool(arguments["whole"]), bool(arguments["permanent"])
     if dry:
@@ -242,7 +264,7 @@ def _delete(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcom
     return verified(registry, subject, f"{verb} {_versions_text(ids)} of subject {subject}")
 
 
-def _restore(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def _restore(session: Session, arguments: RestoreVersionsArguments, dry: bool) -> Outcomes:
     subject, ids, level = str(arguments["subject"]), _ids(arguments), arguments[COMPATIBILITY]
     registry = registry_of(session.cluster, session.deadline)
     own_mode = registry.mode(subject)

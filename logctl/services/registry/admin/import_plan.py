@@ -7,7 +7,7 @@ names the folder and its digest, and keeps what an undo needs: the added version
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.history import INTERRUPTED, PARTLY, UNKNOWN, JournalledPlan, read_history
 from logctl.admin.changes.journal import Journal
@@ -49,6 +49,18 @@ if TYPE_CHECKING:
 IMPORT_KIND: Final = "schema-import"
 _RUN: Final = f"{IMPORT_KIND}.run"
 _SHOWN: Final = 20
+
+
+class RevertArguments(TypedDict):
+    directory: str
+    added: list[list[Any]]  # [subject, version, id]
+    before: dict[str, Mapping[str, str]]  # the own settings of each subject to be changed
+
+
+class ImportArguments(RevertArguments):
+    digest: str
+    keep_global: bool
+    diff: list[str]
 
 
 class SubjectGap(NamedTuple):
@@ -233,14 +245,19 @@ class _ComparedImport(NamedTuple):
 
     def _step(self) -> Step:
         directory, added = self.request.directory, import_order([entry for gap in self.gaps for entry in gap.missing])
-        undoing: dict[str, Any] = {
+        undoing: RevertArguments = {
             "directory": directory,
             "added": [[entry.subject, entry.version, entry.id] for entry in added],
             "before": {gap.subject.name: _without_none(gap.settings) for gap in self.gaps},
         }
         lines = [_gap_line(gap) for gap in self.gaps[: 5 * _SHOWN]]
         lines += [f"... and {counted(len(self.gaps) - len(lines), 'more subject')}"] * (len(self.gaps) > len(lines))
-        arguments = {**undoing, "digest": self.export.digest(), "keep_global": self.request.keep_global, "diff": lines}
+        arguments: ImportArguments = {
+            **undoing,
+            "digest": self.export.digest(),
+            "keep_global": self.request.keep_global,
+            "diff": lines,
+        }
         size = f"{counted(len(self.gaps), 'subject')} with {counted(len(added), 'new version')}"
         back = f"permanently delete the {counted(len(added), 'schema version')} imported from the folder {directory}"
         back += ", and restore the subjects' previous settings"

@@ -24,6 +24,8 @@ from logctl.services.registry.admin.export_folder import ExportedSubject, read_e
 from logctl.services.registry.admin.import_plan import (
     IMPORT_KIND,
     ExportComparison,
+    ImportArguments,
+    RevertArguments,
     SubjectGap,
     import_order,
     refuse_conflicts,
@@ -43,7 +45,7 @@ def observe_imports(session: Session, names: tuple[str, ...]) -> ObservedStates:
 class _Import:
     """The arguments of the step. `before`: the own settings of each subject to be changed."""
 
-    def __init__(self, registry: SchemaRegistryClient, arguments: Mapping[str, Any]) -> None:
+    def __init__(self, registry: SchemaRegistryClient, arguments: RevertArguments) -> None:
         self._registry = registry
         self._resource = Resource(IMPORT_KIND, str(arguments["directory"]))
         self._added = {(str(subject), int(version)): int(number) for subject, version, number in arguments["added"]}
@@ -193,12 +195,12 @@ class _Import:
         return {Resource(SUBJECT, subject): None, self._resource: partial}
 
 
-def _run(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes | _Work:
+def _run(session: Session, arguments: ImportArguments, dry: bool) -> Outcomes | _Work:
     work, digest = _Import(registry_of(session.cluster, session.deadline), arguments), str(arguments["digest"])
     return {} if dry else work.run(digest)
 
 
-def _revert(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes | _Work:
+def _revert(session: Session, arguments: RevertArguments, dry: bool) -> Outcomes | _Work:
     work = _Import(registry_of(session.cluster, session.deadline), arguments)
     return {} if dry else work.revert()
 

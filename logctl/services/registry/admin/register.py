@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypedDict, TypeVar
 
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
@@ -40,6 +40,17 @@ if TYPE_CHECKING:
 
 _DIFF_LINES_MAX: Final = 200
 _Found = TypeVar("_Found")
+
+
+class SchemaArguments(TypedDict):
+    subject: str
+    schema: Mapping[str, Any]  # as `SchemaSource.body`
+    normalize: bool
+
+
+class RegisterArguments(SchemaArguments):
+    follows: int | None  # the latest version when the step was planned
+    diff: list[str]
 
 
 class RegisterSchema(NamedTuple):
@@ -96,12 +107,12 @@ class RegisterSchema(NamedTuple):
 
     def _step(self, verdict: Mapping[str, Any], latest: int | None, version: int) -> Step:
         schema = {**self.source.body(), "references": verdict["references"]}
-        arguments = {"subject": self.subject, "schema": schema, "normalize": self.normalize}
+        arguments: SchemaArguments = {"subject": self.subject, "schema": schema, "normalize": self.normalize}
         back = f"soft-delete version {version} of subject {self.subject}"
         return Step(
             "schema.register",
             f"register {self.origin} as version {version} of subject {self.subject}",
-            {**arguments, "follows": latest, "diff": verdict["diff"]},
+            RegisterArguments({**arguments, "follows": latest, "diff": verdict["diff"]}),
             about=(Resource(SUBJECT, self.subject),),
             undo=Undo("schema.unregister", back, arguments, Risk.DISRUPTIVE),
         )
@@ -179,7 +190,7 @@ def verified(registry: SchemaRegistryClient, subject: str, sentence: str) -> Out
     return outcomes
 
 
-def _register(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def _register(session: Session, arguments: RegisterArguments, dry: bool) -> Outcomes:
     subject, normalize, follows = str(arguments["subject"]), bool(arguments["normalize"]), arguments["follows"]
     source = SchemaSource.from_body(arguments["schema"])
     if dry:
@@ -198,7 +209,7 @@ def _register(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outc
     return verified(registry, subject, f"registered version {entry.version} of subject {subject}, id {entry.id}")
 
 
-def _unregister(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def _unregister(session: Session, arguments: SchemaArguments, dry: bool) -> Outcomes:
     subject, source = str(arguments["subject"]), SchemaSource.from_body(arguments["schema"])
     if dry:
         return {}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
@@ -24,6 +24,13 @@ OTHER_CONFIG: Final = "config"
 MODES: Final = ("READWRITE", *READ_ONLY_MODES, IMPORT)
 GLOBAL: Final = Resource("registry-settings", "global")
 _RESTORE_TIMEOUT_S: Final = 10.0
+
+
+class SettingArguments(TypedDict):
+    subject: str | None  # None: the whole registry
+    value: str | None
+    force: bool
+    config: NotRequired[Mapping[str, Any]]
 
 
 def settings_resource(subject: str | None) -> Resource:
@@ -170,8 +177,8 @@ def setting_step(
         return f"set the {setting} of {_owner(subject)} to {value}"
 
     action, about = f"registry.{setting}", (settings_resource(subject),)
-    undo = Undo(action, sentence(before), {"subject": subject, "value": before, "force": True}, Risk.DISRUPTIVE)
-    return Step(action, sentence(after), {"subject": subject, "value": after, "force": force}, risk, about, undo)
+    undo = Undo(action, sentence(before), SettingArguments(subject=subject, value=before, force=True), Risk.DISRUPTIVE)
+    return Step(action, sentence(after), SettingArguments(subject=subject, value=after, force=force), risk, about, undo)
 
 
 def _owner(subject: str | None) -> str:
@@ -183,7 +190,7 @@ def _outcome(subject: str | None, setting: str, value: str | None, when: str) ->
     return f"{_owner(subject)} {when} {state}"
 
 
-def _set_level(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def _set_level(session: Session, arguments: SettingArguments, dry: bool) -> Outcomes:
     subject, level = arguments["subject"], arguments["value"]
     if not dry:
         registry = registry_of(session.cluster, session.deadline)
@@ -192,7 +199,7 @@ def _set_level(session: Session, arguments: Mapping[str, Any], dry: bool) -> Out
     return _done(subject, COMPATIBILITY, level)
 
 
-def _set_mode(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def _set_mode(session: Session, arguments: SettingArguments, dry: bool) -> Outcomes:
     subject, mode, force = arguments["subject"], arguments["value"], bool(arguments["force"])
     registry = registry_of(session.cluster, session.deadline)
     if mode == IMPORT and not force and (registry.subjects() if subject is None else registry.versions(subject)):

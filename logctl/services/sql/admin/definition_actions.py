@@ -13,8 +13,20 @@ from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
 from logctl.client.topic_table import check_write_rights
 from logctl.common.errors import DeadlineExceeded, LogctlError, StalePlan, Unreachable
-from logctl.services.sql.admin.definition_plans import FLINK_JOB, QUERY, relation_resource
-from logctl.services.sql.admin.definition_rules import DefinitionEdit, DefinitionRecord, apply_edit, label
+from logctl.services.sql.admin.definition_plans import (
+    FLINK_JOB,
+    QUERY,
+    QueryArguments,
+    StopJobArguments,
+    relation_resource,
+)
+from logctl.services.sql.admin.definition_rules import (
+    DefinitionEdit,
+    DefinitionRecord,
+    EditArguments,
+    apply_edit,
+    label,
+)
 from logctl.services.sql.admin.definition_store import WRITER_ID, read_definitions, update_definitions
 from logctl.services.sql.admin.query_rights import refuse_author_without_rights, revoke_unused
 from logctl.services.sql.model.definitions import (
@@ -53,7 +65,7 @@ def _rehearse(cluster: Cluster, deadline: Deadline) -> Outcomes:
     return {}
 
 
-def _edit(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def _edit(session: Session, arguments: EditArguments, dry: bool) -> Outcomes:
     cluster, deadline = session.cluster, session.deadline
     edit = DefinitionEdit.from_arguments(arguments)
     if dry:
@@ -113,7 +125,7 @@ def _set_fields(cluster: Cluster, query_id: str, deadline: Deadline, **fields: A
     update_definitions(cluster, deadline, decide)
 
 
-def _set_paused(is_paused: bool, session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def _set_paused(is_paused: bool, session: Session, arguments: QueryArguments, dry: bool) -> Outcomes:
     query_id = str(arguments["id"])
     if dry:
         return _rehearse(session.cluster, session.deadline)
@@ -121,7 +133,7 @@ def _set_paused(is_paused: bool, session: Session, arguments: Mapping[str, Any],
     return _done({Resource(QUERY, query_id): f"query {query_id} was asked to {'pause' if is_paused else 'resume'}"})
 
 
-def _submit_job(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def _submit_job(session: Session, arguments: QueryArguments, dry: bool) -> Outcomes:
     from logctl.services.sql.admin.flink_jobs import stop_query, submit_query
 
     cluster, deadline = session.cluster, session.deadline
@@ -140,7 +152,7 @@ def _submit_job(session: Session, arguments: Mapping[str, Any], dry: bool) -> Ou
     return {} if dry else _addition({Resource(FLINK_JOB, query_id): f"Flink runs query {query_id}"}, submit)
 
 
-def _stop_job(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def _stop_job(session: Session, arguments: StopJobArguments, dry: bool) -> Outcomes:
     from logctl.services.sql.admin.flink_jobs import stop_query
 
     query = query_from(arguments["query"])

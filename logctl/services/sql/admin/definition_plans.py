@@ -7,7 +7,7 @@ after it. A step is also `about` the resources that it depends on, so the execut
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
@@ -24,6 +24,14 @@ QUERY: Final = "query"
 FLINK_JOB: Final = "flink-job"
 _RUNNING: Final = {"running": True}
 _UNREADABLE: Final = {"unreadable": True}
+
+
+class QueryArguments(TypedDict):
+    id: str
+
+
+class StopJobArguments(TypedDict):
+    query: dict[str, Any]  # the whole definition, which a later step may remove
 
 
 class PlannedStatement(NamedTuple):
@@ -119,7 +127,7 @@ def pause_plan(query: QueryDefinition, is_paused: bool) -> Plan:
 
     def act(paused: bool) -> Undo:
         verb, risk = ("pause", Risk.DISRUPTIVE) if paused else ("resume", Risk.SAFE)
-        return Undo(f"definition.{verb}", f"{verb} query {query.id}", {"id": query.id}, risk)
+        return Undo(f"definition.{verb}", f"{verb} query {query.id}", QueryArguments(id=query.id), risk)
 
     step = Step(*act(is_paused), about=(resource,), undo=act(not is_paused))
     change = Change(resource, {"paused": not is_paused}, {"paused": is_paused})
@@ -129,7 +137,7 @@ def pause_plan(query: QueryDefinition, is_paused: bool) -> Plan:
 def submit_plan(query: QueryDefinition) -> Plan:
     resource = Resource(FLINK_JOB, query.id)
     sentence, undo = f"submit query {query.id} to Flink", _stop_job(query)
-    step = Step("definition.submit_job", sentence, {"id": query.id}, about=(resource,), undo=undo)
+    step = Step("definition.submit_job", sentence, QueryArguments(id=query.id), about=(resource,), undo=undo)
     return Plan("", (Change(resource, None, _RUNNING),), (step,), wants=SnapshotRequest(resources=(resource,)))
 
 
@@ -149,7 +157,7 @@ def stop_plans(session: Session, queries: Iterable[QueryDefinition]) -> list[Pla
 
 def _stop_job(query: QueryDefinition) -> Undo:
     sentence = f"stop the Flink job of query {query.id}"
-    return Undo("definition.stop_job", sentence, {"query": query_document(query)}, Risk.DESTRUCTIVE)
+    return Undo("definition.stop_job", sentence, StopJobArguments(query=query_document(query)), Risk.DESTRUCTIVE)
 
 
 # -- observers ---------------------------------------------------------------------------------------------------------

@@ -5,9 +5,9 @@ A statement is checked when it is planned, and again under the writer's fence: o
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator
 from itertools import chain
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.wording import listed
 from logctl.client.names import near_names
@@ -35,6 +35,13 @@ _NO_RELATION_HINT: Final = (
 )
 
 
+class EditArguments(TypedDict):
+    new_relations: list[dict[str, Any]]
+    new_queries: list[dict[str, Any]]
+    dropped_relations: list[dict[str, Any]]
+    terminated_queries: list[str]
+
+
 class DefinitionEdit(NamedTuple):
     """What one transaction changes. Removals come before additions."""
 
@@ -43,7 +50,7 @@ class DefinitionEdit(NamedTuple):
     dropped_relations: tuple[SqlRelation, ...] = ()
     terminated_queries: tuple[str, ...] = ()
 
-    def arguments(self) -> dict[str, Any]:
+    def arguments(self) -> EditArguments:
         return {
             "new_relations": [relation_document(relation) for relation in self.new_relations],
             "new_queries": [query_document(query) for query in self.new_queries],
@@ -52,7 +59,7 @@ class DefinitionEdit(NamedTuple):
         }
 
     @classmethod
-    def from_arguments(cls, arguments: Mapping[str, Any]) -> DefinitionEdit:
+    def from_arguments(cls, arguments: EditArguments) -> DefinitionEdit:
         return cls(
             tuple(map(relation_from, arguments["new_relations"])),
             tuple(map(query_from, arguments["new_queries"])),

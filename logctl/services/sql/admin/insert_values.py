@@ -5,11 +5,11 @@ The plan holds the statement, not its records: encoding may register a schema, w
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, TypedDict
 
 import duckdb
 
@@ -37,6 +37,11 @@ from logctl.services.sql.model.ksql.statements import InsertValues
 _TABLE: Final = "inserted"
 
 
+class InsertArguments(TypedDict):
+    relation: dict[str, Any]
+    statement: str
+
+
 class InsertRows(NamedTuple):
     text: str
     statement: InsertValues
@@ -52,7 +57,7 @@ class InsertRows(NamedTuple):
             pass  # a value that its column cannot hold is refused before the preview
         resource, rows = relation_resource(relation), counted(len(self.statement.rows), "row")
         sentence = f"write {rows} to {label(relation)} (topic {relation.topic})"
-        arguments = {"relation": relation_document(relation), "statement": self.text}
+        arguments: InsertArguments = {"relation": relation_document(relation), "statement": self.text}
         computed = definitions.writers_of(relation.name) if relation.kind == "TABLE" else []
         return PlannedStatement(
             Plan(
@@ -83,7 +88,7 @@ def _evaluated(statement: InsertValues, relation: SqlRelation) -> Iterator[duckd
         yield database
 
 
-def _insert(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def _insert(session: Session, arguments: InsertArguments, dry: bool) -> Outcomes:
     relation, statement = relation_from(arguments["relation"]), parse_statement(arguments["statement"])
     if not isinstance(statement, InsertValues):
         raise ValueError("the saved plan to insert rows is invalid: its SQL statement is not INSERT INTO ... VALUES")

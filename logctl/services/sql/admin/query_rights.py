@@ -10,14 +10,15 @@ ACL lets everyone in. Neither is done unless that setting is known to be false.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from contextlib import suppress
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from logctl.admin.access import acls
 from logctl.admin.access.access_settings import ALLOW_WITHOUT_ACL, AuthorizerSettings, read_settings
 from logctl.admin.access.acl_explanations import AccessCase, explain
 from logctl.admin.access.acl_rules import ANYWHERE, Filter, Rule, code_of, rule_from
+from logctl.admin.access.acls import RulesArguments
 from logctl.admin.access.users import list_users
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Undo
@@ -41,6 +42,10 @@ from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QUERY_PREFI
 from logctl.services.sql.model.status import STATUS_TOPIC
 
 _NOTHING: Final = Plan("")
+
+
+class RevokeUnusedArguments(RulesArguments):
+    queries: list[str]  # those that no longer need the rules
 
 
 class ClusterAccess(NamedTuple):
@@ -153,7 +158,10 @@ def _service_grant(cluster: Cluster, queries: Collection[QueryDefinition], deadl
         warning = f"the query waits until an administrator grants the SQL service its rights: {_commands(missing)}"
         return Plan("", warnings=(*warnings, warning))
     plan = granting(missing, access, warnings)
-    arguments = {"rules": [rule._asdict() for rule in missing], "queries": [query.id for query in queries]}
+    arguments: RevokeUnusedArguments = {
+        "rules": [rule._asdict() for rule in missing],
+        "queries": [query.id for query in queries],
+    }
     undo = Undo("definition.revoke", _revocation(missing), arguments, Risk.DISRUPTIVE)
     return plan._replace(steps=tuple(step._replace(undo=undo) for step in plan.steps))
 
@@ -241,12 +249,12 @@ def revoke_plan(cluster: Cluster, ended: Collection[str], definitions: SqlDefini
         return Plan("", warnings=warnings)
     plan = acls.revoking(going, None)
     [step] = plan.steps
-    arguments = {**step.arguments, "queries": [*ended]}
+    arguments = RevokeUnusedArguments(rules=step.arguments["rules"], queries=[*ended])
     step = step._replace(action="definition.revoke", sentence=_revocation(going), arguments=arguments)
     return plan._replace(steps=(step,), warnings=warnings)
 
 
-def revoke_unused(session: Session, arguments: Mapping[str, Any], dry: bool) -> Outcomes:
+def revoke_unused(session: Session, arguments: RevokeUnusedArguments, dry: bool) -> Outcomes:
     """The action that removes ACLs of the service. Other queries may have come to need them since the plan."""
     cluster, deadline = session.cluster, session.deadline
     rules = [rule_from(fields) for fields in arguments["rules"]]
