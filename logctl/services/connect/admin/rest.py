@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, Literal
 from urllib.parse import quote, unquote
 
 from logctl.admin.contexts.record_settings import listed_words
@@ -83,7 +83,8 @@ class ConnectApi:
                 raise Unreachable(error.message, SILENT_WORKER_HINT) from None
             if response.ok:
                 return response.document
-            if _is_rebalancing(response) or (repeatable and _is_transient(response)):
+            fault = _passing_fault(response)
+            if fault == "rebalance" or (repeatable and fault == "busy"):
                 backoff.pause(self.deadline.at_most(self.deadline.left_s - _LAST_ATTEMPT_S))
                 if self.deadline.left_s > _LAST_ATTEMPT_S:
                     continue
@@ -99,14 +100,14 @@ class ConnectApi:
                 f"the Connect worker's HTTP server refuses the path {path}",
                 "use a connector, plugin or logger name without '/', '\\' and '%'",
             )
-        if _is_rebalancing(response):
+        if (fault := _passing_fault(response)) == "rebalance":
             return OperationFailed(
                 f"the Connect workers did not finish their rebalance {self.deadline.limit}: {message}",
                 "repeat the command after the Connect workers' rebalance, or raise --timeout",
             )
-        if _is_transient(response) and not repeatable:
+        if fault == "busy" and not repeatable:
             return DeadlineExceeded(f"the Connect worker did not confirm the request: {message}", SILENT_WORKER_HINT)
-        if _is_transient(response):
+        if fault == "busy":
             return OperationFailed(f"the Connect worker could not answer the request: {message}", SILENT_WORKER_HINT)
         return OperationFailed(f"the Connect worker refused the request: {message}")
 
@@ -131,10 +132,9 @@ def connector_path(name: str, rest: str = "") -> str:
     return f"/connectors/{segment(name)}{rest}"
 
 
-def _is_rebalancing(response: JsonResponse) -> bool:
-    return response.status == 409 and "already exists" not in response.message
-
-
-def _is_transient(response: JsonResponse) -> bool:
+def _passing_fault(response: JsonResponse) -> Literal["rebalance", "busy"] | None:
+    """Return why a later attempt may succeed. The status alone does not tell: Connect also uses it for other errors."""
+    if response.status == 409 and "already exists" not in response.message:
+        return "rebalance"
     is_busy = response.status == 500 and any(words in response.message.lower() for words in _TRANSIENT)
-    return is_busy or response.status in (502, 503, 504)
+    return "busy" if is_busy or response.status in (502, 503, 504) else None
