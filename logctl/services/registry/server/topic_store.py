@@ -43,7 +43,7 @@ from logctl.services.registry.model import decisions
 from logctl.services.registry.model.errors import Code, RegistryError, Retriable
 from logctl.services.registry.model.records import BARRIER, Entry, UnusableRecord
 from logctl.services.registry.model.state import DEFAULT_LEVEL, RegistryState
-from logctl.services.registry.server.topic_problems import EXPORT_HINT, check_content, missing_right, with_hint
+from logctl.services.registry.server.topic_problems import EXPORT_HINT, check_content, missing_right
 from logctl.wire import errors
 from logctl.wire.records import Record
 
@@ -421,7 +421,7 @@ class TopicStore:
             self._accept_inspection(error)
         self.write_error = error
         self._notify()
-        cause = with_hint(self._explained(error))
+        cause = self._explained(error).with_hint()
         message = f"The schema registry cannot write to topic {self.settings.topic}: {cause}"
         self._log_once("writer", "warning", message)
         if isinstance(error, CommitUnknown):
