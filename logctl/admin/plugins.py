@@ -82,7 +82,7 @@ class ServiceCheck(NamedTuple):
     name: str
     title: str
     findings: str
-    """(cluster, view, deadline, *, is_named) -> findings, or None if the cluster has no such service."""
+    """(session, view, *, is_named) -> findings, or None if the cluster has no such service."""
     causes: str = ""
     """(unexplained findings) -> causes. The findings that are left get a general cause."""
     cause_kinds: tuple[str, ...] = ()
@@ -130,7 +130,7 @@ class StateSection(NamedTuple):
     operations: str
     """(operations, session, declared, *, delete, needs_secrets): adds to `state.plan.ServiceOperations`."""
     export: str = ""
-    """(cluster, scope, deadline, exported) -> sections by name."""
+    """(session, scope, exported) -> sections by name."""
     service: ServiceKind | None = None
     """An export of everything leaves the section out if this service's address is not known."""
 

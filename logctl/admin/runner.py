@@ -181,7 +181,7 @@ def plan_change(session: Session, operation: Operation | Unresolved, origin: Ori
     if any(step.action == "machine.uninstall" for step in plan.steps):
         from logctl.admin.remote.removal import checked_removal
 
-        plan = checked_removal(plan, session.cluster, session.deadline)
+        plan = checked_removal(plan, session)
     return ChangeRun(session, plan, origin)
 
 

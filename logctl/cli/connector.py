@@ -95,7 +95,7 @@ def export_command(
     from logctl.services.connect.admin.rest import ConnectApi
     from logctl.services.connect.admin.status import select_connectors
 
-    found = select_connectors(ConnectApi(session.cluster, session.deadline), connectors or ())
+    found = select_connectors(ConnectApi(session), connectors or ())
     write_document({"connectors": [exported(connector) for connector in found]}, form)
     for connector in found:
         if masked := [name for name, value in connector.masked.items() if value != connector.config[name]]:

@@ -96,7 +96,7 @@ def export_command(
 
     patterns = {"topics": topic, "acls": principal, "quotas": quota, "users": user}
     scope, everything = _scope(kind, patterns | {"schemas": subject, "connectors": connector})
-    exported = export_state(session.cluster, owner, scope, session.deadline, as_far_as_offered=everything)
+    exported = export_state(session, owner, scope, as_far_as_offered=everything)
     for sentence in exported.left_out:
         output.warn(sentence)
     write_document(exported.document, form)

@@ -21,7 +21,7 @@ from typing import Any, Final, NamedTuple
 from logctl.client.connections import Client, Gathered, Lost
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.link import Address, NotOffered
-from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
+from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 from logctl.wire import errors
 from logctl.wire.api import API
 from logctl.wire.schema import Message
@@ -108,14 +108,6 @@ class Metadata(NamedTuple):
     topics: list[Any]
 
 
-def _refuse_to_ask(purpose: str) -> str:
-    raise UsageError(
-        "a secret is needed, but this command cannot prompt for one",
-        "give the secret's source as env:NAME or file:PATH",
-        where=purpose,
-    )
-
-
 def _only_reads(request: Message) -> bool:
     return API[request.api_key].name.startswith(_READS)
 
@@ -133,18 +125,12 @@ def item_codes(field: str) -> Callable[[Any], Iterable[int]]:
 class Cluster:
     """A cluster as a caller sees it: ask, and the right broker answers.
 
-    `context`: the name of the context it was opened with, whose inventory lists its machines; `ask_operator`: prompts
-    for a password that a machine requires. `opened_with`, `services`: the session's target and approach, and the
-    clients that `admin/contexts/services.py` has made from them.
+    `warn_operator` shows a warning; a session shows each warning once.
     """
 
     def __init__(self, client: Client) -> None:
         self.client = client
-        self.context: str | None = None
-        self.ask_operator: Callable[[str], str] = _refuse_to_ask
         self.warn_operator: Callable[[str], None] = lambda message: None
-        self.opened_with: tuple[Any, Any] | None = None
-        self.services: dict[str, Any] = {}
         self.cluster_id: str | None = None
         self.controller_id = -1
         self.brokers: dict[int, ClusterBroker] = {}

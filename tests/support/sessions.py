@@ -9,4 +9,4 @@ from logctl.client.routing import Cluster
 
 def session_of(cluster: Cluster, deadline: Deadline) -> Session:
     """Return a session without flags, context or operator."""
-    return Session(cluster, deadline, deadline.timeout_s)
+    return Session(cluster, deadline, deadline.timeout_s, services={})

@@ -189,7 +189,7 @@ def health(
     cause_monitor = CauseMonitor(monitor.broker_checks, limits)
 
     def look(now: Session) -> View:
-        report = _until_healthy(monitor, now) if wait else monitor.look(now.cluster, now.deadline)
+        report = _until_healthy(monitor, now) if wait else monitor.look(now)
         outcome: ReadOutcome = "ok" if report.verdict == "healthy" else "pending" if wait else "failed"
         item = health_item(report, monitor.checks, with_target_flags(cause_monitor.causes(now, report), now.target))
         denied = {found.check: found.obstacle for found in report.findings if found.missing_right and found.obstacle}
@@ -210,7 +210,7 @@ def _until_healthy(monitor: HealthWithServices, session: Session) -> HealthRepor
     with session.front_end.progress() as show:
         while True:
             try:
-                newest = monitor.look(session.cluster, session.deadline)
+                newest = monitor.look(session)
                 is_conclusive = report is None or not was_cut_short(newest.view, report.view, session.deadline)
                 if is_conclusive or newest.verdict == "healthy":
                     report = newest

@@ -16,6 +16,7 @@ from logctl.admin.causes.evidence import Unexplained
 from logctl.admin.causes.model import Cause, Level, cause, read_remedy
 from logctl.admin.contexts.service_kinds import KINDS, LocalServiceDown
 from logctl.admin.contexts.services import find_service, service_of
+from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.checks import CHECKS
 from logctl.admin.nodes.findings import HealthFinding, HealthThresholds, Severity, not_permitted
 from logctl.admin.nodes.health import ClusterView, look
@@ -60,8 +61,9 @@ class HealthWithServices:
         self.checks = self._named or self.broker_checks
         """The checks that ran in the last round."""
 
-    def look(self, cluster: Cluster, deadline: Deadline) -> HealthReport:
+    def look(self, session: Session) -> HealthReport:
         """Raises when no broker can be reached, and NoService for a named check whose service is not known."""
+        cluster, deadline = session.cluster, session.deadline
         if self.broker_checks:
             report = self._monitor.look(cluster, deadline)
         else:
@@ -69,40 +71,40 @@ class HealthWithServices:
         findings, ran = list(report.findings), []
         for name in (name for name in self._named or SERVICE_CHECKS if name in SERVICE_CHECKS):
             share = deadline.at_most(_PATIENCE_S) if deadline.left_s >= _LEAST_S else Deadline(_LEAST_S)
-            found = _findings(SERVICE_CHECKS[name], cluster, report.view, share, is_named=bool(self._named))
+            found = _findings(SERVICE_CHECKS[name], session.until(share), report.view, is_named=bool(self._named))
             if found is not None:
                 findings += found
                 ran.append(name)
             elif self._named and name in KINDS:
-                service_of(cluster, KINDS[name], share)
+                service_of(session.until(share), KINDS[name])
         self.checks = self._named or [*self.broker_checks, *ran]
         return report._replace(findings=sorted(findings, key=lambda finding: list(Severity).index(finding.severity)))
 
 
 def _findings(
-    check: ServiceCheck, cluster: Cluster, view: ClusterView, deadline: Deadline, *, is_named: bool
+    check: ServiceCheck, session: Session, view: ClusterView, *, is_named: bool
 ) -> list[HealthFinding] | None:
     """Return the findings of the check, or None if the cluster has no such service. The fault of a local service is
     reported even if another instance answers."""
-    local = _local_findings(cluster, check)
+    local = _local_findings(session.cluster, check)
 
     def read() -> list[HealthFinding] | None:
-        findings: list[HealthFinding] | None = load(check.findings)(cluster, view, deadline, is_named=is_named)
+        findings: list[HealthFinding] | None = load(check.findings)(session, view, is_named=is_named)
         return findings
 
     try:
-        findings = _http_findings(cluster, KINDS[check.name], deadline, read) if check.name in KINDS else read()
+        findings = _http_findings(session, KINDS[check.name], read) if check.name in KINDS else read()
     except LocalServiceDown as error:
         return local or [HealthFinding(check.name, Severity.WARNING, check.title, error.message, error.hint)]
     return (local or None) if findings is None else local + findings
 
 
 def _http_findings(
-    cluster: Cluster, kind: ServiceKind, deadline: Deadline, read: Callable[[], list[HealthFinding] | None]
+    session: Session, kind: ServiceKind, read: Callable[[], list[HealthFinding] | None]
 ) -> list[HealthFinding] | None:
     """Call `read` if the service's address is known, and turn its errors into findings."""
     try:
-        return None if find_service(cluster, kind, deadline) is None else read()
+        return None if find_service(session, kind) is None else read()
     except (Cancelled, LocalServiceDown):
         raise
     except AccessDenied as error:

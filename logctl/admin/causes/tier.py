@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from logctl.admin.causes.evidence import Unexplained, finding_text, severity_of
 from logctl.admin.causes.model import Cause, Kind, Remedy, brokers_text, cause, change_remedy, positional, read_remedy
 from logctl.admin.changes.snapshot import Topic, topics_of
+from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text, size_text
 from logctl.admin.nodes.findings import HealthFinding, Severity, not_permitted
 from logctl.admin.nodes.health import ClusterView, unanswered
@@ -109,12 +110,11 @@ _EVENTS: Final[Mapping[Enum | None, _TierEvent]] = {
 }
 
 
-def tier_findings(
-    cluster: Cluster, view: ClusterView, deadline: Deadline, *, is_named: bool
-) -> list[HealthFinding] | None:
+def tier_findings(session: Session, view: ClusterView, *, is_named: bool) -> list[HealthFinding] | None:
     """Return the findings, or None if the cluster has no tiered storage. A missing right is reported only if the check
     was asked for by name; a silent broker is left to the other checks, if they run."""
     # The metadata topic may be hidden from the user, or its creation may be the fault.
+    cluster, deadline = session.cluster, session.deadline
     if not (is_named or METADATA_TOPIC in view.topics or view.has_remote_storage):
         return None
     topics = topics_of(cluster, cluster.refresh(deadline, None))[0] if is_named else view.topics

@@ -9,19 +9,18 @@ from __future__ import annotations
 from contextlib import suppress
 
 from logctl.admin.contexts.services import reported_cluster_id, service_of
+from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import ServiceKind
-from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.local.services import all_services
 
 
-def service_identity(cluster: Cluster, kind: ServiceKind, deadline: Deadline) -> dict[str, str]:
+def service_identity(session: Session, kind: ServiceKind) -> dict[str, str]:
     """Raises Unreachable."""
-    service = service_of(cluster, kind, deadline)
+    service = service_of(session, kind)
     identity = {}
     with suppress(AccessDenied, OperationFailed):  # a proxy may forward only the paths of the service's resources
-        if cluster_id := reported_cluster_id(service, kind, deadline):
+        if cluster_id := reported_cluster_id(service, kind, session.deadline):
             identity["cluster"] = cluster_id
     for local in all_services():
         if local.is_running and local.kind == kind.name and local.identity and _is_same_url(local.url, service.url):

@@ -150,17 +150,16 @@ class Snapshot(NamedTuple):
 
 def observe(session: Session, wants: SnapshotRequest) -> Snapshot:
     """Everything that `wants` names, in as few requests as the cluster allows."""
-    cluster, deadline = session.cluster, session.deadline
     if not wants.services:
         return _observe(session, wants)
     from logctl.admin.changes.service_identity import service_identity
     from logctl.admin.contexts.service_kinds import KINDS
     from logctl.admin.contexts.services import served_cluster_id, service_of
 
-    urls = {name: ",".join(service_of(cluster, KINDS[name], deadline).urls) for name in wants.services}
+    urls = {name: ",".join(service_of(session, KINDS[name]).urls) for name in wants.services}
     snapshot = _observe(session, wants)
-    cluster_id = snapshot.cluster_id or served_cluster_id(cluster, KINDS[wants.services[0]], deadline)
-    identities = {name: service_identity(cluster, KINDS[name], deadline) for name in wants.services}
+    cluster_id = snapshot.cluster_id or served_cluster_id(session, KINDS[wants.services[0]])
+    identities = {name: service_identity(session, KINDS[name]) for name in wants.services}
     return snapshot._replace(cluster_id=cluster_id, services=urls, service_ids=identities)
 
 

@@ -20,10 +20,10 @@ from urllib.parse import urlsplit
 from logctl.admin.contexts.properties import Given, MergedProperties, from_file, from_flags, tls_settings
 from logctl.admin.contexts.property_names import ALIASES
 from logctl.admin.contexts.service_kinds import KINDS, NoService
+from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings, of_context
 from logctl.admin.plugins import ServiceKind
 from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
@@ -43,11 +43,11 @@ class ServiceSettings(NamedTuple):
     withheld: str = ""
 
 
-def service_of(cluster: Cluster, kind: ServiceKind, deadline: Deadline) -> JsonService:
-    """The client of the cluster's service, which the session closes. Raises NoService, as well as the errors of
+def service_of(session: Session, kind: ServiceKind) -> JsonService:
+    """Return the client of the cluster's service, which the session closes. Raises NoService, as well as the errors of
     `find_service`."""
-    service = find_service(cluster, kind, deadline)
-    if service is None and _origin(cluster)[0].is_temporary:
+    service = find_service(session, kind)
+    if service is None and session.target.is_temporary:
         raise NoService(f"this temporary demo or rehearsal cluster has no {kind.title}")
     if service is None:
         raise NoService(
@@ -58,29 +58,29 @@ def service_of(cluster: Cluster, kind: ServiceKind, deadline: Deadline) -> JsonS
     return service
 
 
-def find_service(cluster: Cluster, kind: ServiceKind, deadline: Deadline) -> JsonService | None:
+def find_service(session: Session, kind: ServiceKind) -> JsonService | None:
     """As `service_of`; None where no address is known. Nothing is sent to the service. Raises AmbiguousService,
     LocalServiceDown and UsageError."""
-    if kind.name not in cluster.services:
-        target, connection_settings = _origin(cluster)
-        settings = service_settings(kind, target, connection_settings)
-        urls = settings.urls or _local_urls(kind, cluster, connection_settings, deadline)
+    if kind.name not in session.services:
+        settings = service_settings(kind, session.target, session.connection_settings)
+        urls = settings.urls or _local_urls(session, kind)
         if not urls:
             return None
-        cluster.services[kind.name] = _client(kind, settings._replace(urls=urls), cluster)
-    service: JsonService = cluster.services[kind.name]
+        session.services[kind.name] = _client(kind, settings._replace(urls=urls), session)
+    service: JsonService = session.services[kind.name]
     return service
 
 
-def served_cluster_id(cluster: Cluster, kind: ServiceKind, deadline: Deadline) -> str | None:
+def served_cluster_id(session: Session, kind: ServiceKind) -> str | None:
     """The id of the Kafka cluster that the service belongs to, without a request to a broker. The context's id counts
     for a shared service that the context names."""
-    target, connection_settings = _origin(cluster)
-    expected = None if connection_settings.context is None else connection_settings.context.cluster_id
-    service = service_of(cluster, kind, deadline)
-    if kind.is_shared and (expected is None or service_settings(kind, target, connection_settings).of_context):
+    expected = session.expected_cluster_id
+    service = service_of(session, kind)
+    if kind.is_shared and (
+        expected is None or service_settings(kind, session.target, session.connection_settings).of_context
+    ):
         return expected
-    return reported_cluster_id(service, kind, deadline) or expected
+    return reported_cluster_id(service, kind, session.deadline) or expected
 
 
 def reported_cluster_id(service: JsonService, kind: ServiceKind, deadline: Deadline) -> str | None:
@@ -159,10 +159,6 @@ def _url(kind: ServiceKind, url: str) -> str:
     return f"{parts.scheme}://{host}{parts.path.rstrip('/')}"
 
 
-def _origin(cluster: Cluster) -> tuple[ClusterTarget, ConnectionSettings]:
-    return cluster.opened_with or (ClusterTarget(), ConnectionSettings(cluster.client.bootstrap))
-
-
 def _of_kind(kind: ServiceKind, properties: Iterable[Given]) -> MergedProperties:
     merged = MergedProperties()
     for given in properties:
@@ -177,27 +173,27 @@ def _urls_in(kind: ServiceKind, properties: MergedProperties) -> tuple[str, ...]
     return parse_urls(kind, properties.text("url") or "")
 
 
-def _local_urls(
-    kind: ServiceKind, cluster: Cluster, connection_settings: ConnectionSettings, deadline: Deadline
-) -> tuple[str, ...]:
+def _local_urls(session: Session, kind: ServiceKind) -> tuple[str, ...]:
     from logctl.admin.contexts.local_services import local_urls
 
-    return parse_urls(kind, ",".join(local_urls(kind, cluster, connection_settings, deadline)))
+    return parse_urls(kind, ",".join(local_urls(kind, session.cluster, session.connection_settings, session.deadline)))
 
 
-def _client(kind: ServiceKind, settings: ServiceSettings, cluster: Cluster) -> JsonService:
+def _client(kind: ServiceKind, settings: ServiceSettings, session: Session) -> JsonService:
     from logctl.security.http_json import JsonService, basic_authorization
 
-    login = settings.properties.secret(LOGIN, cluster.ask_operator)
+    login = settings.properties.secret(LOGIN, session.ask)
     tls = None
     if any(url.startswith("https:") for url in settings.urls):
         from logctl.security.tls import client_contexts
 
-        found, warnings = tls_settings(settings.properties, cluster.ask_operator)
+        found, warnings = tls_settings(settings.properties, session.ask)
         tls = client_contexts(found)[0]
         for warning in warnings:
-            cluster.warn_operator(warning.replace("any broker", "any host").replace("the broker", f"the {kind.title}"))
-    where = "in the context" if _origin(cluster)[0].is_mirror_side else "in the context, or with -X"
+            session.cluster.warn_operator(
+                warning.replace("any broker", "any host").replace("the broker", f"the {kind.title}")
+            )
+    where = "in the context" if session.target.is_mirror_side else "in the context, or with -X"
     hint = f"{'check' if login else 'set'} {kind.prefix}{LOGIN} (user:password) {where}"
     if settings.withheld and not login:
         hint = (

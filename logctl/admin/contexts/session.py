@@ -7,7 +7,7 @@ import sys
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from functools import cache
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings, refuse_to_ask, resolve_connection
 from logctl.client.deadline import Deadline
@@ -41,8 +41,10 @@ SILENT: Final = FrontEnd()
 
 
 class Session(NamedTuple):
-    """A cluster to connect to, the deadline, and the timeout for later deadlines.
+    """A cluster with its services, the deadline, and the timeout for later deadlines. Reads, observers and actions all
+    get a session.
 
+    `services`: the clients that were opened so far (services.py), by name; the end of the session closes them.
     `context`: the name of the context in force, None without one; `guard`: what it requires before a change (none,
     confirm, type-name or read-only); `expected_cluster_id`: the cluster it was made for. `target` has the flags,
     `connection_settings` the connection made from them. `watched`: the command repeats its listing (--watch).
@@ -51,6 +53,7 @@ class Session(NamedTuple):
     cluster: Cluster
     deadline: Deadline
     timeout_s: float
+    services: dict[str, Any]
     context: str | None = None
     guard: str = "none"
     expected_cluster_id: str | None = None
@@ -77,6 +80,11 @@ class Session(NamedTuple):
         if colour is None or not sys.stderr.isatty() or os.environ.get("NO_COLOR"):
             return self.context
         return f"\x1b[1;{_COLOURS[colour]}m{self.context}\x1b[0m"
+
+    def close_services(self) -> None:
+        """Close the clients of services. The next use looks for each service again."""
+        while self.services:
+            self.services.popitem()[1].close()
 
     def until(self, deadline: Deadline) -> Session:
         """Return the same session with another deadline."""
@@ -108,23 +116,19 @@ def session_with(
     context = found.context
     with found.client() as client:
         client.on_throttle = front_end.on_throttle
-        deadline = Deadline(timeout_s, clock_s)
+        cluster, deadline = Cluster(client), Deadline(timeout_s, clock_s)
+        cluster.warn_operator = cache(front_end.warn)  # each warning once
         session = Session(
-            Cluster(client), deadline, timeout_s, target=target, connection_settings=found, front_end=front_end
+            cluster, deadline, timeout_s, {}, target=target, connection_settings=found, front_end=front_end
         )
-        session.cluster.opened_with = target, found
-        session.cluster.ask_operator = front_end.ask
-        session.cluster.warn_operator = cache(front_end.warn)  # each warning once
         if context is not None:
-            session.cluster.context = context.name
             session = session._replace(
                 context=context.name, guard=context.guard, expected_cluster_id=context.cluster_id
             )
         try:
             yield session
         finally:
-            for service in session.cluster.services.values():
-                service.close()
+            session.close_services()
     met = session.cluster.cluster_id
     if session.expected_cluster_id and met and met != session.expected_cluster_id:
         expected = session.expected_cluster_id

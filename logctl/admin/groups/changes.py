@@ -27,11 +27,11 @@ Offsets = Mapping[TopicPartition, int | None]
 """TopicPartition -> offset, None for no position."""
 
 
-def observe_group_states(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    return observe_groups(session.cluster, names, session.deadline)
+def observe_groups(session: Session, names: tuple[str, ...]) -> ObservedStates:
+    return group_states(session.cluster, names, session.deadline)
 
 
-def observe_groups(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+def group_states(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
     """Each group's state; one that does not exist is in neither part of the answer."""
     coordinators = Coordinators(cluster)
     described = describe(coordinators, dict.fromkeys(names), deadline)

@@ -21,7 +21,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, State
-from logctl.admin.groups.changes import observe_groups
+from logctl.admin.groups.changes import group_states
 from logctl.admin.groups.committed import key
 from logctl.admin.groups.groups import unknown_group
 from logctl.admin.groups.operations import (
@@ -253,7 +253,7 @@ def prepare(
         places = there = tuple(_partitions(cluster, scope.topics, deadline))
         of_group = {name: list(there) for name in scope.names}
     else:
-        seen = observe_groups(cluster, scope.names, deadline)
+        seen = group_states(cluster, scope.names, deadline)
         of_group = {name: list(positions(state)) for name, state in seen.states.items()}
         asked = list(dict.fromkeys(at for partitions in of_group.values() for at in partitions))
         places = there = tuple(_existing(cluster, asked, deadline))

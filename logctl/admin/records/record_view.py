@@ -27,7 +27,7 @@ class RecordView(NamedTuple):
         """Use the session's registry from now on, if it has one. Nothing is sent to it. Raises UsageError."""
         if not self.schemas.has_registry:
             with suppress(AmbiguousService, LocalServiceDown):  # records can be shown without their schemas
-                registry = find_service(session.cluster, KINDS["registry"], session.deadline)
+                registry = find_service(session, KINDS["registry"])
                 self.schemas.use_registry(registry, session.timeout_s)
         return self
 

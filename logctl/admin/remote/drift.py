@@ -42,7 +42,7 @@ def drift_view(session: Session, names: Sequence[str]) -> View:
     """Without names, of all machines that have a node_id. Raises the failure if no machine could be read."""
     hosts = hosts_of(inventory_context(session))
     chosen = [hosts[name] for name in select(hosts, names) if names or hosts[name].node_id is not None]
-    with machines_of(session.cluster) as nodes:
+    with machines_of(session) as nodes:
         found = survey(nodes, chosen)
     if found.failures and not found.machines:
         raise next(iter(found.failures.values()))

@@ -165,7 +165,7 @@ class _Site:
 
     def _survey(self) -> SiteSurvey:
         directories = directories_in(self._given)
-        with machines_of(self._session.cluster) as nodes:
+        with machines_of(self._session) as nodes:
             found = survey(nodes, self._chosen, directories)
             for failure in found.failures.values():
                 raise failure

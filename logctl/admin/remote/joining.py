@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any, Final
 
+from logctl.admin.contexts.session import Session
 from logctl.admin.contexts.target import ClusterTarget, resolve_connection
 from logctl.admin.nodes.join import wait_until_in
 from logctl.admin.remote.events import RemoteDone
@@ -33,12 +34,13 @@ def has_listening_server(cluster: Cluster) -> bool:
     return any(is_listening(address.host, address.port) for address in cluster.client.bootstrap)
 
 
-def wait_until_joined(cluster: Cluster, nodes: RemoteNodes, awaited: Mapping[str, Any], deadline: Deadline) -> bool:
+def wait_until_joined(session: Session, nodes: RemoteNodes, awaited: Mapping[str, Any]) -> bool:
     """`awaited` has `machines`: name -> whether the node is a broker. For a new cluster it also has `broker`: the
     machine, host and port of a client listener. Returns False if this machine cannot reach that listener.
 
     Raises OperationFailed, also for a timeout.
     """
+    cluster, deadline = session.cluster, session.deadline
     deadline.extend(_JOIN_TIMEOUT_S)
     if "broker" not in awaited:
         _wait_for_each(cluster, nodes, awaited["machines"], deadline)
@@ -54,7 +56,7 @@ def wait_until_joined(cluster: Cluster, nodes: RemoteNodes, awaited: Mapping[str
         backoff.pause(deadline)
     # The session's own connection was configured before the cluster's login existed.
     address = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
-    with resolve_connection(ClusterTarget(address, cluster.context)).client() as client:
+    with resolve_connection(ClusterTarget(address, session.context)).client() as client:
         _wait_for_each(Cluster(client), nodes, awaited["machines"], deadline)
     return True
 

@@ -20,7 +20,6 @@ from logctl.admin.remote.nodes import RemoteNodes
 from logctl.admin.remote.removal import refuse_needed_node
 from logctl.admin.remote.site_security import SiteSecurity
 from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed, StalePlan
 from logctl.common.files.sizes import ARTIFACT_MAX_BYTES, read_file
 from logctl.local.secured_folder import ADMIN
@@ -197,18 +196,18 @@ class InstallArguments(RestoreArguments):
     certificate: NotRequired[dict[str, Any]]
 
 
-def machines_of(cluster: Cluster) -> RemoteNodes:
+def machines_of(session: Session) -> RemoteNodes:
     """The machines of the context in force. Raises UsageError."""
-    return RemoteNodes(inventory(cluster.context)[1], cluster.ask_operator, warn=cluster.warn_operator)
+    return RemoteNodes(inventory(session.context)[1], session.ask, warn=session.cluster.warn_operator)
 
 
 def observe_each(
-    cluster: Cluster, names: Sequence[str], observe: Callable[[RemoteNodes, str], State]
+    session: Session, names: Sequence[str], observe: Callable[[RemoteNodes, str], State]
 ) -> ObservedStates:
     """The state of each resource on the machines. The failure of one resource does not end the observation."""
     states: dict[str, State] = {}
     failures: dict[str, LogctlError] = {}
-    with machines_of(cluster) as nodes:
+    with machines_of(session) as nodes:
         for name in names:
             try:
                 states[name] = observe(nodes, name)
@@ -226,7 +225,7 @@ def observe_machines(session: Session, names: tuple[str, ...]) -> ObservedStates
         words = [_LOOK, host.service, places.executable, places.settings, places.unit]
         return query_machine(nodes, host, words, session.deadline)
 
-    return observe_each(session.cluster, names, observe)
+    return observe_each(session, names, observe)
 
 
 def node_texts(nodes: RemoteNodes, host: RemoteHost, deadline: Deadline) -> dict[str, str]:
@@ -270,13 +269,11 @@ def install(session: Session, arguments: InstallArguments, dry: bool) -> Outcome
             f"the executable {arguments['source']} has changed since the installation was planned",
             f"run `logctl node install` again to install the changed executable {arguments['source']}",
         )
-    return {} if dry else _install(session.cluster, name, data, arguments, session.deadline)
+    return {} if dry else _install(session, name, data, arguments)
 
 
-def _install(
-    cluster: Cluster, name: str, data: bytes, arguments: InstallArguments, deadline: Deadline
-) -> Generator[Event, None, Outcomes]:
-    with machines_of(cluster) as nodes:
+def _install(session: Session, name: str, data: bytes, arguments: InstallArguments) -> Generator[Event, None, Outcomes]:
+    with machines_of(session) as nodes:
         host, previous = nodes.hosts[name], arguments.get("previous")
         if formatted := arguments.get("formatted"):
             run_script(nodes, host, _CHECK_FORMATTED, formatted, "the node was not installed")
@@ -288,15 +285,15 @@ def _install(
             _set_up_user(nodes, host, arguments)
             if "certificate" in arguments:
                 _write_stores(nodes, host, arguments)
-            yield from _write_files(nodes, host, data, arguments, deadline)
+            yield from _write_files(nodes, host, data, arguments, session.deadline)
             _set_up(nodes, host, arguments)
         except OperationFailed as error:
             _roll_back(nodes, host, arguments, error)
             raise
-        deadline.renew()
+        session.deadline.renew()
         if previous and previous["service"] == "active" and not arguments.get("awaited"):
             return _outcome(name, f"updated the files of node {host.node_id} on {name}; the node was not restarted")
-        return _started(cluster, nodes, host, arguments, deadline)
+        return _started(session, nodes, host, arguments)
 
 
 def _set_up_user(nodes: RemoteNodes, host: RemoteHost, arguments: InstallArguments) -> None:
@@ -321,38 +318,34 @@ def _restored_text(name: str) -> str:
     return f"logctl restored the executable, settings and systemd unit that {name} had before the installation"
 
 
-def _awaited_result(
-    cluster: Cluster, nodes: RemoteNodes, host: RemoteHost, arguments: InstallArguments, deadline: Deadline
-) -> str:
+def _awaited_result(session: Session, nodes: RemoteNodes, host: RemoteHost, arguments: InstallArguments) -> str:
     """Waits for the listeners and for the membership; returns the end of the step's message."""
     start, awaited = arguments.get("start"), arguments.get("awaited")
-    unchecked = wait_until_listening(cluster, nodes, host, start, deadline) if start else []
-    deadline.renew()
+    unchecked = wait_until_listening(session.cluster, nodes, host, start, session.deadline) if start else []
+    session.deadline.renew()
     if not awaited:
         names = ", ".join(unchecked)
         subject = f"listener {names} was" if len(unchecked) == 1 else f"listeners {names} were"
         later = f"; {subject} not checked, because the check needs a running controller quorum" if unchecked else ""
         return f", and started {host.service}{later}"
-    if wait_until_joined(cluster, nodes, awaited, deadline):
+    if wait_until_joined(session, nodes, awaited):
         return f"; {', '.join(awaited['machines'])} joined the cluster"
     return "; this machine cannot reach the client listener, so logctl did not check that the node joined the cluster"
 
 
-def _started(
-    cluster: Cluster, nodes: RemoteNodes, host: RemoteHost, arguments: InstallArguments, deadline: Deadline
-) -> Outcomes:
+def _started(session: Session, nodes: RemoteNodes, host: RemoteHost, arguments: InstallArguments) -> Outcomes:
     """An installed node whose process ends gets its previous files back. Any other failure is reported for the cluster,
     not for the machine: the files stay, and `audit undo` must remove them."""
     sentence, failure = f"installed node {host.node_id} on {host.name}", None
     try:
-        sentence += _awaited_result(cluster, nodes, host, arguments, deadline)
+        sentence += _awaited_result(session, nodes, host, arguments)
     except OperationFailed as error:
         if isinstance(error, ServiceEnded) and arguments.get("previous"):
             _roll_back(nodes, host, arguments, error)
             raise
         sentence, failure = f"copied the executable and configuration of node {host.node_id} to {host.name}", error
     finally:
-        deadline.renew()
+        session.deadline.renew()
     outcomes = _outcome(host.name, sentence)
     if failure is not None:
         outcomes[Resource("cluster", "membership")] = failure
@@ -416,7 +409,7 @@ def restore(session: Session, arguments: RestoreArguments, dry: bool) -> Outcome
     name = str(arguments["node"])
     if dry:
         return {}
-    with machines_of(session.cluster) as nodes:
+    with machines_of(session) as nodes:
         _restore(nodes, nodes.hosts[name], arguments)
     session.deadline.renew()
     return _outcome(name, _restored_text(name))
@@ -442,7 +435,7 @@ def uninstall(session: Session, arguments: UninstallArguments, dry: bool) -> Out
     name = str(arguments["node"])
     if dry:
         return {}
-    with machines_of(session.cluster) as nodes:
+    with machines_of(session) as nodes:
         host = nodes.hosts[name]
         if arguments.get("checks_cluster"):
             refuse_needed_node(session.cluster, host, session.deadline)

@@ -182,18 +182,18 @@ class ProgramChoice(NamedTuple):
         return NodeProgram(digest, flags._replace(kafka_home=self.kafka_home or flags.kafka_home))
 
 
-def replacement(cluster: Cluster, machines: InventoryNodes, choice: ProgramChoice) -> ReplacePrograms:
+def replacement(session: Session, machines: InventoryNodes, choice: ProgramChoice) -> ReplacePrograms:
     """Reads and checks every machine, so that none is stopped unless all can run their new program."""
     programs = {}
     warnings: list[str] = []
-    with machines_of(cluster) as nodes:
+    with machines_of(session) as nodes:
         for host in machines.hosts:
             installed = installation_of(nodes, host)
             wanted = choice.applied(host, installed)
             if wanted.flags.kafka_home is not None:
                 _check_apache(nodes, host, wanted.flags.kafka_home)
             if wanted.flags != installed.program.flags:
-                warnings += _tier_warnings(cluster, nodes, host, wanted.flags)
+                warnings += _tier_warnings(session.cluster, nodes, host, wanted.flags)
             if wanted != installed.program or not installed.is_running:
                 programs[host.name] = installed.program, wanted
     hosts = tuple(host for host in machines.hosts if host.name in programs)
@@ -257,7 +257,7 @@ def observe_programs(session: Session, names: tuple[str, ...]) -> ObservedStates
     def observe(nodes: RemoteNodes, name: str) -> State:
         return installation_of(nodes, host_named(nodes, name)).program.state()
 
-    observed = observe_each(session.cluster, names, observe)
+    observed = observe_each(session, names, observe)
     session.deadline.renew()
     return observed
 
@@ -336,18 +336,20 @@ def replace_program(
     if data is not None and digest_of(data) != wanted.executable:
         message = f"the new executable {source} has changed since the upgrade was planned"
         raise StalePlan(message, f"run `logctl node upgrade` again to upgrade to the changed executable {source}")
-    return {} if dry else _replacing(session.cluster, wanted, data, arguments, session.deadline)
+    return {} if dry else _replacing(session, wanted, data, arguments)
 
 
 def _replacing(
-    cluster: Cluster, wanted: NodeProgram, data: bytes | None, arguments: ReplaceArguments, deadline: Deadline
+    session: Session, wanted: NodeProgram, data: bytes | None, arguments: ReplaceArguments
 ) -> Generator[Event, None, Outcomes]:
+    cluster, deadline = session.cluster, session.deadline
+
     def step(service: _ReplacedService) -> Generator[Event, None, Outcomes]:
         outcomes = yield from rolled(cluster, Resource(_KIND, arguments["node"]), service, arguments, deadline)
         service.verify()
         return outcomes
 
-    with machines_of(cluster) as nodes:
+    with machines_of(session) as nodes:
         previous = NodeProgram.of(arguments.get("previous", arguments["program"]))
         host = host_named(nodes, arguments["node"])
         if installation_of(nodes, host).program.flags != wanted.flags:  # the plan may be older than a tiered topic

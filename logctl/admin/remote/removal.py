@@ -12,6 +12,7 @@ from typing import Final, NamedTuple
 from logctl.admin.changes.operation import Plan, Risk
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe_topics
 from logctl.admin.contexts.inventory import RemoteHost, inventory, select
+from logctl.admin.contexts.session import Session
 from logctl.admin.moves.held import held_by, summary
 from logctl.admin.nodes.voters import ALIVE_MS
 from logctl.admin.remote.joining import has_listening_server
@@ -78,12 +79,12 @@ def _members(cluster: Cluster, brokers: Collection[int], deadline: Deadline) -> 
         deadline.renew()
 
 
-def checked_removal(plan: Plan, cluster: Cluster, deadline: Deadline) -> Plan:
+def checked_removal(plan: Plan, session: Session) -> Plan:
     """The plan with its effect on the cluster in the preview. Raises Declined for a node that the cluster needs."""
-    known = inventory(cluster.context)[1]
+    known = inventory(session.context)[1]
     names = select(known, [step.arguments["node"] for step in plan.steps if step.action == UNINSTALL])
     ids = {int(known[name].node_id or 0) for name in names}
-    members = _members(cluster, ids, deadline)
+    members = _members(session.cluster, ids, session.deadline)
     if members is not None and plan.cluster_id not in (None, members.snapshot.cluster_id):
         members = None
     is_shrinking = members is not None and bool(members.running - ids)

@@ -97,7 +97,7 @@ class RenewalRequest(NamedTuple):
         hosts = hosts_of(context)
         chosen = [hosts[name] for name in select(hosts, self.nodes) if self.nodes or hosts[name].node_id is not None]
         security = SiteSecurity(str(context.cluster_id), self.ca and os.path.abspath(os.path.expanduser(self.ca)))
-        with machines_of(session.cluster) as nodes:
+        with machines_of(session) as nodes:
             found = survey(nodes, chosen)
             for failure in found.failures.values():
                 raise failure
@@ -231,14 +231,14 @@ def observe_certificates(session: Session, names: tuple[str, ...]) -> ObservedSt
         is_presented = is_renewed and not _outdated(_probe(nodes, host, survey_of(nodes, host)))
         return {"renewed": is_renewed, "presented": is_presented}
 
-    return observe_each(session.cluster, names, observe)
+    return observe_each(session, names, observe)
 
 
 def renew(session: Session, arguments: RenewArguments, dry: bool) -> Outcomes:
     if dry:
         return {}
     security, wanted = SiteSecurity.of_step(arguments), arguments["certificate"]
-    with machines_of(session.cluster) as nodes:
+    with machines_of(session) as nodes:
         host = host_named(nodes, arguments["node"])
         security.check({host.name: survey_of(nodes, host).truststore or ""})
         security.create(with_admin=False)
@@ -249,16 +249,15 @@ def renew(session: Session, arguments: RenewArguments, dry: bool) -> Outcomes:
 
 
 def verify(session: Session, arguments: VerifyArguments, dry: bool) -> Outcomes:
-    cluster, deadline = session.cluster, session.deadline
     if dry:
         return {}
-    with machines_of(cluster) as nodes:
+    with machines_of(session) as nodes:
         host, backoff = host_named(nodes, arguments["node"]), Backoff()
         machine = survey_of(nodes, host)
-        deadline.renew()
+        session.deadline.renew()
         while outdated := _outdated(_probe(nodes, host, machine)):
-            if deadline.expired:
-                deadline.renew()  # the other nodes are still to be checked
+            if session.deadline.expired:
+                session.deadline.renew()  # the other nodes are still to be checked
                 names = ", ".join(outdated)
                 subject = f"listener {names} does" if len(outdated) == 1 else f"listeners {names} do"
                 raise OperationFailed(
@@ -266,8 +265,8 @@ def verify(session: Session, arguments: VerifyArguments, dry: bool) -> Outcomes:
                     f"read the node's log with `logctl node logs {host.name}`; "
                     f"`logctl node restart {host.name}` loads the new certificate",
                 )
-            backoff.pause(deadline)
-    deadline.renew()
+            backoff.pause(session.deadline)
+    session.deadline.renew()
     return {Resource(_KIND, arguments["resource"]): None}
 
 

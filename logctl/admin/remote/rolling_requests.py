@@ -141,6 +141,6 @@ def _replacement(
     from logctl.admin.remote.programs import ProgramChoice, replacement
 
     choice = ProgramChoice(None if executable is None else executable_at(executable), engine, kafka_home)
-    operation = replacement(session.cluster, target.remote(session), choice)
+    operation = replacement(session, target.remote(session), choice)
     session.deadline.renew()
     return operation

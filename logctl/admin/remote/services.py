@@ -20,7 +20,6 @@ from logctl.admin.remote.identity import verify_identity
 from logctl.admin.remote.machines import last_event, machines_of, observe_each, refuse_failure
 from logctl.admin.remote.nodes import RemoteNodes
 from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster
 from logctl.common.errors import OperationFailed, UsageError
 
 if TYPE_CHECKING:
@@ -125,7 +124,7 @@ def inventory_nodes(session: Session, names: Sequence[str], options: RollingOpti
     chosen = [hosts[name] for name in select(hosts, names)]
     facts = rolling_facts(session.cluster, session.deadline)
     chosen = _members(chosen, facts, are_named=bool(names))
-    with machines_of(session.cluster) as nodes:
+    with machines_of(session) as nodes:
         runs = {host.name: service_run(nodes, host) for host in chosen}
         for host in chosen:
             is_verified = verify_identity(nodes, host, runs[host.name].partition("-")[0], session.cluster.cluster_id)
@@ -204,23 +203,21 @@ def observe_services(session: Session, names: tuple[str, ...]) -> ObservedStates
         machine, _, since = name.partition("@")
         return {"restarted": service_run(nodes, host_named(nodes, machine)) not in ("", since)}
 
-    return observe_each(session.cluster, names, observe)
+    return observe_each(session, names, observe)
 
 
 def restart_service(
     session: Session, arguments: RestartServiceArguments, dry: bool
 ) -> Outcomes | Generator[Event, None, Outcomes]:
     """The action of a step."""
-    return {} if dry else _restarting(session.cluster, arguments, session.deadline)
+    return {} if dry else _restarting(session, arguments)
 
 
-def _restarting(
-    cluster: Cluster, arguments: RestartServiceArguments, deadline: Deadline
-) -> Generator[Event, None, Outcomes]:
+def _restarting(session: Session, arguments: RestartServiceArguments) -> Generator[Event, None, Outcomes]:
     name, since = arguments["node"], arguments["since"]
-    with machines_of(cluster) as nodes:
+    with machines_of(session) as nodes:
         service = RemoteService(nodes, host_named(nodes, name), since, arguments["command"])
-        return (yield from rolled(cluster, _resource(name, since), service, arguments, deadline))
+        return (yield from rolled(session.cluster, _resource(name, since), service, arguments, session.deadline))
 
 
 ACTIONS: Final = {"restart": restart_service}

@@ -39,8 +39,8 @@ def vote_step(host: RemoteHost, listener: str) -> tuple[Change, Step]:
     return Change(resource, {"votes": False}, {"votes": True}), step
 
 
-def _identity(cluster: Cluster, name: str) -> VoterArguments:
-    with machines_of(cluster) as nodes:
+def _identity(session: Session, name: str) -> VoterArguments:
+    with machines_of(session) as nodes:
         host = host_named(nodes, name)
         node_id = -1 if host.node_id is None else host.node_id
         return {"node_id": node_id, "directory_id": survey_of(nodes, host).directory_id, "listeners": []}
@@ -54,7 +54,7 @@ def _voting_directory(cluster: Cluster, node_id: int, deadline: Deadline) -> str
 def observe_votes(session: Session, names: tuple[str, ...]) -> ObservedStates:
     states: dict[str, State] = {}
     for name in names:
-        identity = _identity(session.cluster, name)
+        identity = _identity(session, name)
         voting = _voting_directory(session.cluster, identity["node_id"], session.deadline)
         states[name] = {"votes": voting is not None and voting == identity["directory_id"]}
     return ObservedStates(states, {})
@@ -66,7 +66,7 @@ def add_vote(session: Session, arguments: VoteArguments, dry: bool) -> Outcomes:
     if dry:
         return {}
     name = arguments["node"]
-    voter: VoterArguments = {**_identity(cluster, name), "listeners": arguments["listeners"]}
+    voter: VoterArguments = {**_identity(session, name), "listeners": arguments["listeners"]}
     if voter["directory_id"] is None:
         raise OperationFailed(f"{name} cannot become a quorum voter: its log directories are not formatted")
     deadline.renew()
@@ -94,7 +94,7 @@ def _raise_refusal(name: str, outcomes: Mapping[Resource, LogctlError | None]) -
 def remove_vote(session: Session, arguments: VoteArguments, dry: bool) -> Outcomes:
     if dry:
         return {}
-    [error] = remove_voter(session, _identity(session.cluster, arguments["node"]), False).values()
+    [error] = remove_voter(session, _identity(session, arguments["node"]), False).values()
     return {Resource(_KIND, arguments["node"]): error}
 
 

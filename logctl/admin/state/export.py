@@ -10,6 +10,7 @@ from logctl.admin.access.acl_rules import Filter
 from logctl.admin.access.quotas import DEFAULT, Quota, exact
 from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe_topics
 from logctl.admin.contexts.services import find_service
+from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import StateSection, load
 from logctl.admin.state.files import SECTIONS, OwnerScope, RulePattern
 from logctl.admin.topics.service_topics import local_service_topics, service_content
@@ -30,9 +31,7 @@ class Exported(NamedTuple):
     failures: dict[str, LogctlError]
 
 
-def export_state(
-    cluster: Cluster, owner: str, scope: OwnerScope, deadline: Deadline, *, as_far_as_offered: bool = False
-) -> Exported:
+def export_state(session: Session, owner: str, scope: OwnerScope, *, as_far_as_offered: bool = False) -> Exported:
     """The kinds whose scope is not None, as far as the scope covers them. With `as_far_as_offered`, kinds that the
     cluster does not support are left out with a sentence; otherwise they raise. So does a name that does not exist,
     where nothing else is found."""
@@ -43,13 +42,13 @@ def export_state(
         if scope.of(kind) is None:
             continue
         try:
-            found[kind] = _READERS[kind](cluster, scope, deadline, failures)
+            found[kind] = _READERS[kind](session.cluster, scope, session.deadline, failures)
         except (NotOffered, OperationFailed) as error:
             if not as_far_as_offered or not _lacking(error):
                 raise
             left_out.append(f"{kind} are not exported: {error.message}")
     for section in (section for name, section in SECTIONS.items() if scope.of(name) is not None):
-        found |= _of_service(cluster, section, scope, deadline, Exported({}, left_out, failures), as_far_as_offered)
+        found |= _of_service(session, section, scope, Exported({}, left_out, failures), as_far_as_offered)
     if failures and not any(found.values()):
         raise next(iter(failures.values()))
     scopes = {kind: _scope_document(patterns) for kind in found if (patterns := scope.of(kind)) is not None}
@@ -57,20 +56,19 @@ def export_state(
 
 
 def _of_service(
-    cluster: Cluster,
+    session: Session,
     section: StateSection,
     scope: OwnerScope,
-    deadline: Deadline,
     exported: Exported,
     is_optional: bool,
 ) -> dict[str, Any]:
     """`is_optional`: a cluster may lack the service, and a service that fails does not stop the export. The file then
     has neither the section nor its scope."""
     try:
-        if is_optional and section.service and find_service(cluster, section.service, deadline) is None:
+        if is_optional and section.service and find_service(session, section.service) is None:
             return {}
-        deadline.renew()
-        return dict(load(section.export)(cluster, scope, deadline, exported))
+        session.deadline.renew()
+        return dict(load(section.export)(session, scope, exported))
     except LogctlError as error:
         if not is_optional:
             raise

@@ -96,9 +96,9 @@ def _check_reset(given: GivenOptions) -> None:
 
 
 def _state_of(session: Session, name: str) -> State:
-    from logctl.admin.groups.changes import observe_group_states
+    from logctl.admin.groups.changes import observe_groups
 
-    seen = observe_group_states(session, (name,))
+    seen = observe_groups(session, (name,))
     for failure in seen.failures.values():
         raise failure
     return seen.states.get(name)

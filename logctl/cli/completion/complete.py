@@ -235,14 +235,14 @@ def _features(session: Any) -> list[str]:
 def _subjects(session: Any) -> list[str]:
     from logctl.services.registry.admin.connection import registry_of
 
-    return registry_of(session.cluster, session.deadline).subjects()
+    return registry_of(session).subjects()
 
 
 def _connectors(session: Any) -> list[str]:
     from logctl.services.connect.admin.rest import ConnectApi
     from logctl.services.connect.admin.status import connector_names
 
-    return connector_names(ConnectApi(session.cluster, session.deadline))
+    return connector_names(ConnectApi(session))
 
 
 def _queries(session: Any) -> list[str]:
@@ -262,7 +262,7 @@ def _plugins(session: Any) -> list[str]:
     from logctl.services.connect.admin.plugins import list_plugins
     from logctl.services.connect.admin.rest import ConnectApi
 
-    plugins = list_plugins(ConnectApi(session.cluster, session.deadline))
+    plugins = list_plugins(ConnectApi(session))
     return sorted({plugin["class"].rpartition(".")[2] for plugin in plugins})
 
 
@@ -270,7 +270,7 @@ def _loggers(session: Any) -> list[str]:
     from logctl.services.connect.admin.loggers import read_loggers
     from logctl.services.connect.admin.rest import ConnectApi
 
-    return list(read_loggers(ConnectApi(session.cluster, session.deadline)))
+    return list(read_loggers(ConnectApi(session)))
 
 
 _KINDS: Final = {

@@ -11,7 +11,7 @@ import typer
 
 from logctl.admin.contexts.record_settings import record_settings
 from logctl.admin.contexts.services import service_settings
-from logctl.admin.contexts.session import session_with
+from logctl.admin.contexts.session import Session, session_with
 from logctl.admin.contexts.target import mirror_side
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import size_text
@@ -106,7 +106,7 @@ def _show_dry_run(
         start.refuse_other_cluster(str(writing.context), writing.expected_cluster_id, writing.cluster.cluster_id)
         start.refuse_failed_over(control)
         definition = start.resolve_definition(requested, *clusters, control, reading.expected_cluster_id, deadline)
-        view = dry_run(*clusters, definition, deadline)
+        view = dry_run(reading, writing, definition)
     output.show(view, form)
     if form in (output.Format.TABLE, output.Format.WIDE):
         output.write("".join(f"{neutral(line)}\n" for line in dry_run_lines(view)))
@@ -120,19 +120,19 @@ def _show_dry_run(
 class _RegistrySchemas:
     """Loads the libraries for schemas only when a definition asks for schemas."""
 
-    def __init__(self, source: Cluster, target: Cluster) -> None:
-        self._clusters = source, target
+    def __init__(self, source: Session, target: Session) -> None:
+        self._sessions = source, target
 
     @cached_property
     def _copier(self) -> SchemaCopier:
         from logctl.services.mirror.admin.schemas import SchemaCopier
 
-        return SchemaCopier(*self._clusters)
+        return SchemaCopier(*self._sessions)
 
     def check(self, deadline: Deadline) -> None:
         from logctl.services.mirror.admin.schemas import mirror_registries
 
-        mirror_registries(*self._clusters, deadline)
+        mirror_registries(*self._sessions, deadline)
 
     def copy(self, definition: MirrorDefinition, topics: Collection[str], deadline: Deadline) -> list[MirrorProblem]:
         return self._copier(definition, topics, deadline)
@@ -144,7 +144,7 @@ def _registries(source: ServiceCall, target: ServiceCall) -> Iterator[_RegistryS
         session_with(source.connection_settings, source.target, _REGISTRY_TIMEOUT_S) as reading,
         session_with(target.connection_settings, target.target, _REGISTRY_TIMEOUT_S) as writing,
     ):
-        yield _RegistrySchemas(reading.cluster, writing.cluster)
+        yield _RegistrySchemas(reading, writing)
 
 
 def _summarize(mirror: str, result: PassResult) -> None:

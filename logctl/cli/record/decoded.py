@@ -31,7 +31,7 @@ class RecordDecoding:
     def __init__(self, session: Session, parts: Sequence[str]) -> None:
         view = record_view(*record_settings(session.target, session.connection_settings)).connect(session)
         if not view.schemas.has_file:
-            service_of(session.cluster, REGISTRY, session.deadline)
+            service_of(session, REGISTRY)
         self._parts = parts
         self._schemas = view.schemas
         self._masked = view.masked

@@ -99,7 +99,7 @@ def record_encoder(
         from logctl.services.registry.plugin import REGISTRY
 
         found = RecordSchemas()
-        found.use_registry(service_of(session.cluster, REGISTRY, session.renewed().deadline), session.timeout_s)
+        found.use_registry(service_of(session.renewed(), REGISTRY), session.timeout_s)
         return found
 
     choices = {flags.part: flags.choice(topic) for flags in (keys, values)}

@@ -8,7 +8,7 @@ import time
 from contextlib import suppress
 from typing import Final, NamedTuple
 
-from logctl.admin.groups.changes import observe_groups
+from logctl.admin.groups.changes import group_states
 from logctl.admin.groups.operations import positions
 from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.coordinators import Coordinators
@@ -66,7 +66,7 @@ class DemoConsumer:
                 self._member.leave(Deadline(_TIMEOUT_S))
 
     def _take(self, partitions: set[TopicPartition], deadline: Deadline) -> None:
-        seen = observe_groups(self._cluster, (self._group.name,), deadline)
+        seen = group_states(self._cluster, (self._group.name,), deadline)
         for failure in seen.failures.values():
             raise failure
         committed = positions(seen.states.get(self._group.name))

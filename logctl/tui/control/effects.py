@@ -50,13 +50,13 @@ class OffsetEffect(NamedTuple):
 
 def offset_effect(session: Session, wanted: Mapping[str, Mapping[TopicPartition, int]]) -> OffsetEffect:
     """The effect of these new offsets by group. The lag is that of all partitions of the groups."""
-    from logctl.admin.groups.changes import observe_group_states
+    from logctl.admin.groups.changes import observe_groups
     from logctl.admin.groups.operations import positions
     from logctl.admin.groups.peek import records_between
     from logctl.client.positions import ranges
 
     cluster, deadline = session.cluster, session.deadline
-    observed = observe_group_states(session, tuple(wanted))
+    observed = observe_groups(session, tuple(wanted))
     for failure in observed.failures.values():
         raise failure
     before = {(group, place): at for group in wanted for place, at in positions(observed.states.get(group)).items()}

@@ -29,7 +29,7 @@ def _groups(session: Session) -> Iterable[str]:
 def _subjects(session: Session) -> Iterable[str]:
     from logctl.services.registry.admin.connection import registry_of
 
-    return registry_of(session.cluster, session.deadline).subjects()
+    return registry_of(session).subjects()
 
 
 def _brokers(session: Session) -> Iterable[str]:

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 import pytest
 from support.fakes import fake_resources
 from support.fakes.scripted import ScriptedCluster
+from support.sessions import session_of
 from support.waiting import wait_until
 
 from logctl.admin.changes.events import GateClosed, ItemDone, PlanBegun, Progressed, StepStarted, Waiting
@@ -28,7 +29,7 @@ from logctl.common.errors import OperationFailed, PartialFailure
 def session(monkeypatch: pytest.MonkeyPatch) -> Iterator[Session]:
     fake_resources.wall(monkeypatch, "a", "b")
     with ScriptedCluster(1) as scripted, Client(parse_addresses(scripted.bootstrap)) as client:
-        yield Session(Cluster(client), Deadline(20), 20)
+        yield session_of(Cluster(client), Deadline(20))
 
 
 def wait_for_progress(capsys: pytest.CaptureFixture[str], line: str) -> None:

@@ -157,7 +157,7 @@ def _check(api: ConnectApi, verb: str, arguments: Any) -> None:
 
 def _action(verb: str, kind: str, perform: Callable[[ConnectApi, _Arguments], Result]) -> Action:
     def act(session: Session, arguments: _Arguments, dry: bool) -> Outcomes:
-        resource, api = Resource(kind, arguments["name"]), ConnectApi(session.cluster, session.deadline)
+        resource, api = Resource(kind, arguments["name"]), ConnectApi(session)
         outcomes = ExplainedOutcomes([resource])
         session.deadline.renew()
         try:

@@ -42,7 +42,7 @@ _EMPTY: Final[Mapping[str, str]] = MappingProxyType({})
 def _api(session: Session) -> ConnectApi:
     from logctl.services.connect.admin.rest import ConnectApi
 
-    return ConnectApi(session.cluster, session.deadline)
+    return ConnectApi(session)
 
 
 # -- reads -------------------------------------------------------------------------------------------------------------

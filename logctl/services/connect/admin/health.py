@@ -8,11 +8,10 @@ from typing import Any, Final
 
 from logctl.admin.causes.evidence import Unexplained
 from logctl.admin.causes.model import Cause, cause, change_remedy, positional, read_remedy
+from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.findings import HealthFinding, Severity
 from logctl.admin.nodes.health import ClusterView
 from logctl.admin.wording import counted
-from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster
 from logctl.services.connect.plugin import CONNECT
 
 _CONNECTORS_SHOWN: Final = 10
@@ -22,14 +21,12 @@ class ConnectCode(Enum):
     CONNECTOR_FAILED = auto()
 
 
-def connector_findings(
-    cluster: Cluster, view: ClusterView, deadline: Deadline, *, is_named: bool
-) -> list[HealthFinding]:
+def connector_findings(session: Session, view: ClusterView, *, is_named: bool) -> list[HealthFinding]:
     """Return a finding for each failed connector. Only their settings are read, to mask secrets in the stack traces."""
     from logctl.services.connect.admin.rest import ConnectApi
     from logctl.services.connect.admin.status import read_connectors
 
-    api = ConnectApi(cluster, deadline)
+    api = ConnectApi(session)
     expanded = api.get("/connectors?expand=status", object)
     names = None  # workers before Apache Kafka 2.3 return only names
     if isinstance(expanded, dict):

@@ -44,7 +44,7 @@ def _state(loggers: Mapping[str, Mapping[str, Any]], name: str) -> dict[str, Any
 
 
 def observe_loggers(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    loggers = read_loggers(ConnectApi(session.cluster, session.deadline))
+    loggers = read_loggers(ConnectApi(session))
     return ObservedStates({name: _state(loggers, name) for name in names}, {})
 
 

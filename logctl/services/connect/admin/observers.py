@@ -31,16 +31,16 @@ class ObservedConnector(dict[str, object]):
 
 
 def observe_connectors(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    found = read_connectors(ConnectApi(session.cluster, session.deadline), list(dict.fromkeys(names)))
+    found = read_connectors(ConnectApi(session), list(dict.fromkeys(names)))
     return ObservedStates({name: ObservedConnector(connector) for name, connector in found.items()}, {})
 
 
 def observe_names(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    return ObservedStates({names[0]: {"names": connector_names(ConnectApi(session.cluster, session.deadline))}}, {})
+    return ObservedStates({names[0]: {"names": connector_names(ConnectApi(session))}}, {})
 
 
 def observe_plugins(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    api = ConnectApi(session.cluster, session.deadline)
+    api = ConnectApi(session)
     states: dict[str, State] = {}
     masked, shown = api.context_rules.masked, api.context_rules.shown
     for name in names:

@@ -58,7 +58,7 @@ def read_offsets(api: ConnectApi, name: str) -> dict[str, str]:
 
 
 def observe_offsets(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    api = ConnectApi(session.cluster, session.deadline)
+    api = ConnectApi(session)
     states: dict[str, State] = {}
     for name in names:
         with suppress(NotFound):

@@ -33,7 +33,7 @@ NamedOperation = DeleteConnectors | SetConnectorState | RestartConnectors
 def validated(session: Session, operation: ApplyConnectors) -> ApplyConnectors:
     """The operation, after the worker has accepted all settings that would change. Raises OperationFailed."""
     operation.check()
-    api = ConnectApi(session.cluster, session.deadline)
+    api = ConnectApi(session)
     errors = []
     for step in operation.plan(observe(session, operation.wants())).steps:
         try:
@@ -74,7 +74,7 @@ class Selected(NamedTuple):
 
     def resolve(self, session: Session) -> NamedOperation:
         operation = self.operation
-        existing = connector_names(ConnectApi(session.cluster, session.deadline))
+        existing = connector_names(ConnectApi(session))
         for name in operation.names:
             if name not in existing and not (isinstance(operation, DeleteConnectors) and operation.if_exists):
                 raise unknown_connector(name, existing)
@@ -105,7 +105,7 @@ class PatchSettings(NamedTuple):
         refuse_clear_secrets(self.settings, DEFAULT_RULES)
 
     def resolve(self, session: Session) -> ApplyConnectors:
-        api = ConnectApi(session.cluster, session.deadline)
+        api = ConnectApi(session)
         existing = connector_names(api)
         names = [name for name in existing if matches(name, [self.name])] if self.is_pattern else [self.name]
         if not names:
@@ -141,5 +141,5 @@ class SetOffsets(NamedTuple):
 
     def resolve(self, session: Session) -> ChangeOffsets:
         offsets = parse_offsets(self.sink_offsets, self.partition, self.offset, self.file)
-        warnings = check_offsets(ConnectApi(session.cluster, session.deadline), self.name, offsets)
+        warnings = check_offsets(ConnectApi(session), self.name, offsets)
         return ChangeOffsets(self.name, offsets, warnings)

@@ -9,8 +9,8 @@ from urllib.parse import quote, unquote
 
 from logctl.admin.contexts.record_settings import listed_words
 from logctl.admin.contexts.services import service_of
-from logctl.client.deadline import Backoff, Deadline
-from logctl.client.routing import Cluster
+from logctl.admin.contexts.session import Session
+from logctl.client.deadline import Backoff
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 from logctl.security.secrets import Secret
 from logctl.services.connect.model.masked_texts import masked_text
@@ -38,16 +38,16 @@ class NotFound(OperationFailed):
 class ConnectApi:
     """The session's Connect cluster. Raises NoService where none is known."""
 
-    def __init__(self, cluster: Cluster, deadline: Deadline) -> None:
-        self.cluster = cluster
-        self.deadline = deadline
-        self.service = service_of(cluster, CONNECT, deadline)
+    def __init__(self, session: Session) -> None:
+        self._session = session
+        self.cluster = session.cluster
+        self.deadline = session.deadline
+        self.service = service_of(session, CONNECT)
 
     @cached_property
     def context_rules(self) -> MaskingRules:
         """The settings of connectors that the session's properties name as secret or as harmless."""
-        if (origin := self.cluster.opened_with) is None:
-            return MaskingRules()
+        origin = self._session.target, self._session.connection_settings
         masked, shown = (listed_words(*origin, f"logctl.connector.{verb}") for verb in ("mask", "show"))
         return MaskingRules(masked=masked, shown=shown)
 

@@ -61,7 +61,7 @@ def with_secrets(
     config = dict(definition.config)
     if not any(map(names_source, config.values())):
         return config
-    rules = masking_rules(ConnectApi(session.cluster, session.deadline), config)
+    rules = masking_rules(ConnectApi(session), config)
     for key in settings_to_read(session, definition.name, config, rules):
         try:
             config[key] = resolve_nonempty(config[key], f"{key} of connector {definition.name}", session.ask).reveal()

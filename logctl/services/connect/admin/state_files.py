@@ -16,8 +16,6 @@ from logctl.admin.state.export import Exported, misnamed
 from logctl.admin.state.files import Declared, OwnerScope
 from logctl.admin.state.plan import ServiceOperations, undeclared_names
 from logctl.admin.wording import listed
-from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster
 from logctl.security.secrets import HIDDEN
 from logctl.services.connect.admin.definitions import ConnectorDefinition, definition_from
 from logctl.services.connect.admin.operations import ApplyConnectors, DeleteConnectors
@@ -45,7 +43,7 @@ def add_operations(
     operations: ServiceOperations, session: Session, declared: Declared, *, delete: bool, needs_secrets: bool
 ) -> None:
     """Add the operations that create, change and delete connectors. Without `delete` no setting is removed."""
-    api = ConnectApi(session.cluster, session.deadline)
+    api = ConnectApi(session)
     wanted = [item.wanted.definition for item in declared.items if isinstance(item.wanted, DeclaredConnector)]
     present = read_connectors(api, [definition.name for definition in wanted])
     definitions = []
@@ -66,8 +64,8 @@ def add_operations(
         operations.taken.append(DeleteConnectors(extra))
 
 
-def export_connectors(cluster: Cluster, scope: OwnerScope, deadline: Deadline, exported: Exported) -> dict[str, Any]:
-    api = ConnectApi(cluster, deadline)
+def export_connectors(session: Session, scope: OwnerScope, exported: Exported) -> dict[str, Any]:
+    api = ConnectApi(session)
     existing = connector_names(api)
     exported.failures.update(
         {name: unknown_connector(name, existing) for name in misnamed(scope.of("connectors"), existing)}

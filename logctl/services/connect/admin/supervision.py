@@ -74,7 +74,7 @@ class Supervision(NamedTuple):
         session.front_end.note(f"checking for failed connector tasks every {interval} until Ctrl-C")
         while True:
             try:
-                found = read_connectors(ConnectApi(session.cluster, session.renewed().deadline))
+                found = read_connectors(ConnectApi(session.renewed()))
             except (Unreachable, DeadlineExceeded, OperationFailed) as error:
                 if error.message != trouble:
                     session.front_end.warn(trouble := error.message)

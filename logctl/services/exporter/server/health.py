@@ -12,13 +12,13 @@ from typing import Final, NamedTuple
 
 from logctl.admin.causes.services import SERVICE_CHECKS, HealthWithServices
 from logctl.admin.changes.snapshot import Topic
+from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.findings import HealthThresholds
 from logctl.admin.nodes.health import unanswered
 from logctl.admin.nodes.health_monitor import HealthReport
 from logctl.admin.nodes.reuse import Reuse
-from logctl.client.deadline import Deadline
 from logctl.client.link import NotOffered
-from logctl.client.routing import Cluster, ClusterBroker, leaderless
+from logctl.client.routing import ClusterBroker, leaderless
 from logctl.common.errors import LogctlError, Unreachable
 from logctl.services.exporter.model.scope import HEALTH
 
@@ -84,12 +84,11 @@ class HealthReader:
     def forget(self) -> None:
         self._last = None
 
-    def read(self, cluster: Cluster, deadline: Deadline) -> TimedHealth:
+    def read(self, session: Session) -> TimedHealth:
         self._last, read_s = None, time.time()
         with self._reuse.reading(HEALTH, time.monotonic(), _REUSE_FACTOR):
-            report = self._monitor.look(cluster, deadline)
+            report = self._monitor.look(session)
         if any(finding.check in SERVICE_CHECKS for finding in report.findings):
-            while cluster.services:  # a service may return at another address
-                cluster.services.popitem()[1].close()
+            session.close_services()  # a service may return at another address
         self._last = TimedHealth(report, tuple(self._monitor.checks), read_s)
         return self._last

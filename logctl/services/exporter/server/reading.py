@@ -79,8 +79,10 @@ class ClusterReader:
         self._scope = scope
         self._context = connection_settings.context
         self._exits = ExitStack()
-        clusters = [self._exits.enter_context(session_with(connection_settings, target, 0.0)).cluster for _ in range(3)]
-        self._topic_worker, self._group_worker, self._health_worker = self._workers = list(map(ClusterWorker, clusters))
+        sessions = [self._exits.enter_context(session_with(connection_settings, target, 0.0)) for _ in range(3)]
+        self._workers = [ClusterWorker(session.cluster) for session in sessions]
+        self._topic_worker, self._group_worker, self._health_worker = self._workers
+        self._health_session = sessions[-1]
         self._time_lag = TimeLagReader(scope.fetch_limit if TIME_LAG in scope.parts else 0)
         self._health = HealthReader(scope.parts)
         self._topics: Mapping[str, Topic] = {}
@@ -124,17 +126,21 @@ class ClusterReader:
         health = self._health.reusable(metadata.brokers, self._topics)
         if health is None:
             with reading.step(HEALTH, SIZES):
-                pending = self._health_worker.start(self._pruned(self._health.read), deadline.left_s)
+                pending = self._health_worker.start(self._read_health, deadline.left_s)
         self._read_offsets(reading, deadline)
         with reading.step(HEALTH, SIZES):
             if pending is not None:
                 health = pending.result()
             elif health and any(unanswered(error) for errors in reading.failures.values() for error in errors):
-                health = self._health_worker.run(self._pruned(self._health.read), deadline.left_s)
+                health = self._health_worker.run(self._read_health, deadline.left_s)
             if health is not None:
                 reading.health = health
                 reading.note(HEALTH, health.check_failures)
                 reading.note(SIZES, health.size_failures(reading.topics))
+
+    def _read_health(self, cluster: Cluster, deadline: Deadline) -> TimedHealth:
+        _forget_deleted(cluster, self._topics)
+        return self._health.read(self._health_session.until(deadline))
 
     def _read_offsets(self, reading: ClusterReading, deadline: Deadline) -> None:
         if GROUPS in reading.parts:

@@ -42,13 +42,14 @@ def _stop(session: Session, arguments: StopArguments, dry: bool) -> Outcomes | G
     check_mirror_name(arguments["mirror"])
     quiet_s = None if arguments["source_lost"] else float(arguments["quiet_s"])
     name, digest = arguments["mirror"], arguments["held_back"]
-    return {} if dry else _stopping(session.cluster, name, arguments["source"], quiet_s, digest, session.deadline)
+    return {} if dry else _stopping(session, name, arguments["source"], quiet_s, digest)
 
 
 def _stopping(
-    target: Cluster, name: str, source_name: str | None, quiet_s: float | None, digest: str, deadline: Deadline
+    session: Session, name: str, source_name: str | None, quiet_s: float | None, digest: str
 ) -> Generator[Event, None, Outcomes]:
     """`quiet_s` is None if the source is lost. `digest`: of the held-back settings and ACLs in the plan."""
+    target, deadline = session.cluster, session.deadline
     mirror, writer = read_mirror(target, name, deadline), ControlWriter(target, name)
     stage = failover_stage(mirror.control)
     _refuse_stale(mirror.control, digest)
@@ -58,8 +59,8 @@ def _stopping(
         writer.write_phase(MirrorPhase(now_ms(), is_source_lost=True), deadline)
         fence_slots(target, name, deadline)
     else:
-        source = source_for_failover(target, mirror.definition, source_name, deadline)
-        catch_up = CatchUp(source, target, mirror)
+        reading = source_for_failover(session, mirror.definition, source_name)
+        source, catch_up = reading.cluster, CatchUp(reading, session, mirror)
         if stage is FailoverStage.ACTIVE:
             yield from catch_up.wait(quiet_s, deadline)
             refuse_groups(name, plan_groups(source, target, mirror.definition, deadline))
@@ -142,7 +143,7 @@ def _move_groups(session: Session, arguments: MoveGroupsArguments, dry: bool) ->
     deadline.renew()
     mirror = _stopped_mirror(cluster, name, deadline)
     definition, phase = mirror.definition, mirror.control.phase
-    source = None if is_source_lost else source_for_failover(cluster, definition, arguments["source"], deadline)
+    source = None if is_source_lost else source_for_failover(session, definition, arguments["source"]).cluster
     plan = plan_groups(source, cluster, definition, deadline, settled=True)
     pending = [one for one in plan.translations if one.group not in phase.groups]
     groups = by_group(pending)

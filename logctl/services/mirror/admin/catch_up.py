@@ -6,10 +6,10 @@ from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.events import Progressed
+from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
-from logctl.client.routing import Cluster
 from logctl.common.errors import Cancelled, LogctlError, OperationFailed
 from logctl.services.mirror.admin.backlog import first_with_records
 from logctl.services.mirror.admin.finding import FoundMirror
@@ -58,13 +58,14 @@ class CatchUpState(NamedTuple):
 class CatchUp:
     """Each `check` compares the source's ends with those of the first check."""
 
-    def __init__(self, source: Cluster, target: Cluster, mirror: FoundMirror) -> None:
-        self._source = source
-        self._target = target
+    def __init__(self, source: Session, target: Session, mirror: FoundMirror) -> None:
+        self._sessions = source, target
+        self._source = source.cluster
+        self._target = target.cluster
         self._mirror = mirror
-        self._control = ControlReader(target, mirror.name)
-        self._translator = OffsetTranslator(target, mirror.name)
-        self._history = SourceHistory(source)
+        self._control = ControlReader(self._target, mirror.name)
+        self._translator = OffsetTranslator(self._target, mirror.name)
+        self._history = SourceHistory(self._source)
         self._first_bounds: Mapping[TopicPartition, LogBounds] | None = None
 
     def wait(self, quiet_s: float, deadline: Deadline) -> Iterator[Progressed]:
@@ -182,7 +183,7 @@ class CatchUp:
 
         try:
             patience = deadline.at_most(deadline.left_s / 2)
-            plan = SchemaCopier(self._source, self._target).plan(self._mirror.definition, topics, patience)
+            plan = SchemaCopier(*self._sessions).plan(self._mirror.definition, topics, patience)
         except Cancelled:
             raise
         except LogctlError as error:

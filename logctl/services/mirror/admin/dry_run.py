@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Annotated, Any, Final, TypedDict
 
 from logctl.admin.access.acl_rules import Rule, word_of
+from logctl.admin.contexts.session import Session
 from logctl.admin.listings.columns import USEFUL, count, plain, size
 from logctl.admin.listings.listing import Listing, View
 from logctl.admin.listings.units import size_text
@@ -95,8 +96,9 @@ DRY_RUN: Final = Listing(
 )
 
 
-def dry_run(source: Cluster, target: Cluster, definition: MirrorDefinition, deadline: Deadline) -> View:
+def dry_run(reading: Session, writing: Session, definition: MirrorDefinition) -> View:
     """The view's errors are everything that would keep the mirror from copying all that was asked for."""
+    source, target, deadline = reading.cluster, writing.cluster, writing.deadline
     control = read_control(target, definition.name, deadline)
     plan = plan_topics(source, target, definition, deadline, control)
     failures: dict[str, LogctlError] = {
@@ -129,7 +131,7 @@ def dry_run(source: Cluster, target: Cluster, definition: MirrorDefinition, dead
         groups=groups,
         active_groups=active,
         acls=_acls(source, target, plan, control, failures, deadline) if definition.copies_acls else None,
-        schemas=_schemas(source, target, plan, failures, deadline) if definition.copies_schemas else None,
+        schemas=_schemas(reading, writing, plan, failures) if definition.copies_schemas else None,
     )
     empty = "no source topic is selected for mirroring"
     return DRY_RUN.view(list(rows.values()), failures, **facts)._replace(empty=empty)
@@ -236,10 +238,10 @@ def _acl_text(acl: AccessControlEntry) -> str:
 
 
 def _schemas(
-    source: Cluster, target: Cluster, topics: TopicsPlan, failures: dict[str, LogctlError], deadline: Deadline
+    source: Session, target: Session, topics: TopicsPlan, failures: dict[str, LogctlError]
 ) -> DryRunSchemas | None:
     try:
-        plan = SchemaCopier(source, target).plan(topics.definition, topics.partitions, deadline)
+        plan = SchemaCopier(source, target).plan(topics.definition, topics.partitions, target.deadline)
     except LogctlError as error:
         failures["schemas"] = error
         return None

@@ -15,12 +15,10 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import time_text
 from logctl.admin.topics.changes import merged
 from logctl.admin.wording import counted, listed
-from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import DeadlineExceeded, Unreachable, UsageError
 from logctl.services.mirror.admin.catch_up import FOLLOW_HINT, CatchUp, FailoverRefused
-from logctl.services.mirror.admin.finding import FoundMirror, find_mirror, read_mirror, source_cluster
+from logctl.services.mirror.admin.finding import FoundMirror, find_mirror, kept_source, read_mirror
 from logctl.services.mirror.admin.groups import by_group, group_exceptions, group_loss, is_movable
 from logctl.services.mirror.admin.held_back import (
     acl_warnings,
@@ -85,15 +83,16 @@ class FailOverMirror(NamedTuple):
             return PlannedMirrorChange(Plan(title, notes=(note,)))
         is_source_lost = self.is_source_lost or phase.is_source_lost
         arguments: FailoverArguments = {"mirror": name, "source": self.source, "source_lost": is_source_lost}
-        source = None if is_source_lost else source_for_failover(target, mirror.definition, self.source, deadline)
+        reading = None if is_source_lost else source_for_failover(session, mirror.definition, self.source)
+        source = None if reading is None else reading.cluster
         groups = plan_groups(source, target, mirror.definition, deadline)
         warnings = _loss_warnings(session, mirror) if source is None else []
         warnings += [f"{subject}: {error.message}" for subject, error in groups.failures.items()]
-        if source is not None and stage is FailoverStage.ACTIVE:
+        if reading is not None and stage is FailoverStage.ACTIVE:
             refuse_groups(name, groups, is_copied=False)
-            catch_up = CatchUp(source, target, mirror)
+            catch_up = CatchUp(reading, session, mirror)
             warnings += [*catch_up.check(deadline).warnings, *mirror_problems(mirror.control)]
-            if changed := wait_for_last_changes(session, source, mirror.definition):
+            if changed := wait_for_last_changes(session, reading.cluster, mirror.definition):
                 raise catch_up.refusal(changed, FOLLOW_HINT)
             mirror = read_mirror(target, name, deadline)
         warnings += acl_warnings(source, target, mirror, deadline)
@@ -118,11 +117,9 @@ class FailOverMirror(NamedTuple):
         return Step("mirror.stop", sentence, StopArguments({**arguments, "quiet_s": quiet_s}), Risk.DISRUPTIVE)
 
 
-def source_for_failover(
-    target: Cluster, definition: MirrorDefinition, source: str | None, deadline: Deadline
-) -> Cluster:
+def source_for_failover(session: Session, definition: MirrorDefinition, source: str | None) -> Session:
     try:
-        return source_cluster(target, definition, source, deadline)
+        return kept_source(session, definition, source)
     except (DeadlineExceeded, Unreachable) as error:
         raise Unreachable(
             f"cannot reach the source cluster of mirror {definition.name}: {error.message}",

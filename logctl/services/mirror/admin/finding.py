@@ -101,27 +101,28 @@ def open_source(
 
 
 class _OpenSource(ExitStack):
-    cluster: Cluster
+    session: Session
 
 
-def source_cluster(target: Cluster, definition: MirrorDefinition, source: str | None, deadline: Deadline) -> Cluster:
+def kept_source(session: Session, definition: MirrorDefinition, source: str | None) -> Session:
     """As `open_source`, for the actions of a plan and for repeated reads. The connections stay open until the target's
     session ends, so a password is asked for once."""
     key = f"mirror source {source or definition.source}"
-    if key not in target.services:
-        opened, front_end = _OpenSource(), FrontEnd(target.ask_operator, target.warn_operator)
-        session = opened.enter_context(_source_session(definition, source, deadline.timeout_s, front_end))
-        opened.cluster, target.services[key] = session.cluster, opened
-    cluster: Cluster = target.services[key].cluster
-    _check_cluster_id(cluster, definition, source, deadline)
-    return cluster
+    deadline = session.deadline
+    if key not in session.services:
+        opened, front_end = _OpenSource(), FrontEnd(session.ask, session.cluster.warn_operator)
+        opened.session = opened.enter_context(_source_session(definition, source, deadline.timeout_s, front_end))
+        session.services[key] = opened
+    kept: Session = session.services[key].session
+    _check_cluster_id(kept.cluster, definition, source, deadline)
+    return kept.until(deadline)
 
 
 def reachable_source(session: Session, mirror: FoundMirror, source: str | None) -> Cluster | None:
     """For reads: None, with a warning, if the source does not answer soon or this machine has no access to it."""
     patience = session.deadline.at_most(min(_CONNECT_S, session.deadline.left_s / 3))
     try:
-        return source_cluster(session.cluster, mirror.definition, source, patience)
+        return kept_source(session.until(patience), mirror.definition, source).cluster
     except OtherSourceCluster as error:
         if source is not None:
             raise

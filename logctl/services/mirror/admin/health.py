@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final
 from logctl.admin.causes.evidence import Backlog, Unexplained, severity_of
 from logctl.admin.causes.model import Cause, Kind, Remedy, cause, change_remedy, read_remedy
 from logctl.admin.causes.retention import read_retention
+from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text
 from logctl.admin.nodes.findings import HealthFinding, Severity, not_permitted
 from logctl.admin.nodes.health import ClusterView
@@ -58,18 +59,18 @@ _TITLES: Final[Mapping[Enum | None, str]] = {
 """Where the title ends differently from the cause's name, which scripts read."""
 
 
-def mirror_findings(
-    cluster: Cluster, view: ClusterView, deadline: Deadline, *, is_named: bool
-) -> list[HealthFinding] | None:
+def mirror_findings(session: Session, view: ClusterView, *, is_named: bool) -> list[HealthFinding] | None:
     """Return the findings, or None if no mirror copies to the cluster. A mirror that the user may not read is reported
     only if the check was asked for by name."""
-    names = mirror_names([topic.name for topic in cluster.refresh(deadline, None).topics] if is_named else view.topics)
+    names = mirror_names(
+        [topic.name for topic in session.cluster.refresh(session.deadline, None).topics] if is_named else view.topics
+    )
     if not (names or is_named):
         return None
     findings = []
     for name in names:
         try:
-            findings += _read_findings(cluster, name, deadline)
+            findings += _read_findings(session.cluster, name, session.deadline)
         except AccessDenied as error:
             if is_named:
                 right = f"Read on topic {control_topic(name)}"

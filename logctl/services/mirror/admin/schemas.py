@@ -13,8 +13,8 @@ from functools import partial
 from itertools import groupby
 from typing import Final, NamedTuple
 
+from logctl.admin.contexts.session import Session
 from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, OperationFailed, UsageError
 from logctl.schemas.registry_client import IMPORT, RegisteredVersion, SchemaRegistryClient, context_of
 from logctl.services.mirror.model.definition import MirrorDefinition
@@ -50,13 +50,13 @@ class SchemasPlan(NamedTuple):
 
 
 def mirror_registries(
-    source: Cluster, target: Cluster, deadline: Deadline
+    source: Session, target: Session, deadline: Deadline
 ) -> tuple[SchemaRegistryClient, SchemaRegistryClient]:
     """Raises UsageError unless each cluster has a registry of its own."""
     registries = []
-    for side, cluster in (("source", source), ("target", target)):
+    for side, session in (("source", source), ("target", target)):
         try:
-            registries.append(registry_of(cluster, deadline))
+            registries.append(registry_of(session.until(deadline)))
         except UsageError as error:
             hint = f"set schema.registry.url in the {side} cluster's context, or run the mirror without --schemas"
             raise UsageError(f"--schemas needs the {side} cluster's schema registry: {error.message}", hint) from None
@@ -69,9 +69,9 @@ def mirror_registries(
 
 
 class SchemaCopier:
-    """Belongs to the thread of its clusters. The timeout of a deadline is the longest time without progress."""
+    """Belongs to the thread of its sessions. The timeout of a deadline is the longest time without progress."""
 
-    def __init__(self, source: Cluster, target: Cluster) -> None:
+    def __init__(self, source: Session, target: Session) -> None:
         self._source = source
         self._target = target
         self._copied: dict[str, tuple[ExportedSubject, float]] = {}
@@ -83,7 +83,7 @@ class SchemaCopier:
         """Copy what the target lacks. Raises the errors of a registry that does not answer."""
         deadline = Deadline(deadline.timeout_s, whole=deadline)
         plan = self.plan(definition, topics, deadline)
-        failures = _SchemaWriter(registry_of(self._target, deadline), plan).run()
+        failures = _SchemaWriter(registry_of(self._target.until(deadline)), plan).run()
         for gap in plan.gaps:
             if gap.subject.name not in failures:
                 self._copied[gap.subject.name] = gap.subject, time.monotonic()

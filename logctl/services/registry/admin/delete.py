@@ -180,7 +180,7 @@ def _deletion_order(chosen: Mapping[str, list[int]], referrers: Iterable[list[An
 
 
 def observe_usage(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    return observe_each(session.cluster, names, session.deadline, _usage_state)
+    return observe_each(session, names, _usage_state)
 
 
 def _usage_state(registry: SchemaRegistryClient, name: str) -> dict[str, Any]:
@@ -247,7 +247,7 @@ def _delete(session: Session, arguments: DeleteArguments, dry: bool) -> Outcomes
     whole, permanent = bool(arguments["whole"]), bool(arguments["permanent"])
     if dry:
         return {}
-    registry = registry_of(session.cluster, session.deadline)
+    registry = registry_of(session)
     entries = unchanged_versions(registry, subject, ids)
     if whole and (added := set(registry.versions(subject, deleted=permanent)) - ids.keys()):
         raise _stale(subject, f"version {min(added)} is new")
@@ -266,7 +266,7 @@ def _delete(session: Session, arguments: DeleteArguments, dry: bool) -> Outcomes
 
 def _restore(session: Session, arguments: RestoreVersionsArguments, dry: bool) -> Outcomes:
     subject, ids, level = str(arguments["subject"]), _ids(arguments), arguments[COMPATIBILITY]
-    registry = registry_of(session.cluster, session.deadline)
+    registry = registry_of(session)
     own_mode = registry.mode(subject)
     if (mode := effective_mode(own_mode, registry.mode(None))) in READ_ONLY_MODES:
         raise mode_refusal(subject if mode == own_mode else None, mode)

@@ -3,19 +3,16 @@
 from __future__ import annotations
 
 from logctl.admin.causes.services import ServiceCode
+from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.findings import HealthFinding, Severity
 from logctl.admin.nodes.health import ClusterView
-from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster
 from logctl.services.registry.admin.connection import registry_of
 from logctl.services.registry.plugin import REGISTRY
 
 
-def registry_findings(
-    cluster: Cluster, view: ClusterView, deadline: Deadline, *, is_named: bool
-) -> list[HealthFinding]:
+def registry_findings(session: Session, view: ClusterView, *, is_named: bool) -> list[HealthFinding]:
     """Return a finding if writes fail. Raises the client's error if the registry does not answer."""
-    registry = registry_of(cluster, deadline)
+    registry = registry_of(session)
     registry.config(None)
     if (problem := registry.write_problem()) is None:
         return []

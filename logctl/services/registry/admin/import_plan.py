@@ -188,7 +188,7 @@ class ImportSchemas(NamedTuple):
     def interrupted(self, session: Session) -> JournalledPlan | None:
         """The unfinished import of the same export into the same registry; it knows the modes to restore."""
         folder = export_path(self.directory)
-        urls = set(registry_of(session.cluster, session.deadline).service.urls)
+        urls = set(registry_of(session).service.urls)
         for record in reversed(read_history(Journal()).records):
             first: Mapping[str, Any] = next(iter(record.document["steps"]), {})
             if first.get("action") != _RUN or urls.isdisjoint(record.plan().services.get("registry", "").split(",")):
@@ -204,7 +204,7 @@ class ImportSchemas(NamedTuple):
         folder = export_path(self.directory)
         export, gaps = read_export(folder), []
         session.deadline.renew()
-        comparison = ExportComparison(registry_of(session.cluster, session.deadline), export)
+        comparison = ExportComparison(registry_of(session), export)
         with renewing_progress(session) as report:
             for subject in export.subjects:
                 gaps.append(comparison.gap(subject))

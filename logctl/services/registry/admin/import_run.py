@@ -196,12 +196,12 @@ class _Import:
 
 
 def _run(session: Session, arguments: ImportArguments, dry: bool) -> Outcomes | _Work:
-    work, digest = _Import(registry_of(session.cluster, session.deadline), arguments), str(arguments["digest"])
+    work, digest = _Import(registry_of(session), arguments), str(arguments["digest"])
     return {} if dry else work.run(digest)
 
 
 def _revert(session: Session, arguments: RevertArguments, dry: bool) -> Outcomes | _Work:
-    work = _Import(registry_of(session.cluster, session.deadline), arguments)
+    work = _Import(registry_of(session), arguments)
     return {} if dry else work.revert()
 
 

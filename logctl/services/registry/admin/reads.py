@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
 
 def _registry(session: Session) -> SchemaRegistryClient:
-    return registry_of(session.cluster, session.deadline)
+    return registry_of(session)
 
 
 def subjects_view(session: Session, patterns: Sequence[str], deleted: bool) -> View:

@@ -144,7 +144,7 @@ def _has_schema(subject: str, version: int, schema_id: int) -> str:
 
 
 def observe_verdicts(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    return observe_each(session.cluster, names, session.deadline, _verdict_state)
+    return observe_each(session, names, _verdict_state)
 
 
 def _verdict_state(registry: SchemaRegistryClient, name: str) -> dict[str, Any]:
@@ -195,7 +195,7 @@ def _register(session: Session, arguments: RegisterArguments, dry: bool) -> Outc
     source = SchemaSource.from_body(arguments["schema"])
     if dry:
         return {}
-    registry = registry_of(session.cluster, session.deadline)
+    registry = registry_of(session)
     source = with_numbered_references(registry, source)
     if (found := registry.lookup(subject, source, normalize=normalize)) is not None:
         return verified(registry, subject, _has_schema(subject, found.version, found.id))
@@ -213,7 +213,7 @@ def _unregister(session: Session, arguments: SchemaArguments, dry: bool) -> Outc
     subject, source = str(arguments["subject"]), SchemaSource.from_body(arguments["schema"])
     if dry:
         return {}
-    registry = registry_of(session.cluster, session.deadline)
+    registry = registry_of(session)
     found = registry.lookup(subject, with_numbered_references(registry, source), normalize=arguments["normalize"])
     if found is None:
         outcome = f"the schema to be removed is not registered in subject {subject}, so no version was deleted"

@@ -43,7 +43,7 @@ def own_settings(registry: SchemaRegistryClient, subject: str | None) -> dict[st
 
 
 def observe_settings(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    return observe_each(session.cluster, names, session.deadline, _settings_state)
+    return observe_each(session, names, _settings_state)
 
 
 def _settings_state(registry: SchemaRegistryClient, subject: str) -> dict[str, Any]:
@@ -52,7 +52,7 @@ def _settings_state(registry: SchemaRegistryClient, subject: str) -> dict[str, A
 
 
 def observe_global_settings(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    return observe_each(session.cluster, names, session.deadline, lambda registry, name: own_settings(registry, None))
+    return observe_each(session, names, lambda registry, name: own_settings(registry, None))
 
 
 def effective_mode(own: str | None, of_registry: str | None) -> str | None:
@@ -193,7 +193,7 @@ def _outcome(subject: str | None, setting: str, value: str | None, when: str) ->
 def _set_level(session: Session, arguments: SettingArguments, dry: bool) -> Outcomes:
     subject, level = arguments["subject"], arguments["value"]
     if not dry:
-        registry = registry_of(session.cluster, session.deadline)
+        registry = registry_of(session)
         registry.set_level(subject, level)
         registry.restore_config(subject, arguments.get(OTHER_CONFIG))
     return _done(subject, COMPATIBILITY, level)
@@ -201,7 +201,7 @@ def _set_level(session: Session, arguments: SettingArguments, dry: bool) -> Outc
 
 def _set_mode(session: Session, arguments: SettingArguments, dry: bool) -> Outcomes:
     subject, mode, force = arguments["subject"], arguments["value"], bool(arguments["force"])
-    registry = registry_of(session.cluster, session.deadline)
+    registry = registry_of(session)
     if mode == IMPORT and not force and (registry.subjects() if subject is None else registry.versions(subject)):
         raise OperationFailed(
             f"{_owner(subject)} has schemas already, but the mode IMPORT requires that there are none",

@@ -23,8 +23,6 @@ from logctl.admin.state.export import Exported, misnamed
 from logctl.admin.state.files import Declared, OwnerScope
 from logctl.admin.state.plan import ServiceOperations, undeclared_names
 from logctl.admin.wording import listed
-from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster
 from logctl.common.errors import UsageError
 from logctl.schemas.compatibility import LEVELS
 from logctl.schemas.registry_client import (
@@ -124,7 +122,7 @@ def add_operations(
     operations: ServiceOperations, session: Session, declared: Declared, *, delete: bool, needs_secrets: bool
 ) -> None:
     """Add the operations that give the registry its declared levels and subjects."""
-    registry = registry_of(session.cluster, session.deadline)
+    registry = registry_of(session)
     subjects = {str(item.wanted): item.wanted for item in declared.items if isinstance(item.wanted, DeclaredSubject)}
     level = next((item.wanted[0] for item in declared.items if isinstance(item.wanted, DeclaredRegistry)), None)
     if level is not None:
@@ -180,9 +178,9 @@ def _next_version(session: Session, register: RegisterSchema) -> dict[str, int]:
     return {change.resource.name: change.after["latest"] for change in plan.changes if change.after}
 
 
-def export_schemas(cluster: Cluster, scope: OwnerScope, deadline: Deadline, exported: Exported) -> dict[str, Any]:
+def export_schemas(session: Session, scope: OwnerScope, exported: Exported) -> dict[str, Any]:
     """The latest version and the own level of each subject; with all subjects, the registry's level too."""
-    registry = registry_of(cluster, deadline)
+    registry = registry_of(session)
     existing = registry.subjects()
     exported.failures.update(
         {name: unknown_subject(registry, name) for name in misnamed(scope.of("schemas"), existing)}
@@ -191,7 +189,7 @@ def export_schemas(cluster: Cluster, scope: OwnerScope, deadline: Deadline, expo
     for name in (name for name in existing if scope.covers("schemas", name)):
         if (entry := registry.version(name)) is not None:
             latest[name], levels[name] = entry, registry.level(name)
-        deadline.renew()
+        session.deadline.renew()
     if with_rules := [name for name, entry in latest.items() if entry.source.extras]:
         exported.left_out.append(f"subjects whose metadata and rule sets are not exported: {listed(with_rules, 10)}")
     level = registry.level(None) if scope.of("schemas") == ("*",) else None

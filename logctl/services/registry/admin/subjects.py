@@ -17,8 +17,6 @@ from logctl.services.registry.admin.connection import registry_of
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.client.deadline import Deadline
-    from logctl.client.routing import Cluster
 
 SUBJECT: Final = "subject"
 LIVE: Final = "live"
@@ -122,14 +120,14 @@ def subject_state(registry: SchemaRegistryClient, subject: str) -> dict[str, Any
 
 
 def observe_subjects(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    return observe_each(session.cluster, names, session.deadline, subject_state)
+    return observe_each(session, names, subject_state)
 
 
 def observe_each(
-    cluster: Cluster, names: tuple[str, ...], deadline: Deadline, read: Callable[[SchemaRegistryClient, str], State]
+    session: Session, names: tuple[str, ...], read: Callable[[SchemaRegistryClient, str], State]
 ) -> ObservedStates:
     """A refusal is a failure of its resource alone. Only the time for one resource counts against the deadline."""
-    registry, seen = registry_of(cluster, deadline), ObservedStates({}, {})
+    registry, seen = registry_of(session), ObservedStates({}, {})
     for name in names:
         began_s = time.monotonic()
         try:
@@ -138,7 +136,7 @@ def observe_each(
             raise
         except (AccessDenied, OperationFailed) as error:
             seen.failures[name] = error
-        deadline.extend(time.monotonic() - began_s)
+        session.deadline.extend(time.monotonic() - began_s)
     return seen
 
 

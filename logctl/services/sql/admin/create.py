@@ -262,7 +262,7 @@ class _DefinitionDraft:
     def _check_repeated_queries(self) -> None:
         """A lost Flink job is not submitted again unasked: the new job would write its results a second time."""
         queries = [query for query, _ in self._repeated]
-        conditions = query_conditions(self._session.cluster, queries, self._session.deadline)
+        conditions = query_conditions(self._session, queries)
         for query, is_tolerant in self._repeated:
             state, problem, advice, *_ = conditions[query.id]
             is_flink = query.engine == "flink"

@@ -141,12 +141,12 @@ def _submit_job(session: Session, arguments: QueryArguments, dry: bool) -> Outco
 
     def submit() -> None:
         query = _existing(read_definitions(cluster, deadline), query_id)
-        job = submit_query(cluster, query, deadline)
+        job = submit_query(session, query)
         deadline.renew()  # Flink may have taken most of the time
         try:
             _set_fields(cluster, query_id, deadline, flink_job_id=job.id)
         except StalePlan:
-            stop_query(cluster, query, deadline)  # another command has terminated the query meanwhile
+            stop_query(session, query)  # another command has terminated the query meanwhile
             raise
 
     return {} if dry else _addition({Resource(FLINK_JOB, query_id): f"Flink runs query {query_id}"}, submit)
@@ -158,7 +158,7 @@ def _stop_job(session: Session, arguments: StopJobArguments, dry: bool) -> Outco
     query = query_from(arguments["query"])
     if dry:
         return {}
-    stop_query(session.cluster, query, session.deadline)
+    stop_query(session, query)
     return _done({Resource(FLINK_JOB, query.id): f"stopped the Flink job of query {query.id}"})
 
 

@@ -187,5 +187,5 @@ def observe_queries(session: Session, names: tuple[str, ...]) -> ObservedStates:
 def observe_jobs(session: Session, names: tuple[str, ...]) -> ObservedStates:
     from logctl.services.sql.admin.flink_jobs import list_jobs
 
-    jobs = list_jobs(session.cluster, session.deadline)
+    jobs = list_jobs(session)
     return ObservedStates({name: _RUNNING for name in names if name in jobs and not jobs[name].has_ended}, {})

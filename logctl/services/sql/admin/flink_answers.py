@@ -95,7 +95,7 @@ def _checked_connection(session: Session, options: SqlOptions) -> FlinkConnectio
     for option, is_given in local_options.items():
         if is_given:
             raise UsageError(f"{option} is not supported with Flink", "leave out --engine flink")
-    return flink_connection(session.cluster, gateway_of(session.cluster, session.deadline).url)
+    return flink_connection(session, gateway_of(session).url)
 
 
 class _FlinkRun:
@@ -112,7 +112,7 @@ class _FlinkRun:
         self._topic_ids = CurrentTopics(session.cluster, topics, session.deadline).ids if topics else {}
         self._cancelled = options.cancelled
         self._timeout_s = max(session.timeout_s, LEAST_STATEMENT_S)
-        deadline, gateway = Deadline(self._timeout_s), gateway_of(session.cluster, session.deadline)
+        deadline, gateway = Deadline(self._timeout_s), gateway_of(session)
         settings = {**program.settings, "pipeline.name": _JOB_NAME}
         with ExitStack() as resources:
             flink = resources.enter_context(FlinkSession(gateway, settings, session.deadline, connection.secrets()))

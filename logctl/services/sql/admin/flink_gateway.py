@@ -8,8 +8,8 @@ from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.contexts.services import service_of
+from logctl.admin.contexts.session import Session
 from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster
 from logctl.common.errors import Cancelled, DeadlineExceeded, LogctlError, OperationFailed, UsageError
 from logctl.security.http_json import JsonService
 from logctl.security.secrets import HIDDEN
@@ -170,9 +170,9 @@ class FlinkSession:
         return text
 
 
-def gateway_of(cluster: Cluster, deadline: Deadline) -> JsonService:
+def gateway_of(session: Session) -> JsonService:
     """Raises the errors of `service_of`, and UsageError."""
-    service = service_of(cluster, FLINK, deadline)
+    service = service_of(session, FLINK)
     if len(service.urls) > 1:
         raise UsageError(
             f"several Flink SQL gateway URLs are configured: {', '.join(service.urls)}",

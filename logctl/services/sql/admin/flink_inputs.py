@@ -8,7 +8,7 @@ from typing import Final
 from urllib.parse import urlsplit
 
 from logctl.admin.contexts.java_properties import java_properties
-from logctl.admin.contexts.target import ClusterTarget, ConnectionSettings
+from logctl.admin.contexts.session import Session
 from logctl.client.chunk_reader import ChunkReader
 from logctl.client.consumer import ConsumeOptions, Consumer
 from logctl.client.deadline import Deadline
@@ -27,11 +27,10 @@ _FETCH_BYTES: Final = 1 << 20
 _LEAST_PER_PARTITION: Final = 10
 
 
-def flink_connection(cluster: Cluster, gateway_url: str) -> FlinkConnection:
+def flink_connection(session: Session, gateway_url: str) -> FlinkConnection:
     """The session's addresses, TLS and login. Raises UsageError."""
-    target, connection_settings = cluster.opened_with or (ClusterTarget(), ConnectionSettings(cluster.client.bootstrap))
-    security = java_properties(target, connection_settings, cluster.ask_operator)
-    connection = FlinkConnection(",".join(map(str, connection_settings.addresses)), security)
+    security = java_properties(session.target, session.connection_settings, session.ask)
+    connection = FlinkConnection(",".join(map(str, session.connection_settings.addresses)), security)
     parts = urlsplit(gateway_url)
     if connection.has_secrets and parts.scheme != "https" and not is_loopback(parts.hostname or ""):
         raise UsageError(

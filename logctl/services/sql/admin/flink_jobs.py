@@ -57,24 +57,25 @@ def required_partitions(plan: QueryPlan) -> int | None:
     return None if plan.sink.window_size_ms is None else 1
 
 
-def submit_query(cluster: Cluster, query: QueryDefinition, deadline: Deadline) -> FlinkJob:
+def submit_query(session: Session, query: QueryDefinition) -> FlinkJob:
     """Start the query's job, unless it runs, and wait for its first checkpoint. The sink's topic must exist. A job that
     fails before that is stopped."""
     from logctl.services.sql.admin.flink_inputs import flink_connection
     from logctl.services.sql.model.flink.queries import insert_program
 
-    job = list_jobs(cluster, deadline).get(query.id)
+    cluster, deadline = session.cluster, session.deadline
+    job = list_jobs(session).get(query.id)
     deadline.extend(max(0.0, LEAST_STATEMENT_S - deadline.left_s))
     if job is None or job.has_ended:
-        gateway, plan = gateway_of(cluster, deadline), plan_of(query)
-        connection = flink_connection(cluster, gateway.url)
+        gateway, plan = gateway_of(session), plan_of(query)
+        connection = flink_connection(session, gateway.url)
         program = insert_program(plan, _readings(cluster, query, deadline), connection, query.group_id)
         settings = {**program.settings, "pipeline.name": _JOB_PREFIX + query.id + _name_suffix(cluster, deadline)}
         _abort_orphaned_transactions(cluster, deadline)
-        with FlinkSession(gateway, settings, deadline, connection.secrets()) as session:
+        with FlinkSession(gateway, settings, deadline, connection.secrets()) as flink:
             for statement in (*program.definitions, program.statement):
-                session.execute(statement, deadline)
-    return _await_start(cluster, query, deadline)
+                flink.execute(statement, deadline)
+    return _await_start(session, query)
 
 
 def _readings(cluster: Cluster, query: QueryDefinition, deadline: Deadline) -> dict[str, TopicReading]:
@@ -95,12 +96,13 @@ def _readings(cluster: Cluster, query: QueryDefinition, deadline: Deadline) -> d
     return readings
 
 
-def _await_start(cluster: Cluster, query: QueryDefinition, deadline: Deadline) -> FlinkJob:
+def _await_start(session: Session, query: QueryDefinition) -> FlinkJob:
     """Flink calls a job RUNNING before it has a slot or a connection, and restarts a failing job forever. The sink
     takes its second transactional id when the first checkpoint has passed through all operators."""
-    with FlinkSession(gateway_of(cluster, deadline), {}, deadline) as session:
+    cluster, deadline = session.cluster, session.deadline
+    with FlinkSession(gateway_of(session), {}, deadline) as flink:
         while True:
-            job = _jobs(session, cluster, deadline).get(query.id)
+            job = _jobs(flink, cluster, deadline).get(query.id)
             if job is not None and job.state == "RUNNING" and _has_checkpoint(cluster, query, deadline):
                 return job
             has_failed = job is not None and (job.has_ended or job.state in ("RESTARTING", "FAILING"))
@@ -108,7 +110,7 @@ def _await_start(cluster: Cluster, query: QueryDefinition, deadline: Deadline) -
                 break
             deadline.pause(_POLL_S)
     deadline.renew()
-    stop_query(cluster, query, deadline)
+    stop_query(session, query)
     if has_failed:
         raise OperationFailed(f"the Flink job of query {query.id} failed while it was starting; {_LOG_HINT}")
     raise OperationFailed(
@@ -132,14 +134,15 @@ def _transactional_ids(cluster: Cluster, states: tuple[str, ...], deadline: Dead
     return {match[0]: match[1] for match in matches if match}
 
 
-def list_jobs(cluster: Cluster, deadline: Deadline, is_patient: bool = True) -> dict[str, FlinkJob]:
+def list_jobs(session: Session, is_patient: bool = True) -> dict[str, FlinkJob]:
     """The latest job of each of this cluster's queries that Flink lists, by query id. `is_patient`: a gateway that
     responds gets the time that a cold JVM needs. Raises NoService."""
-    with FlinkSession(gateway_of(cluster, deadline), {}, deadline) as session:
+    cluster, deadline = session.cluster, session.deadline
+    with FlinkSession(gateway_of(session), {}, deadline) as flink:
         if not is_patient:
-            return _jobs(session, cluster, deadline)
+            return _jobs(flink, cluster, deadline)
         with _time_for_flink(deadline) as patience:
-            return _jobs(session, cluster, patience)
+            return _jobs(flink, cluster, patience)
 
 
 @contextmanager
@@ -152,11 +155,11 @@ def _time_for_flink(deadline: Deadline) -> Iterator[Deadline]:
         deadline.extend(patience.elapsed_s)
 
 
-def _jobs(session: FlinkSession, cluster: Cluster, deadline: Deadline) -> dict[str, FlinkJob]:
+def _jobs(flink: FlinkSession, cluster: Cluster, deadline: Deadline) -> dict[str, FlinkJob]:
     suffix, jobs = _name_suffix(cluster, deadline), {}
-    rows = session.execute("SHOW JOBS", deadline)
+    rows = flink.execute("SHOW JOBS", deadline)
     if any(len(row) != 4 or not all(isinstance(field, str) for field in row) for row in rows):
-        raise session.not_a_gateway()
+        raise flink.not_a_gateway()
     for job_id, name, state, _ in sorted(rows, key=lambda row: (row[2] not in _ENDED, row[3])):
         if name.startswith(_JOB_PREFIX) and name.endswith(suffix) and job_id.isalnum():
             query_id = name.removeprefix(_JOB_PREFIX).removesuffix(suffix)
@@ -168,14 +171,15 @@ def _name_suffix(cluster: Cluster, deadline: Deadline) -> str:
     return f" of cluster {cluster.cluster_id or cluster.refresh(deadline).cluster_id}"
 
 
-def stop_query(cluster: Cluster, query: QueryDefinition, deadline: Deadline) -> None:
+def stop_query(session: Session, query: QueryDefinition) -> None:
     """Stop the query's job, if it runs, wait for its end, and abort the transactions that it has left open."""
-    with FlinkSession(gateway_of(cluster, deadline), {}, deadline) as session, _time_for_flink(deadline) as patience:
+    cluster, deadline = session.cluster, session.deadline
+    with FlinkSession(gateway_of(session), {}, deadline) as flink, _time_for_flink(deadline) as patience:
         stopped: set[str] = set()
-        while (job := _jobs(session, cluster, patience).get(query.id)) is not None and not job.has_ended:
+        while (job := _jobs(flink, cluster, patience).get(query.id)) is not None and not job.has_ended:
             if job.id not in stopped:
                 stopped.add(job.id)
-                session.execute(f"STOP JOB '{job.id}'", patience)
+                flink.execute(f"STOP JOB '{job.id}'", patience)
             if patience.left_s < 2 * _POLL_S:
                 raise DeadlineExceeded(
                     f"the Flink job of query {query.id} did not stop in time and is still {job.state}",

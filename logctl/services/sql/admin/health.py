@@ -9,11 +9,10 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.admin.causes.evidence import Unexplained
 from logctl.admin.causes.model import Cause, cause, read_remedy
+from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.findings import HealthFinding, Severity, not_permitted
 from logctl.admin.nodes.health import ClusterView
 from logctl.admin.wording import counted
-from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition
 from logctl.services.sql.model.status import STALE_AFTER_MS, query_of_group
@@ -32,9 +31,7 @@ class QueryCode(Enum):
     WATERMARK_AHEAD = auto()
 
 
-def query_findings(
-    cluster: Cluster, view: ClusterView, deadline: Deadline, *, is_named: bool
-) -> list[HealthFinding] | None:
+def query_findings(session: Session, view: ClusterView, *, is_named: bool) -> list[HealthFinding] | None:
     """Return the findings. None: the cluster has no definitions that the user may read, and the check is not named."""
     if not (is_named or DEFINITIONS_TOPIC in view.topics):
         return None
@@ -43,9 +40,9 @@ def query_findings(
     from logctl.services.sql.admin.query_reads import query_conditions
 
     try:
-        definitions = read_definitions(cluster, deadline)
+        definitions = read_definitions(session.cluster, session.deadline)
         queries = sorted(definitions.queries.values(), key=lambda query: query.id)
-        conditions = query_conditions(cluster, queries, deadline)
+        conditions = query_conditions(session, queries)
     except AccessDenied as error:
         right = f"Read on topic {DEFINITIONS_TOPIC}"
         return (

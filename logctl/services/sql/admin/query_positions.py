@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from logctl.admin.changes.snapshot import topics_of
-from logctl.admin.groups.changes import observe_groups
+from logctl.admin.groups.changes import group_states
 from logctl.admin.groups.committed import place
 from logctl.admin.groups.groups import GroupSelection
 from logctl.admin.groups.lag import lag_of_groups
@@ -30,7 +30,7 @@ def committed_offsets(
     cluster: Cluster, queries: Sequence[QueryDefinition], deadline: Deadline
 ) -> dict[str, dict[TopicPartition, int]]:
     """By query id; empty for a query that has not committed a step."""
-    groups = observe_groups(cluster, tuple(query.group_id for query in queries), deadline)
+    groups = group_states(cluster, tuple(query.group_id for query in queries), deadline)
     for failure in groups.failures.values():
         raise failure
     offsets = {group: state["offsets"] for group, state in groups.states.items() if state}

@@ -44,10 +44,9 @@ class QueryCondition(NamedTuple):
     is_watermark_ahead: bool = False
 
 
-def query_conditions(
-    cluster: Cluster, queries: Sequence[QueryDefinition], deadline: Deadline
-) -> dict[str, QueryCondition]:
+def query_conditions(session: Session, queries: Sequence[QueryDefinition]) -> dict[str, QueryCondition]:
     """By id. The state is unknown if the user may not read the status topic, or if Flink does not answer."""
+    cluster, deadline = session.cluster, session.deadline
     conditions: dict[str, QueryCondition] = {}
     if of_service := [query for query in queries if query.engine == "logctl"]:
         try:
@@ -59,7 +58,7 @@ def query_conditions(
         from logctl.services.sql.admin.flink_jobs import list_jobs
 
         try:
-            jobs = list_jobs(cluster, deadline.at_most(min(_PATIENCE_S, deadline.left_s / 2)), is_patient=False)
+            jobs = list_jobs(session.until(deadline.at_most(min(_PATIENCE_S, deadline.left_s / 2))), is_patient=False)
             conditions |= {query.id: _job_condition(query, jobs.get(query.id)) for query in of_flink}
         except Cancelled:
             raise
@@ -163,12 +162,11 @@ def read_queries(session: Session, words: Sequence[str]) -> tuple[list[Described
 
 
 def described_queries(session: Session, queries: Sequence[QueryDefinition]) -> list[DescribedQuery]:
-    cluster, deadline = session.cluster, session.deadline
-    conditions = query_conditions(cluster, queries, deadline)
+    conditions = query_conditions(session, queries)
     positions: dict[str, list[QueryPosition]] = {}
     try:
         if queries:
-            positions = query_positions(cluster, queries, deadline.at_most(_PATIENCE_S))
+            positions = query_positions(session.cluster, queries, session.deadline.at_most(_PATIENCE_S))
     except Cancelled:
         raise
     except LogctlError as error:

@@ -16,7 +16,7 @@ from support.waiting import wait_until
 from logctl.admin.causes.unreachable import unreachable_cause
 from logctl.admin.changes.registry import find
 from logctl.admin.contexts.session import ClusterTarget, open_session
-from logctl.admin.groups.changes import observe_group_states, set_offsets
+from logctl.admin.groups.changes import observe_groups, set_offsets
 from logctl.admin.playbooks.facts import observed
 from logctl.admin.runner import Answer, plan_change
 from logctl.client.connections import parse_addresses
@@ -186,7 +186,7 @@ def test_a_skip_leaves_an_offset_that_the_group_has_passed(folder):
     arguments = {"group": "ahead", "offsets": [["read", 0, 1]], "remove_members": True, "before": {"read-0": 0}}
     with open_session(ClusterTarget(folder.address), 30) as session:
         assert "already passed" in str(set_offsets(session, arguments, False).sentences)
-        observed_groups = observe_group_states(session, ("ahead",))
+        observed_groups = observe_groups(session, ("ahead",))
     assert observed_groups.states["ahead"]["offsets"] == {"read-0": 2}
 
 

@@ -42,7 +42,7 @@ def save_context(properties):
 
 def get(kind, **flags):
     with open_session(ClusterTarget(broker_optional=True, **flags), 30) as session:
-        return service_of(session.cluster, kind, session.deadline).call("GET", "/", session.deadline)
+        return service_of(session, kind).call("GET", "/", session.deadline)
 
 
 @pytest.mark.parametrize("kind", [CONNECT, REGISTRY], ids=["connect", "registry"])
@@ -148,7 +148,7 @@ def local_service():
 
 def local_ports(kind):
     with open_session(ClusterTarget(broker_optional=True), 30) as session:
-        return [int(url.rpartition(":")[2]) for url in service_of(session.cluster, kind, session.deadline).urls]
+        return [int(url.rpartition(":")[2]) for url in service_of(session, kind).urls]
 
 
 DEFAULTS = pytest.mark.parametrize(("kind", "default"), [(REGISTRY, "_schemas"), (CONNECT, "logctl-connect")])

@@ -97,7 +97,7 @@ def test_the_registry_of_the_environment_replaces_that_of_neither_side(monkeypat
     run_command("context", "add", "old", "-b", "127.0.0.1:1", "-X", "schema.registry.url=http://127.0.0.1:3")
     target = mirror_side("old")
     with session_with(resolve_connection(target), target, 1) as session:
-        assert service_of(session.cluster, REGISTRY, session.deadline).urls == ("http://127.0.0.1:3",)
+        assert service_of(session, REGISTRY).urls == ("http://127.0.0.1:3",)
 
 
 @pytest.mark.parametrize("kind", ["registry", "connect", "flink", "sql", "mirror"])

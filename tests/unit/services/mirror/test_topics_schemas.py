@@ -8,7 +8,9 @@ from contextlib import ExitStack, closing
 
 import pytest
 from support.clusters.registry import RegistryClient, avro_record, running_registry
+from support.sessions import session_of
 
+from logctl.admin.contexts.session import Session
 from logctl.client.connections import Client
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -26,13 +28,13 @@ class Registries:
         self._stack = stack
         self.source = stack.enter_context(running_registry("NONE"))
         self.target = stack.enter_context(running_registry())
-        self.copier = SchemaCopier(self.cluster(self.source), self.cluster(self.target))
+        self.copier = SchemaCopier(self.session(self.source), self.session(self.target))
 
-    def cluster(self, registry: RegistryClient) -> Cluster:
-        cluster = Cluster(self._stack.enter_context(Client([], "test")))
+    def session(self, registry: RegistryClient) -> Session:
+        session = session_of(Cluster(self._stack.enter_context(Client([], "test"))), Deadline(120))
         service = JsonService("the registry", (registry.url,), {}, None, "", "")
-        cluster.services["registry"] = self._stack.enter_context(closing(service))
-        return cluster
+        session.services["registry"] = self._stack.enter_context(closing(service))
+        return session
 
     def copy(self, *topics: str, has_prefix: bool = False) -> list[str]:
         problems = self.copier(DEFINITION._replace(has_prefix=has_prefix), topics, Deadline(120))
@@ -100,4 +102,4 @@ def test_a_subject_that_a_killed_instance_left_in_import_mode_becomes_writable(b
 
 def test_one_registry_on_both_sides_is_refused(both: Registries) -> None:
     with pytest.raises(UsageError, match="the same schema registry"):
-        SchemaCopier(both.cluster(both.source), both.cluster(both.source))(DEFINITION, [], Deadline(120))
+        SchemaCopier(both.session(both.source), both.session(both.source))(DEFINITION, [], Deadline(120))

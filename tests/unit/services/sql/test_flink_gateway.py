@@ -96,7 +96,7 @@ def test_jobs_are_those_of_this_cluster_and_a_live_job_hides_an_ended_job(monkey
     ]
     login = "flink.basic.auth.user.info=env:LOGIN"
     with gateway(lambda token: page(rows, None)) as scripted, session_with(scripted, login) as session:
-        assert list_jobs(session.cluster, session.deadline) == {"A": FlinkJob("1", "A", "RUNNING")}
+        assert list_jobs(session) == {"A": FlinkJob("1", "A", "RUNNING")}
     assert {request.authorization for request in scripted.requests} == {"Basic YW5uOnB3"}
 
 
@@ -108,9 +108,9 @@ def test_a_change_waits_for_a_cold_jvm_and_a_listing_does_not() -> None:
 
     with gateway(result) as scripted, session_with(scripted) as session:
         deadline = Deadline(30, lambda: 20.0 * len(scripted.requests))
-        assert list_jobs(session.cluster, deadline) == {}
+        assert list_jobs(session.until(deadline)) == {}
         with pytest.raises(Unreachable, match="no response within 90 s"):
-            list_jobs(session.cluster, Deadline(90, lambda: 20.0 * len(scripted.requests)), is_patient=False)
+            list_jobs(session.until(Deadline(90, lambda: 20.0 * len(scripted.requests))), is_patient=False)
 
 
 def test_the_session_of_a_select_is_closed_only_after_the_job_has_started() -> None:
@@ -127,9 +127,9 @@ def test_a_password_goes_only_to_loopback_or_through_tls(monkeypatch: pytest.Mon
     monkeypatch.setenv("PASSWORD", "s3cret")
     with gateway(lambda token: page([], None)) as scripted, session_with(scripted, *LOGIN) as session:
         for url in (scripted.url, "https://flink.invalid"):
-            assert "s3cret" in flink_connection(session.cluster, url).secrets()
+            assert "s3cret" in flink_connection(session.until(Deadline(20)), url).secrets()
         with pytest.raises(UsageError, match="would receive it unencrypted"):
-            flink_connection(session.cluster, "http://flink.invalid")
+            flink_connection(session.until(Deadline(20)), "http://flink.invalid")
 
 
 @pytest.mark.parametrize(
