@@ -31,6 +31,8 @@ def main(arguments: list[str]) -> int:
     node_log.listeners.append(announcer.entry)
     scratch_lock, _, scratch = flags.get("scratch", "").partition(":")
     if scratch:
+        import shutil  # now, because `logctl down` returns as soon as the node has released its lock
+
         os.set_inheritable(int(scratch_lock), False)
     try:
         from logctl.engine.node import run
@@ -38,8 +40,6 @@ def main(arguments: list[str]) -> int:
         parent_pipe = int(flags["parent-pipe"]) if "parent-pipe" in flags else None
         run(entries, node_log=node_log, node_log_path=flags["node-log"], format_if_new=True, parent_pipe=parent_pipe)
         if scratch:
-            import shutil
-
             shutil.rmtree(scratch, ignore_errors=True)
     except LogctlError as error:
         announcer.fail(error)
