@@ -102,9 +102,8 @@ def start_temporary(
 ) -> None:
     """Start a bundled node whose data is removed when the node stops. `on_ready` gets the node's addresses.
     `stop_pipe`: a descriptor whose end stops a node in the foreground."""
-    from logctl.local.bundled.engine import metrics_text
     from logctl.local.bundled.ephemeral import temporary_node
-    from logctl.local.bundled.single_node import check_findable, run_node
+    from logctl.local.bundled.process import run_node
 
     log_format, port = flags.log_format or "text", DEFAULT_PORT if flags.port is None else flags.port
     check_format(log_format)
@@ -114,6 +113,9 @@ def start_temporary(
             run_node(node_start.settings, reporter.node_log(log_format), on_ready, stop_pipe)
             scratch.remove()
             return
+        from logctl.local.bundled.engine import metrics_text
+        from logctl.local.bundled.single_node import check_findable
+
         check_findable(node_start)
         bring_up([node_start], log_format, flags.timeout_s, None, Reporter())
         on_ready((node := node_start.node).addresses)

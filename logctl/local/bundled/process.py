@@ -1,4 +1,4 @@
-"""Starting a node in the background, seen from outside its process.
+"""Runs a node of the bundled engine: in this process, or in the background.
 
 A node in the background is `python -m logctl.engine` in a session of its own, with its log in a file.
 `common/detached.py` follows its start.
@@ -10,13 +10,14 @@ import json
 import os
 import subprocess
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from logctl.common.detached import Detached
 from logctl.common.errors import OperationFailed
+from logctl.common.process_log import ProcessLog
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.local.local_nodes import data_flag
 
@@ -76,3 +77,15 @@ def start_detached(
     down = f"logctl down{data_flag(log_file.parent)}"
     late_hint = f"the node is still starting; see its log {log_file}, or stop it with `{down}`"
     return Detached(process, reading, "the node", late_hint, f"see the node's log: {log_file}")
+
+
+def run_node(
+    entries: Sequence[ConfigFileEntry],
+    node_log: ProcessLog,
+    on_ready: Callable[[list[str]], None],
+    stop_pipe: int | None = None,
+) -> None:
+    """Run a node in this process until the node is stopped. A new log directory is formatted."""
+    from logctl.engine.node import run
+
+    run(entries, node_log=node_log, format_if_new=True, ready=on_ready, parent_pipe=stop_pipe)

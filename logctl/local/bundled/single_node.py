@@ -7,11 +7,10 @@ from pathlib import Path
 
 from logctl.common.errors import UsageError
 from logctl.common.ports import refuse_taken
-from logctl.common.process_log import ProcessLog
-from logctl.engine.config.config_file import ConfigFileEntry, read_config
+from logctl.engine.config.config_file import read_config
 from logctl.engine.config.settings import Settings
 from logctl.local import local_nodes
-from logctl.local.bundled.process import local_entries
+from logctl.local.bundled.process import local_entries, run_node
 from logctl.local.bundled.settings import check_log_dirs, with_client_listener
 from logctl.local.reporter import Reporter
 from logctl.local.secured_folder import TLS_FOLDER, first_users
@@ -92,18 +91,6 @@ def _checked_start(folder: Path, flags: StartFlags, chosen: StartChoice) -> Node
 def check_findable(start: NodeStart) -> None:
     """Raise UsageError unless `logctl down` would find the node."""
     check_log_dirs(Settings.of(start.settings), start.log_dir)
-
-
-def run_node(
-    entries: Sequence[ConfigFileEntry],
-    node_log: ProcessLog,
-    on_ready: Callable[[list[str]], None],
-    stop_pipe: int | None = None,
-) -> None:
-    """Run a node in this process until the node is stopped. A new log directory is formatted."""
-    from logctl.engine.node import run
-
-    run(entries, node_log=node_log, format_if_new=True, ready=on_ready, parent_pipe=stop_pipe)
 
 
 def run_config(config: str, flags: StartFlags, reporter: Reporter, *, as_in_file: bool = False) -> None:
