@@ -23,18 +23,19 @@ from __future__ import annotations
 
 import itertools
 import os
-import signal
-import subprocess
 import threading
 import weakref
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Final, Protocol
+from typing import TYPE_CHECKING, Final
 
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.tier.names import METADATA_TOPIC
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from pathlib import Path
+
     from logctl.client.deadline import Deadline
     from logctl.client.routing import Cluster
     from logctl.common.detached import Detached
@@ -255,15 +256,33 @@ def _with_log(what: str, failure: LogctlError, log: str) -> LogctlError:
 # -- process and thread ------------------------------------------------------------------------------------------------
 
 
-class _Runner(Protocol):
+class _Runner:
     """The process or thread of a node. `stop` may be called after a failed `start`, and leaves nothing behind."""
 
+    _scratch: Scratch | None = None
+
     @property
-    def node_log(self) -> str: ...
+    def node_log(self) -> str:
+        try:
+            return self._scratch.log_file.read_text(encoding="utf-8") if self._scratch is not None else ""
+        except OSError:
+            return ""
 
-    def start(self, port: int, settings: Mapping[str, str], timeout_s: float) -> list[str]: ...
+    def stop(self, timeout_s: float) -> None:
+        if self._scratch is not None:
+            self._scratch.remove()
 
-    def stop(self, timeout_s: float) -> None: ...
+    def _prepare(self, port: int, settings: Mapping[str, str]) -> tuple[Scratch, Sequence[ConfigFileEntry]]:
+        """Check the settings, and make the node's folder. Returns the folder and all settings of the node."""
+        from logctl.engine.config.config_file import ConfigFileEntry
+        from logctl.engine.config.settings import Settings
+        from logctl.local.bundled.ephemeral import temporary_node
+        from logctl.local.reporter import Reporter
+
+        given = [ConfigFileEntry(name, value, f"settings[{name!r}]") for name, value in settings.items()]
+        Settings.of(given)
+        start, self._scratch = temporary_node(port, given, _PLACE, Reporter())
+        return self._scratch, start.settings
 
 
 def _end_of(owner: int, runner: _Runner) -> None:
@@ -272,88 +291,57 @@ def _end_of(owner: int, runner: _Runner) -> None:
         runner.stop(TIMEOUT_S)
 
 
-def _prepared(port: int, settings: Mapping[str, str]) -> tuple[Scratch, list[ConfigFileEntry]]:
-    from logctl.engine.config.config_file import ConfigFileEntry
-    from logctl.engine.config.settings import Settings
-    from logctl.local.bundled.ephemeral import temporary_node
-    from logctl.local.reporter import Reporter
-
-    given = [ConfigFileEntry(name, value, f"settings[{name!r}]") for name, value in settings.items()]
-    Settings.of(given)
-    start, scratch = temporary_node(port, given, _PLACE, Reporter())
-    return scratch, list(start.settings)
-
-
-def _read(scratch: Scratch | None) -> str:
-    try:
-        return scratch.log_file.read_text(encoding="utf-8") if scratch is not None else ""
-    except OSError:
-        return ""
-
-
-class _Process:
+class _Process(_Runner):
     """A child process that ends by itself when this process does: then a pipe between them is closed."""
 
     def __init__(self) -> None:
-        self._scratch: Scratch | None = None
         self._process: Detached | None = None
         self._parent_pipe = -1
-
-    @property
-    def node_log(self) -> str:
-        return _read(self._scratch)
 
     def start(self, port: int, settings: Mapping[str, str], timeout_s: float) -> list[str]:
         from logctl.local.bundled.process import start_detached
         from logctl.local.local_nodes import describe
 
-        self._scratch, entries = _prepared(port, settings)
+        scratch, entries = self._prepare(port, settings)
         end, self._parent_pipe = os.pipe()
         try:
-            self._process = start_detached(entries, self._scratch.log_file, scratch=self._scratch, parent_pipe=end)
+            self._process = start_detached(entries, scratch.log_file, scratch=scratch, parent_pipe=end)
         finally:
             os.close(end)
         for _ in self._process.events(timeout_s):
             pass
-        return describe(self._scratch.log_dir).addresses
+        return describe(scratch.log_dir).addresses
 
     def stop(self, timeout_s: float) -> None:
         process, self._process = self._process, None
         parent_pipe, self._parent_pipe = self._parent_pipe, -1
         if process is not None:
-            try:
-                process.end(signal.SIGTERM, timeout_s)
-            except subprocess.TimeoutExpired:
-                process.end(signal.SIGKILL)
+            process.stop(timeout_s)
         if parent_pipe >= 0:
             os.close(parent_pipe)
-        if self._scratch is not None:
-            self._scratch.remove()
+        super().stop(timeout_s)
 
 
-class _Thread:
+class _Thread(_Runner):
     """A daemon thread with an event loop of its own: the interpreter does not wait for it, but stops it (`_end_of`)."""
 
     def __init__(self) -> None:
-        self._scratch: Scratch | None = None
         self._engine: Engine | None = None
         self._thread: threading.Thread | None = None
         self._ready = threading.Event()
         self._addresses: list[str] = []
         self._failure: BaseException | None = None
 
-    @property
-    def node_log(self) -> str:
-        return _read(self._scratch)
-
     def start(self, port: int, settings: Mapping[str, str], timeout_s: float) -> list[str]:
         import ssl  # noqa: F401 - before the engine, which would load asyncio without it in this process
 
         from logctl.engine.config.settings import Settings
 
-        self._scratch, entries = _prepared(port, settings)
+        scratch, entries = self._prepare(port, settings)
         checked = Settings.of(entries)
-        self._thread = threading.Thread(target=self._run, args=(checked,), name="logctl-node", daemon=True)
+        self._thread = threading.Thread(
+            target=self._run, args=(checked, scratch.log_file), name="logctl-node", daemon=True
+        )
         self._thread.start()
         if not self._ready.wait(timeout_s):
             raise DeadlineExceeded(f"the logctl.embedded node is not ready after {timeout_s:g} s")
@@ -361,13 +349,12 @@ class _Thread:
             raise self._failure
         return self._addresses
 
-    def _run(self, settings: Settings) -> None:
+    def _run(self, settings: Settings, log_file: Path) -> None:
         from logctl.common.process_log import ProcessLog
         from logctl.engine.node import NodeProcess as Engine
 
-        assert self._scratch is not None
-        with open(self._scratch.log_file, "a", encoding="utf-8") as out:
-            engine = self._engine = Engine(settings, ProcessLog(out), str(self._scratch.log_file))
+        with open(log_file, "a", encoding="utf-8") as out:
+            engine = self._engine = Engine(settings, ProcessLog(out), str(log_file))
             engine.on_ready.append(self._set_ready)
             try:
                 engine.start(format_if_new=True)
@@ -391,5 +378,4 @@ class _Thread:
             except RuntimeError:
                 pass  # its loop is closed: it has ended by itself
             thread.join(timeout_s)
-        if self._scratch is not None:
-            self._scratch.remove()
+        super().stop(timeout_s)

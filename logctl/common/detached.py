@@ -84,6 +84,15 @@ class Detached:
             self.process.send_signal(signal_number)
         return self.process.wait(timeout_s)
 
+    def stop(self, timeout_s: float) -> None:
+        """Send SIGTERM, and SIGKILL if the process has not ended in time."""
+        from subprocess import TimeoutExpired
+
+        try:
+            self.end(signal.SIGTERM, timeout_s)
+        except TimeoutExpired:
+            self.end(signal.SIGKILL)
+
     def _lines(self, deadline: float) -> list[bytes]:
         wait_s = min(max(0.0, deadline - time.monotonic()), 2_000_000)  # epoll waits for at most 2^31 ms
         with selectors.DefaultSelector() as selector:  # select() refuses a descriptor above 1023

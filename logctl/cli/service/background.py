@@ -36,7 +36,7 @@ def start_in_background(
         try:
             name = _wait_until_ready(started, timeout_s, early_output)
         except BaseException:
-            _end(started)
+            started.stop(_STOP_S)
             raise
     service = services.find_service(name)
     if service is None or service.pid != started.pid:
@@ -110,13 +110,6 @@ def _wait_until_ready(started: Detached, timeout_s: float, early_output: IO[byte
         )
         raise
     return name
-
-
-def _end(started: Detached) -> None:
-    try:
-        started.end(signal.SIGTERM, _STOP_S)
-    except subprocess.TimeoutExpired:
-        started.end(signal.SIGKILL)
 
 
 def stop_services(chosen: Sequence[LocalService], timeout_s: float, *, force: bool = False) -> None:

@@ -6,6 +6,8 @@
     layout     the nodes of a data folder, and the file that describes them
     temporary_controllers    a quorum for the last brokers that stop
     cluster    the nodes of a data folder: started together, watched, and stopped in order
+    foreground nodes that log to this process's terminal, and the node of a config file
+    engine     all of that as a `NodeEngine`
 
 Each can be used without those below it. `logctl.local.jvm` finds the JDK and the jars.
 """
