@@ -210,7 +210,7 @@ def declared_in(documents: Iterable[Value], files: Sequence[str] = ()) -> Declar
 
 def _items(fields: dict[str, Value]) -> Iterator[tuple[str, object, str]]:
     """Yield kind, declaration and position of all that a document declares, the sections that are no lists first."""
-    readers = {"topics": _topics, "acls": _rules, "quotas": _quotas, "users": _users}
+    readers: dict[str, Any] = {"topics": _topics, "acls": _rules, "quotas": _quotas, "users": _users}
     for kind in (*(name for name in SECTIONS if name not in KINDS), *KINDS):
         if kind in fields:
             read = readers.get(kind) or load(SECTIONS[kind].read)
