@@ -6,6 +6,7 @@ keep the compilation, each name, and all names together to about a second each.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Collection
 from typing import Any, Final
 
@@ -15,6 +16,8 @@ _MAX_MEMORY_BYTES: Final = 1 << 20
 _EXPANDED: Final = ("\\p", "\\P", "{")
 """Unicode classes and counted repetitions, which RE2 expands before it applies its memory limit."""
 _MAX_EXPANDED: Final = 1_000
+_NEEDS_UTF8: Final = re.compile(r"[^\x00-\x7f]|\\x\{|\(\?[msU-]*i")
+"""Characters that may not be ASCII, and the flag `i`: in Latin-1, RE2 takes 14 ms to fold the case of one `\\PL`."""
 _MAX_STEPS: Final = 100_000_000
 """Instructions times bytes of the names: the worst case. Most patterns need far fewer steps, so a pattern that may need
 more for all names is refused only when it has also used up `_MAX_DURATION_MS`."""
@@ -27,8 +30,7 @@ class InvalidPattern(ValueError):
 
 def matching(text: str, names: Collection[str], clock: Callable[[], int]) -> frozenset[str]:
     """Return the names that the pattern matches as a whole. Raises InvalidPattern."""
-    is_ascii = text.isascii() and "\\x{" not in text and all(map(str.isascii, names))
-    pattern = _compile(text, is_ascii=is_ascii)
+    pattern = _compile(text, as_latin1=not _NEEDS_UTF8.search(text) and all(map(str.isascii, names)))
     max_bytes, deadline_ms = _MAX_STEPS // pattern.programsize, clock() + _MAX_DURATION_MS
     matched, total_bytes = [], 0
     for name in names:
@@ -41,14 +43,14 @@ def matching(text: str, names: Collection[str], clock: Callable[[], int]) -> fro
     return frozenset(matched)
 
 
-def _compile(text: str, *, is_ascii: bool) -> Any:
-    """Return RE2's program. For ASCII, `\\pL` takes a few instructions in place of 1,200. Raises InvalidPattern."""
+def _compile(text: str, *, as_latin1: bool) -> Any:
+    """Return RE2's program. In Latin-1, `\\pL` takes a few instructions in place of 1,200. Raises InvalidPattern."""
     import re2
 
     if len(text) > _MAX_LENGTH or sum(map(text.count, _EXPANDED)) > _MAX_EXPANDED:
         raise InvalidPattern("the pattern is too large")
     options = re2.Options()
-    options.encoding = options.Encoding.LATIN1 if is_ascii else options.Encoding.UTF8
+    options.encoding = options.Encoding.LATIN1 if as_latin1 else options.Encoding.UTF8
     options.max_mem = _MAX_MEMORY_BYTES
     options.log_errors = False
     options.never_capture = True

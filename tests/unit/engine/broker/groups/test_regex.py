@@ -65,6 +65,7 @@ def test_what_is_no_pattern_is_refused_in_a_sentence(pattern, capfd):
 def test_no_pattern_makes_the_coordinator_slow():
     assert not matches("(a+)+(a|a)*b?(.*.*.*)*x", "a" * 249)
     assert matches("((a?){50}){20}", "a" * 249)
+    assert matches("(?si)[" + r"\PL" * 1000 + "]", "1")
 
 
 def test_a_large_pattern_is_refused_for_many_names_only_when_it_is_slow():
