@@ -70,7 +70,7 @@ def test_a_narrow_window_leaves_out_what_is_spare_and_never_cuts_numbers():
 
 
 class TableApp(App[None]):
-    CSS_PATH = "../../logctl/tui/theme.tcss"
+    CSS_PATH = "../../../logctl/tui/theme.tcss"
 
     def compose(self):
         yield ItemTable(COLUMNS)
