@@ -173,7 +173,7 @@ BUGS: dict[Plant, int] = {
     keeps_one_batch_of_five: 0,
     serves_unflushed_records: 0,
     ignores_a_failed_flush: 8,
-    recovers_without_checksums: 44,
+    recovers_without_checksums: 119,
     reverts_a_corrected_response: 5,
 }
 """Each bug, with the first seed in which it is looked for."""
