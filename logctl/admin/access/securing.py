@@ -21,12 +21,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple, TypedDict
 
 from logctl.admin.access.secured_folder import make_files
-from logctl.admin.access.users import Credential, list_users, set_password
+from logctl.admin.access.users import Credential, set_password
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.nodes.restart import RestartNodes, RestartRequest
 from logctl.client.admin.configs import Entity, describe_each
+from logctl.client.admin.users import list_users
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import Declined, OperationFailed, UsageError

@@ -8,7 +8,7 @@ from logctl.admin.listings.columns import DETAIL, USEFUL, moment, plain
 from logctl.admin.listings.listing import Listing, OfCluster
 
 if TYPE_CHECKING:
-    from logctl.wire.messages.describe_delegation_token import DescribedDelegationToken
+    from logctl.client.admin.tokens import DelegationToken
 
 
 class ListedToken(TypedDict):
@@ -37,14 +37,13 @@ LISTED = Listing(
 )
 
 
-def token_item(token: DescribedDelegationToken) -> ListedToken:
-    requester = token.token_requester_principal_name
+def token_item(token: DelegationToken) -> ListedToken:
     return {
         "name": token.token_id,
-        "owner": f"{token.principal_type}:{token.principal_name}",
-        "requester": f"{token.token_requester_principal_type}:{requester}" if requester else None,
-        "renewers": [f"{one.principal_type}:{one.principal_name}" for one in token.renewers],
-        "issued_ms": token.issue_timestamp,
-        "expires_ms": token.expiry_timestamp,
-        "renewable_until_ms": token.max_timestamp,
+        "owner": token.owner,
+        "requester": token.requester,
+        "renewers": token.renewers,
+        "issued_ms": token.issued_ms,
+        "expires_ms": token.expires_ms,
+        "renewable_until_ms": token.renewable_until_ms,
     }

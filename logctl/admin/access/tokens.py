@@ -9,70 +9,26 @@ from __future__ import annotations
 import os
 from base64 import b64encode
 from pathlib import Path
-from typing import Any, Final, NamedTuple, TypedDict
+from typing import Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text
-from logctl.client.capabilities import need
-from logctl.client.deadline import Backoff, Deadline
-from logctl.client.routing import Cluster, refusal
+from logctl.client.admin.tokens import DelegationToken, create_token, list_tokens, set_token_expiry
+from logctl.client.deadline import Backoff
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files.text import reason
 from logctl.local import local_nodes
 from logctl.security.sasl import jaas
-from logctl.wire import errors
-from logctl.wire.api import API
-from logctl.wire.messages.create_delegation_token import CreatableRenewers, CreateDelegationTokenRequest
-from logctl.wire.messages.describe_delegation_token import DescribedDelegationToken, DescribeDelegationTokenRequest
-from logctl.wire.messages.expire_delegation_token import ExpireDelegationTokenRequest
-from logctl.wire.messages.renew_delegation_token import RenewDelegationTokenRequest
-from logctl.wire.schema import Message
 
 UNSET_MS: Final = -1
 """As a lifetime or a renewal: the longest that the cluster allows. As an expiry: at once."""
-_FAILURES: Final = {
-    "DescribeDelegationToken": "cannot list the delegation tokens",
-    "CreateDelegationToken": "cannot create the delegation token",
-    "RenewDelegationToken": "cannot renew the delegation token",
-    "ExpireDelegationToken": "cannot expire the delegation token",
-}
-_HINTS: Final = {
-    errors.DELEGATION_TOKEN_AUTH_DISABLED: (
-        "to enable delegation tokens, set the same delegation.token.secret.key on all brokers"
-    ),
-    errors.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED: (
-        "to manage delegation tokens, log in with SASL or a client certificate, and not with a token"
-    ),
-    errors.DELEGATION_TOKEN_AUTHORIZATION_FAILED: (
-        "to create a delegation token for another owner, get an ACL that allows create-tokens on that user"
-    ),
-    errors.DELEGATION_TOKEN_OWNER_MISMATCH: "log in as the delegation token's owner, requester or renewer",
-    errors.DELEGATION_TOKEN_EXPIRED: "run `logctl token create` to get a new delegation token",
-}
 
 
-def list_tokens(cluster: Cluster, deadline: Deadline) -> dict[str, DescribedDelegationToken]:
-    """The tokens that the user may see, by id."""
-    response = _ask(cluster, DescribeDelegationTokenRequest(owners=None), deadline)
-    return {token.token_id: token for token in response.tokens}
-
-
-def _ask(cluster: Cluster, request: Message, deadline: Deadline) -> Any:
-    api = API[request.api_key].name
-    need(cluster, api, deadline)
-    response = cluster.ask(request, deadline)
-    if response.error_code:
-        hint = _HINTS.get(response.error_code, "")
-        raise refusal(_FAILURES[api], response.error_code, hint=hint)
-    return response
-
-
-def _state(token: DescribedDelegationToken) -> State:
-    owner = f"{token.principal_type}:{token.principal_name}"
-    return {"issued": True, "id": token.token_id, "owner": owner, "expires_ms": token.expiry_timestamp}
+def _state(token: DelegationToken) -> State:
+    return {"issued": True, "id": token.token_id, "owner": token.owner, "expires_ms": token.expires_ms}
 
 
 def observe_tokens(session: Session, names: tuple[str, ...]) -> ObservedStates:
@@ -180,17 +136,13 @@ def create(session: Session, arguments: CreateTokenArguments, dry: bool) -> Outc
     wanted = CreateToken(**arguments)
     if dry:
         return {}
-    renewers = [CreatableRenewers(*principal.split(":", 1)) for principal in wanted.renewers]
-    request = CreateDelegationTokenRequest(renewers=renewers, max_lifetime_ms=wanted.lifetime_ms)
-    if wanted.owner:
-        request.owner_principal_type, request.owner_principal_name = wanted.owner.split(":", 1)
-    token = _ask(session.cluster, request, session.deadline)
-    login = f'username="{token.token_id}" password="{b64encode(token.hmac).decode()}" tokenauth="true"'
+    token_id, hmac = create_token(session.cluster, wanted.owner, wanted.renewers, wanted.lifetime_ms, session.deadline)
+    login = f'username="{token_id}" password="{b64encode(hmac).decode()}" tokenauth="true"'
     text = f"sasl.mechanism={wanted.mechanism}\nsasl.jaas.config={jaas.SCRAM_MODULE} required {login};\n"
     try:
         local_nodes.write_private(Path(wanted.path), text)
     except OSError as error:
-        _ask(session.cluster, ExpireDelegationTokenRequest(token.hmac, UNSET_MS), session.deadline)
+        set_token_expiry(session.cluster, hmac, UNSET_MS, session.deadline, renew=False)
         raise OperationFailed(
             f"the token file {wanted.path} cannot be written: {reason(error)}",
             "the new delegation token could not be saved and is no longer valid; "
@@ -208,10 +160,9 @@ def change_expiry(session: Session, arguments: ExpiryArguments, dry: bool) -> Ou
     token = list_tokens(cluster, deadline).get(token_id)
     if token is None:
         raise _unknown(token_id)
-    kind = RenewDelegationTokenRequest if verb == "renew" else ExpireDelegationTokenRequest
-    expiry_ms = _ask(cluster, kind(token.hmac, period_ms), deadline).expiry_timestamp_ms
+    expiry_ms = set_token_expiry(cluster, token.hmac, period_ms, deadline, renew=verb == "renew")
     backoff = Backoff()
-    while token is not None and token.expiry_timestamp != expiry_ms and not deadline.expired:
+    while token is not None and token.expires_ms != expiry_ms and not deadline.expired:
         backoff.pause(deadline)
         token = list_tokens(cluster, deadline).get(token_id)
     return {Resource("token", token_id): None}

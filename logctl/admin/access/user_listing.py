@@ -9,7 +9,7 @@ from logctl.admin.listings.columns import Column, plain
 from logctl.admin.listings.listing import Listing, OfCluster
 
 if TYPE_CHECKING:
-    from logctl.admin.access.users import User
+    from logctl.client.admin.users import User
 
 
 class ListedMechanism(TypedDict):

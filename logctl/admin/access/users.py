@@ -7,24 +7,22 @@ the password is found (`env:NAME`, `file:PATH`), which is no secret and is read 
 
 from __future__ import annotations
 
-import hashlib
-import os
 from collections.abc import Iterable, Sequence
-from typing import Any, Final, NamedTuple, NotRequired, TypedDict
+from typing import Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.access.access_settings import enabled_mechanisms, read_settings
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
+from logctl.client.admin.users import MECHANISMS, User, alter_password, list_users
 from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
 from logctl.client.names import near_names
-from logctl.client.routing import Cluster, refusal
+from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.security.node_principal import NODE_USER
 from logctl.security.secret_sources import is_reference
 from logctl.security.secrets import Secret as Secret
-from logctl.wire import errors
 
 EVERY: Final = Resource("user", "*")
 """Looking at it shows every user: {'users': {name: {'mechanisms': {...}}}}."""
@@ -32,16 +30,12 @@ EVERY: Final = Resource("user", "*")
 LOGIN_SETTINGS: Final = Resource("login-settings", "brokers")
 """Looking at it shows {'mechanisms': [...] or None, 'super_users': [...]}, as far as a broker shows these."""
 
-MECHANISMS: Final = {"SCRAM-SHA-256": 1, "SCRAM-SHA-512": 2}
-_NAMES: Final = {number: name for name, number in MECHANISMS.items()}
-_HASHES: Final = {"SCRAM-SHA-256": "sha256", "SCRAM-SHA-512": "sha512"}
 
 DEFAULT_ITERATIONS: Final = 8192
 LEAST_ITERATIONS: Final = 4096
 MOST_ITERATIONS: Final = 16384
 """Kafka's own bounds."""
 
-_SALT_BYTES: Final = 24
 PLACES: Final = "give the password's source: env:NAME, file:PATH or keyring:SERVICE/USER"
 
 
@@ -60,46 +54,6 @@ class PasswordArguments(PasswordSource):
 class DeleteUserArguments(TypedDict):
     name: str
     mechanisms: NotRequired[Sequence[str]]  # all by default
-
-
-class User(NamedTuple):
-    """`mechanisms`: mechanism -> iterations of its key derivation."""
-
-    name: str
-    mechanisms: dict[str, int]
-
-    def state(self) -> dict[str, Any]:
-        return {"mechanisms": dict(self.mechanisms)}
-
-
-class FoundUsers(NamedTuple):
-    """Users in the order of their names, and why others could not be determined."""
-
-    users: list[User]
-    failures: dict[str, LogctlError]
-
-
-def list_users(cluster: Cluster, deadline: Deadline, names: Sequence[str] | None = None) -> FoundUsers:
-    """The users of these names that exist; all of them with None. Raises OperationFailed, AccessDenied."""
-    from logctl.wire.messages.describe_user_scram_credentials import DescribeUserScramCredentialsRequest, UserName
-
-    need(cluster, "DescribeUserScramCredentials", deadline)
-    wanted = None if names is None else [UserName(name) for name in dict.fromkeys(names)]
-    response = cluster.ask(DescribeUserScramCredentialsRequest(users=wanted), deadline)
-    if response.error_code != errors.NONE:
-        raise refusal("cannot list the SCRAM users", response.error_code, response.error_message)
-    found = FoundUsers([], {})
-    for result in sorted(response.results, key=lambda one: one.user):
-        if result.error_code == errors.NONE:
-            infos = sorted(result.credential_infos, key=lambda one: one.mechanism)
-            found.users.append(User(result.user, {_mechanism(one.mechanism): one.iterations for one in infos}))
-        elif result.error_code != errors.RESOURCE_NOT_FOUND:
-            found.failures[result.user] = refusal(f"user {result.user}", result.error_code, result.error_message)
-    return found
-
-
-def _mechanism(number: int) -> str:
-    return _NAMES.get(number, f"mechanism {number}")
 
 
 def observe_users(session: Session, names: tuple[str, ...]) -> ObservedStates:
@@ -340,72 +294,31 @@ Outcomes = dict[Resource, LogctlError | None]
 
 def set_password(session: Session, arguments: PasswordArguments, dry: bool) -> Outcomes:
     """Salt, hash and set a password by AlterUserScramCredentials; Kafka cannot rehearse it."""
-    from logctl.wire.messages.alter_user_scram_credentials import (
-        AlterUserScramCredentialsRequest,
-        ScramCredentialUpsertion,
-    )
-
     need(session.cluster, "AlterUserScramCredentials", session.deadline)
     name, iterations = arguments["name"], arguments["iterations"]
     if dry:
         return {}
     password = _password(arguments)
-    # Apache Kafka takes one change of a user in a request.
     for mechanism in (arguments["mechanism"], *arguments.get("further_mechanisms", ())):
-        salt = os.urandom(_SALT_BYTES)
-        salted = salted_password(mechanism, password.reveal(), salt, iterations)
-        entry = ScramCredentialUpsertion(name, MECHANISMS[mechanism], iterations, salt, salted)
-        request = AlterUserScramCredentialsRequest(upsertions=[entry])
-        outcomes = _alter(session.cluster, request, f"set the {mechanism} password of", session.deadline)
-        if any(outcomes.values()):
+        if error := alter_password(session.cluster, name, mechanism, password, session.deadline, iterations):
             break
-    return outcomes
+    return {Resource("user", name): error}
 
 
 def delete(session: Session, arguments: DeleteUserArguments, dry: bool) -> Outcomes:
     """Delete a user's logins: those of `mechanisms`, all when it names none. Kafka cannot rehearse it."""
-    from logctl.wire.messages.alter_user_scram_credentials import (
-        AlterUserScramCredentialsRequest,
-        ScramCredentialDeletion,
-    )
-
     cluster, deadline = session.cluster, session.deadline
     need(cluster, "AlterUserScramCredentials", deadline)
     if dry:
         return {}
     name = arguments["name"]
     mechanisms = arguments.get("mechanisms") or _mechanisms_of(cluster, name, deadline)
-    if not mechanisms:
-        return {Resource("user", name): None}
-    outcome: LogctlError | None = None
-    for one in mechanisms:  # Apache Kafka takes one change of a user in a request
-        request = AlterUserScramCredentialsRequest(deletions=[ScramCredentialDeletion(name, MECHANISMS[one])])
-        for failure in _alter(cluster, request, "delete", deadline).values():
-            # A password that has gone already, as after an interruption, is what was wanted.
-            if failure is not None and failure.kafka_name != "RESOURCE_NOT_FOUND":
-                outcome = outcome or failure
-    return {Resource("user", name): outcome}
+    refusals = [alter_password(cluster, name, mechanism, None, deadline) for mechanism in mechanisms]
+    return {Resource("user", name): next(filter(None, refusals), None)}
 
 
 def _mechanisms_of(cluster: Cluster, name: str, deadline: Deadline) -> Iterable[str]:
     return [one for user in list_users(cluster, deadline, [name]).users for one in user.mechanisms]
-
-
-def _alter(cluster: Cluster, request: Any, verb: str, deadline: Deadline) -> Outcomes:
-    response = cluster.ask(request, deadline, lambda answer: [result.error_code for result in answer.results])
-    return {
-        Resource("user", result.user): (
-            refusal(f"cannot {verb} user {result.user}", result.error_code, result.error_message)
-            if result.error_code != errors.NONE
-            else None
-        )
-        for result in response.results
-    }
-
-
-def salted_password(mechanism: str, password: str, salt: bytes, iterations: int) -> bytes:
-    """RFC 5802's Hi(): what Kafka keeps instead of the password. As Kafka does, the text is taken as it is (UTF-8)."""
-    return hashlib.pbkdf2_hmac(_HASHES[mechanism], password.encode(), salt, iterations)
 
 
 def typed_password(text: str) -> Secret:

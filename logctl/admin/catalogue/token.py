@@ -34,10 +34,10 @@ def list_(
 
     Replaces kafka-delegation-tokens --describe.
     """
-    from logctl.admin.access.tokens import list_tokens
+    from logctl.client.admin.tokens import list_tokens
 
     cluster_id = session.cluster.refresh(session.deadline).cluster_id
-    tokens = sorted(list_tokens(session.cluster, session.deadline).values(), key=lambda one: one.expiry_timestamp)
+    tokens = sorted(list_tokens(session.cluster, session.deadline).values(), key=lambda token: token.expires_ms)
     items = [item for item in map(token_item, tokens) if owner in (None, item["owner"])]
     return LISTED.view(items, cluster_id=cluster_id)
 

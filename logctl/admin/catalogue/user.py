@@ -43,8 +43,8 @@ def list_(
 
     Replaces kafka-configs --describe --entity-type users.
     """
-    from logctl.admin.access.users import list_users
     from logctl.admin.topics.topics import TopicSelection
+    from logctl.client.admin.users import list_users
 
     chosen = TopicSelection(names)
     found = list_users(session.cluster, session.deadline)

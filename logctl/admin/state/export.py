@@ -15,6 +15,7 @@ from logctl.admin.plugins import StateSection, load
 from logctl.admin.state.files import SECTIONS, OwnerScope, RulePattern
 from logctl.admin.topics.service_topics import local_service_topics, service_content
 from logctl.client.admin.configs import OF_A_MOVE
+from logctl.client.admin.users import list_users
 from logctl.client.deadline import Deadline
 from logctl.client.link import NotOffered
 from logctl.client.names import is_pattern, unknown_topics
@@ -143,7 +144,7 @@ def quota_document(quota: Quota) -> dict[str, Any]:
 def _users(
     cluster: Cluster, scope: OwnerScope, deadline: Deadline, failures: dict[str, LogctlError]
 ) -> list[dict[str, Any]]:
-    found = users.list_users(cluster, deadline)
+    found = list_users(cluster, deadline)
     failures.update({name: one for name, one in found.failures.items() if scope.covers("users", name)})
     for name in misnamed(scope.of("users"), {*failures, *(user.name for user in found.users)}):
         failures[name] = users.unknown_user(name, [user.name for user in found.users])

@@ -37,6 +37,7 @@ from logctl.admin.access.quotas import DEFAULT, ChangeQuota, Quota, Subject, in_
 from logctl.admin.changes.documents import Value, files_of, read_documents
 from logctl.admin.plugins import load, plugins
 from logctl.admin.topics.changes import CreateTopic
+from logctl.client.admin.users import MECHANISMS
 from logctl.common.amounts import plain_setting
 from logctl.common.errors import UsageError
 from logctl.security.acl import CLUSTER_NAME
@@ -355,7 +356,7 @@ def _users(value: Value) -> list[DeclaredUser]:
     iterations = fields["iterations"].whole(1) if "iterations" in fields else users.DEFAULT_ITERATIONS
     password = fields["password"].text() if "password" in fields else None
     user = DeclaredUser(fields["name"].text(), mechanisms, password, iterations)
-    for mechanism in mechanisms or users.MECHANISMS:
+    for mechanism in mechanisms or MECHANISMS:
         _checked(value, users.CreateUser(user.name, users.Credential(password or "env:ANY", mechanism, iterations)))
     return [user]
 

@@ -33,6 +33,7 @@ from logctl.admin.topics.changes import AddPartitions, CreateTopic, DeleteTopics
 from logctl.admin.topics.service_topics import service_content
 from logctl.admin.wording import counted_plain
 from logctl.client.admin.configs import OF_A_MOVE, Config, Entity, Layer
+from logctl.client.admin.users import User
 from logctl.client.names import near_names
 from logctl.common.errors import OperationFailed
 
@@ -401,7 +402,7 @@ def _users(declared: Declared, snapshot: Snapshot) -> KindPlan:
     return part
 
 
-def _compare_user(part: KindPlan, item: Item, user: users.User | None, snapshot: Snapshot) -> None:
+def _compare_user(part: KindPlan, item: Item, user: User | None, snapshot: Snapshot) -> None:
     wanted = item.wanted
     assert isinstance(wanted, DeclaredUser)
     have = user.mechanisms if user is not None else {}
@@ -425,7 +426,7 @@ def _compare_user(part: KindPlan, item: Item, user: users.User | None, snapshot:
         part.taken.append(users.DeleteUser(wanted.name, tuple(extra)).plan(then))
 
 
-def _logins(wanted: DeclaredUser, missing: list[str], user: users.User | None, snapshot: Snapshot) -> Iterator[Plan]:
+def _logins(wanted: DeclaredUser, missing: list[str], user: User | None, snapshot: Snapshot) -> Iterator[Plan]:
     """The first password creates the user; each further one is added to it."""
     now = {} if user is None else dict(user.mechanisms)
     for mechanism in missing:

@@ -189,8 +189,8 @@ def _alter_settings(
 
 
 def _warn_of_secrets(added: Mapping[str, str]) -> None:
-    from logctl.admin.access.users import MECHANISMS
     from logctl.admin.configs.input import hidden_secrets
+    from logctl.client.admin.users import MECHANISMS
 
     for name, value in hidden_secrets(added).items():
         if name in MECHANISMS or not isinstance(value, str):
@@ -203,7 +203,7 @@ def _alter_limits(
 ) -> None:
     """Quotas, and passwords of users. Raises ScriptFailure for other names."""
     from logctl.admin.access.quotas import LIMITS, ChangeQuota, subject_of
-    from logctl.admin.access.users import MECHANISMS
+    from logctl.client.admin.users import MECHANISMS
 
     known = (*LIMITS, *(MECHANISMS if [entity.type for entity in entities] == ["users"] else ()))
     for verb, names in (("added", added), ("deleted", deleted)):
@@ -247,7 +247,8 @@ def _refuse_absent(session: Session, parts: Any, taken: Sequence[str]) -> None:
 
 def _alter_passwords(session: Session, user: str, added: Mapping[str, str], deleted: Sequence[str]) -> None:
     """All new passwords are checked before the first is set."""
-    from logctl.admin.access.users import AlterUser, CreateUser, list_users
+    from logctl.admin.access.users import AlterUser, CreateUser
+    from logctl.client.admin.users import list_users
 
     if not user:
         raise ScriptFailure("The use of --entity-default or --user-defaults is not allowed with User SCRAM Credentials")
@@ -278,7 +279,7 @@ def _credential(mechanism: str, text: str) -> Credential:
 
 
 def _delete_password(session: Session, user: str, mechanism: str) -> None:
-    from logctl.admin.access.users import list_users
+    from logctl.client.admin.users import list_users
 
     known = list_users(session.cluster, session.deadline, [user]).users
     if not known or mechanism not in known[0].mechanisms:

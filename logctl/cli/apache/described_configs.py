@@ -131,7 +131,7 @@ def java_double(value: float) -> str:
 
 
 def _describe_passwords(session: Session, user: str | None) -> None:
-    from logctl.admin.access.users import list_users
+    from logctl.client.admin.users import list_users
 
     names = None if user is None else [user]
     for one in list_users(session.cluster, session.deadline, names).users:

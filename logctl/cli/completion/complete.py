@@ -215,7 +215,7 @@ def _settings(session: Any) -> list[str]:
 
 
 def _users(session: Any) -> list[str]:
-    from logctl.admin.access.users import list_users
+    from logctl.client.admin.users import list_users
 
     return [user.name for user in list_users(session.cluster, session.deadline).users]
 

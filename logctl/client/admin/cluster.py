@@ -27,7 +27,6 @@ def _describe(cluster: Cluster, deadline: Deadline, *, fenced: bool = False, ope
 def fenced_brokers(cluster: Cluster, deadline: Deadline) -> dict[int, ClusterBroker]:
     """Brokers that are registered and not serving. Raises NotOffered where the cluster does not report them (before
     DescribeCluster 2, Apache Kafka 4.0)."""
-
     need(cluster, "DescribeCluster", deadline)
     if newest(cluster, "DescribeCluster", deadline) < 2:
         raise NotOffered("this cluster does not report fenced brokers; that needs Apache Kafka 4.0 or later")

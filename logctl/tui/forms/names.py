@@ -56,7 +56,7 @@ def _settings(*kinds: str) -> Callable[[Session], Iterable[str]]:
 
 
 def _scram_users(session: Session) -> Iterable[str]:
-    from logctl.admin.access.users import list_users
+    from logctl.client.admin.users import list_users
 
     return [user.name for user in list_users(session.cluster, session.deadline).users]
 

@@ -17,8 +17,9 @@ from support.generators.script_lines import PASSWORDS
 from support.sessions import session_of
 from support.waiting import wait_until
 
-from logctl.admin.access import acls, quotas, users
+from logctl.admin.access import acls, quotas
 from logctl.admin.access.acl_rules import Filter, PrincipalsAndHosts, rules_for
+from logctl.client.admin.users import list_users
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.wire.messages.describe_client_quotas import DescribeClientQuotasRequest
@@ -92,7 +93,7 @@ class Configs(Scene):
         limits = str(quotas.list_quotas(self.cluster, self.deadline)).replace(self.prefix, "@")
         logins = {
             (mechanism, iterations): [word for word in PASSWORDS if self.node.admits(user.name, word, mechanism)]
-            for user in users.list_users(self.cluster, self.deadline, [f"{self.prefix}a"]).users
+            for user in list_users(self.cluster, self.deadline, [f"{self.prefix}a"]).users
             for mechanism, iterations in user.mechanisms.items()
             if "SCRAM" in line
         }

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from support.memory import peak_bytes
 
-from logctl.admin.access.users import salted_password
+from logctl.client.admin.users import salted_password
 from logctl.common.errors import UsageError
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.config.settings import Settings

@@ -19,13 +19,13 @@ from logctl.admin.access.access_settings import ALLOW_WITHOUT_ACL, AuthorizerSet
 from logctl.admin.access.acl_explanations import AccessCase, explain
 from logctl.admin.access.acl_rules import ANYWHERE, Filter, Rule, code_of, rule_from
 from logctl.admin.access.acls import RulesArguments
-from logctl.admin.access.users import list_users
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Undo
 from logctl.admin.changes.snapshot import Resource, SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import listed
 from logctl.client.admin.cluster import cluster_operations, topic_operations
+from logctl.client.admin.users import list_users
 from logctl.client.deadline import Deadline
 from logctl.client.names import legal
 from logctl.client.routing import Cluster

@@ -10,9 +10,10 @@ from logctl.admin.access.access_settings import ALLOW_WITHOUT_ACL, AuthorizerSet
 from logctl.admin.access.acl_rules import Filter
 from logctl.admin.access.acls import list_rules
 from logctl.admin.access.secured_folder import new_password, write_login
-from logctl.admin.access.users import AlterUser, CreateUser, Credential, list_users
+from logctl.admin.access.users import AlterUser, CreateUser, Credential
 from logctl.admin.changes.snapshot import observe
 from logctl.admin.contexts.session import ClusterTarget, open_session
+from logctl.client.admin.users import list_users
 from logctl.client.deadline import Backoff, Deadline
 from logctl.common.errors import AccessDenied
 from logctl.local import start_options

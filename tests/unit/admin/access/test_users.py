@@ -12,19 +12,12 @@ from typing import Any
 import pytest
 from support.sessions import session_of
 
-from logctl.admin.access.users import (
-    EVERY,
-    AlterUser,
-    CreateUser,
-    Credential,
-    DeleteUser,
-    salted_password,
-    set_password,
-)
+from logctl.admin.access.users import EVERY, AlterUser, CreateUser, Credential, DeleteUser, set_password
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Resource, Snapshot
 from logctl.admin.contexts.session import FrontEnd
+from logctl.client.admin.users import salted_password
 from logctl.client.deadline import Deadline
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.security.secrets import Secret

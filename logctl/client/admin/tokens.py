@@ -1,0 +1,101 @@
+"""Delegation tokens (KIP-48). Each call raises the refusal of the cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any, Final, NamedTuple
+
+from logctl.client.capabilities import need
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster, refusal
+from logctl.wire import errors
+from logctl.wire.api import API
+from logctl.wire.schema import Message
+
+_FAILURES: Final = {
+    "DescribeDelegationToken": "cannot list the delegation tokens",
+    "CreateDelegationToken": "cannot create the delegation token",
+    "RenewDelegationToken": "cannot renew the delegation token",
+    "ExpireDelegationToken": "cannot expire the delegation token",
+}
+_HINTS: Final = {
+    errors.DELEGATION_TOKEN_AUTH_DISABLED: (
+        "to enable delegation tokens, set the same delegation.token.secret.key on all brokers"
+    ),
+    errors.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED: (
+        "to manage delegation tokens, log in with SASL or a client certificate, and not with a token"
+    ),
+    errors.DELEGATION_TOKEN_AUTHORIZATION_FAILED: (
+        "to create a delegation token for another owner, get an ACL that allows create-tokens on that user"
+    ),
+    errors.DELEGATION_TOKEN_OWNER_MISMATCH: "log in as the delegation token's owner, requester or renewer",
+    errors.DELEGATION_TOKEN_EXPIRED: "run `logctl token create` to get a new delegation token",
+}
+
+
+class DelegationToken(NamedTuple):
+    """`hmac` is the token's secret. `requester`: None if the cluster does not report it."""
+
+    token_id: str
+    hmac: bytes
+    owner: str
+    requester: str | None
+    renewers: list[str]
+    issued_ms: int
+    expires_ms: int
+    renewable_until_ms: int
+
+
+def list_tokens(cluster: Cluster, deadline: Deadline) -> dict[str, DelegationToken]:
+    """The tokens that the user may see, by id."""
+    from logctl.wire.messages.describe_delegation_token import DescribeDelegationTokenRequest
+
+    response = _ask(cluster, DescribeDelegationTokenRequest(owners=None), deadline)
+    return {token.token_id: _token(token) for token in response.tokens}
+
+
+def _token(token: Any) -> DelegationToken:
+    requester = token.token_requester_principal_name
+    return DelegationToken(
+        token_id=token.token_id,
+        hmac=token.hmac,
+        owner=f"{token.principal_type}:{token.principal_name}",
+        requester=f"{token.token_requester_principal_type}:{requester}" if requester else None,
+        renewers=[f"{renewer.principal_type}:{renewer.principal_name}" for renewer in token.renewers],
+        issued_ms=token.issue_timestamp,
+        expires_ms=token.expiry_timestamp,
+        renewable_until_ms=token.max_timestamp,
+    )
+
+
+def create_token(
+    cluster: Cluster, owner: str | None, renewers: Iterable[str], lifetime_ms: int, deadline: Deadline
+) -> tuple[str, bytes]:
+    """Returns the new token's id and secret. Without an `owner` the token is the user's own."""
+    from logctl.wire.messages.create_delegation_token import CreatableRenewers, CreateDelegationTokenRequest
+
+    principals = [CreatableRenewers(*principal.split(":", 1)) for principal in renewers]
+    request = CreateDelegationTokenRequest(renewers=principals, max_lifetime_ms=lifetime_ms)
+    if owner:
+        request.owner_principal_type, request.owner_principal_name = owner.split(":", 1)
+    token = _ask(cluster, request, deadline)
+    return token.token_id, token.hmac
+
+
+def set_token_expiry(cluster: Cluster, hmac: bytes, period_ms: int, deadline: Deadline, *, renew: bool) -> int:
+    """Renew or expire the token with this secret. Returns when it ends, in ms since 1970."""
+    from logctl.wire.messages.expire_delegation_token import ExpireDelegationTokenRequest
+    from logctl.wire.messages.renew_delegation_token import RenewDelegationTokenRequest
+
+    kind = RenewDelegationTokenRequest if renew else ExpireDelegationTokenRequest
+    return int(_ask(cluster, kind(hmac, period_ms), deadline).expiry_timestamp_ms)
+
+
+def _ask(cluster: Cluster, request: Message, deadline: Deadline) -> Any:
+    api = API[request.api_key].name
+    need(cluster, api, deadline)
+    response = cluster.ask(request, deadline)
+    if response.error_code:
+        hint = _HINTS.get(response.error_code, "")
+        raise refusal(_FAILURES[api], response.error_code, hint=hint)
+    return response
