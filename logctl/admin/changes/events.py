@@ -125,9 +125,11 @@ Event = (
     | Unwritten
 )
 
-Action = Callable[[Session, Any, bool], Outcomes | Generator[Event, None, Outcomes]]
-"""(session, arguments of the step, dry): does the step, or with `dry` has the cluster check it only. A long
-action is a generator, which yields its progress and returns the outcomes; it may renew the deadline meanwhile.
+RunningAction = Generator[Event, None, Outcomes]
+"""A long action, which yields its progress and returns the outcomes. It may renew the deadline meanwhile."""
+
+Action = Callable[[Session, Any, bool], Outcomes | RunningAction]
+"""(session, arguments of the step, dry): does the step, or with `dry` has the cluster check it only.
 
 Each action declares its arguments as a TypedDict. A key that a later release adds is NotRequired, because stored plans
 lack it."""

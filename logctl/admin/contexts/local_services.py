@@ -12,16 +12,12 @@ from collections.abc import Sequence
 from urllib.parse import urlsplit
 
 from logctl.admin.contexts.service_kinds import KINDS, AmbiguousService, LocalServiceDown
-from logctl.admin.contexts.target import ConnectionSettings
+from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import ServiceKind, service_commands
-from logctl.client.deadline import Deadline
-from logctl.client.routing import Cluster
 from logctl.local.services import DEFAULT_IDENTITIES, LocalService, all_services, remembered_services
 
 
-def local_urls(
-    kind: ServiceKind, cluster: Cluster, connection_settings: ConnectionSettings, deadline: Deadline
-) -> list[str]:
+def local_urls(session: Session, kind: ServiceKind) -> list[str]:
     """Of the running instances, the oldest first; none if the cluster has no local service, or all were stopped.
     Raises AmbiguousService and LocalServiceDown."""
     described = [
@@ -29,7 +25,7 @@ def local_urls(
         for service in sorted(all_services(), key=lambda service: service.started_ms)
         if service.kind == kind.name and service.cluster_id is not None and service.state != "stopping"
     ]
-    cluster_id = _cluster_id(kind, described, cluster, connection_settings, deadline) if described else None
+    cluster_id = _cluster_id(session, kind, described) if described else None
     present = [service for service in described if service.cluster_id == cluster_id]
     if not present:
         return []
@@ -46,21 +42,16 @@ def local_urls(
     raise LocalServiceDown(f"{message} is starting", hint)
 
 
-def _cluster_id(
-    kind: ServiceKind,
-    services: Sequence[LocalService],
-    cluster: Cluster,
-    connection_settings: ConnectionSettings,
-    deadline: Deadline,
-) -> str | None:
+def _cluster_id(session: Session, kind: ServiceKind, services: Sequence[LocalService]) -> str | None:
     """A broker is asked only if need be. The address of a service that has died may now be another cluster's."""
-    if connection_settings.context is not None and connection_settings.context.cluster_id is not None:
-        return connection_settings.context.cluster_id
-    if addresses := set(map(str, connection_settings.addresses)):
+    if session.expected_cluster_id is not None:
+        return session.expected_cluster_id
+    if addresses := set(map(str, session.connection_settings.addresses)):
         running = (service for service in services if service.state == "running")
         ids = {service.cluster_id for service in running if not addresses.isdisjoint(service.bootstrap.split(","))}
-        return cluster.cluster_id or (ids.pop() if len(ids) == 1 else cluster.refresh(deadline).cluster_id)
-    if connection_settings.context is not None:
+        cluster = session.cluster
+        return cluster.cluster_id or (ids.pop() if len(ids) == 1 else cluster.refresh(session.deadline).cluster_id)
+    if session.context is not None:
         return None
     if len({service.cluster_id for service in services}) > 1:
         choices = ", ".join(f"{service.name} of {service.bootstrap} ({service.state})" for service in services)

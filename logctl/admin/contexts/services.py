@@ -176,7 +176,7 @@ def _urls_in(kind: ServiceKind, properties: MergedProperties) -> tuple[str, ...]
 def _local_urls(session: Session, kind: ServiceKind) -> tuple[str, ...]:
     from logctl.admin.contexts.local_services import local_urls
 
-    return parse_urls(kind, ",".join(local_urls(kind, session.cluster, session.connection_settings, session.deadline)))
+    return parse_urls(kind, ",".join(local_urls(session, kind)))
 
 
 def _client(kind: ServiceKind, settings: ServiceSettings, session: Session) -> JsonService:

@@ -13,7 +13,7 @@ from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.balance.layout import BalanceGoal, PlacedPartition
 from logctl.admin.balance.planner import balance
-from logctl.admin.changes.events import Event, ItemFailed, Outcomes, Progressed
+from logctl.admin.changes.events import Event, ItemFailed, Outcomes, Progressed, RunningAction
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, joined_plans
 from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
@@ -189,14 +189,14 @@ def observe_replica_dirs(session: Session, names: tuple[str, ...]) -> ObservedSt
     return seen
 
 
-def move(session: Session, arguments: LogDirArguments, dry: bool) -> Outcomes | Generator[Event, None, Outcomes]:
+def move(session: Session, arguments: LogDirArguments, dry: bool) -> Outcomes | RunningAction:
     """Kafka cannot rehearse it."""
     need(session.cluster, "AlterReplicaLogDirs", session.deadline)
     wanted = {(str(topic), int(number)): str(path) for topic, number, path in arguments["replicas"]}
     return {} if dry else _moving(session.cluster, int(arguments["broker"]), wanted, session.deadline)
 
 
-def _moving(cluster: Cluster, broker: int, wanted: Paths, deadline: Deadline) -> Generator[Event, None, Outcomes]:
+def _moving(cluster: Cluster, broker: int, wanted: Paths, deadline: Deadline) -> RunningAction:
     refused = move_replicas(cluster, broker, wanted, deadline)
     yield from (ItemFailed(_resource(place, broker), error) for place, error in refused.items())
     yield from _wait(cluster, broker, {place: wanted[place] for place in wanted if place not in refused}, deadline)

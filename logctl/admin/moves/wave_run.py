@@ -18,12 +18,12 @@ Arguments besides `partitions`, each optional:
 from __future__ import annotations
 
 import time
-from collections.abc import Generator, Iterator
+from collections.abc import Iterator
 from contextlib import suppress
 from typing import Final
 
 from logctl.admin.balance.waves import ReplicaMove, Wave, busiest_bytes, ingress_bytes_per_s, stages
-from logctl.admin.changes.events import Event, ItemFailed, Outcomes, Progressed
+from logctl.admin.changes.events import Event, ItemFailed, Outcomes, Progressed, RunningAction
 from logctl.admin.contexts.session import Session
 from logctl.admin.moves.auto_throttle import ADJUST_EVERY_S, ClusterStrain, measure_strain, next_rate
 from logctl.admin.moves.estimate import STUCK_AFTER_S
@@ -49,7 +49,7 @@ _DELETION_DELAY_S: Final = 120.0
 """Twice the default of log.segment.delete.delay.ms."""
 
 
-def move(session: Session, arguments: MoveArguments, dry: bool) -> Outcomes | Generator[Event, None, Outcomes]:
+def move(session: Session, arguments: MoveArguments, dry: bool) -> Outcomes | RunningAction:
     """Kafka cannot rehearse it."""
     need(session.cluster, "AlterPartitionReassignments", session.deadline)
     run = _WaveRun(session, arguments)
@@ -71,7 +71,7 @@ class _WaveRun:
         self._calm: ClusterStrain | None = None
         self._adjusted_s = time.monotonic()
 
-    def events(self) -> Generator[Event, None, Outcomes]:
+    def events(self) -> RunningAction:
         self._cancel_superseded()
         wave, begun = self._wave()
         if self._arguments.get("checks_room"):

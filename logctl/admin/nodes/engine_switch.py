@@ -6,13 +6,13 @@ start with the new engine is started with its previous engine again, and the ope
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator
+from collections.abc import Callable
 from contextlib import nullcontext, suppress
 from itertools import chain
 from pathlib import Path
 from typing import Final, NamedTuple, NotRequired
 
-from logctl.admin.changes.events import Event, Outcomes
+from logctl.admin.changes.events import Outcomes, RunningAction
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
@@ -223,11 +223,11 @@ def _install_apache(folder: Path, kafka_version: str | None) -> None:
 
 
 def or_put_back(
-    step: Generator[Event, None, Outcomes],
+    step: RunningAction,
     put_back: Callable[[Deadline], bool],
     arguments: RollingArguments,
     deadline: Deadline,
-) -> Generator[Event, None, Outcomes]:
+) -> RunningAction:
     """Runs the step. If the new process fails, `put_back` starts the node as it was; it returns False if the node was
     not changed. A node that is only slow is left running."""
     try:
@@ -243,9 +243,7 @@ def or_put_back(
         raise
 
 
-def switch_engine(
-    session: Session, arguments: SwitchArguments, dry: bool
-) -> Outcomes | Generator[Event, None, Outcomes]:
+def switch_engine(session: Session, arguments: SwitchArguments, dry: bool) -> Outcomes | RunningAction:
     """The action of a step."""
     if arguments["engine"] not in ENGINES:
         raise UsageError(f"the plan names the unknown broker engine {arguments['engine']!r}")

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple, NotRequired
 
 from logctl.admin.changes.cluster_lock import only_restart_on
-from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes
+from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, RunningAction
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest
@@ -199,9 +199,7 @@ def rolled(
     return outcomes
 
 
-def restart_node(
-    session: Session, arguments: RestartArguments, dry: bool
-) -> Outcomes | Generator[Event, None, Outcomes]:
+def restart_node(session: Session, arguments: RestartArguments, dry: bool) -> Outcomes | RunningAction:
     """The action of a step: stops the node in order, starts it as it was started before, and waits for its replicas."""
     if dry:
         return {}

@@ -10,12 +10,12 @@ from __future__ import annotations
 import os
 import signal
 import threading
-from collections.abc import Generator, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypedDict
 
-from logctl.admin.changes.events import Event, Outcomes, Progressed
+from logctl.admin.changes.events import Outcomes, Progressed, RunningAction
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.nodes.local_node import EMPTIED, emptied_nodes, local_nodes_of
@@ -185,7 +185,7 @@ def start_node(folder: Path, node_id: int, timeout_s: float) -> None:
         raise OperationFailed(failure.message, failure.hint)
 
 
-def start_nodes(session: Session, arguments: StartArguments, dry: bool) -> Outcomes | Generator[Event, None, Outcomes]:
+def start_nodes(session: Session, arguments: StartArguments, dry: bool) -> Outcomes | RunningAction:
     """The action of the step."""
     nodes = [_planned_node(entry, arguments["cluster_id"]) for entry in arguments["nodes"]]
     return {} if dry else _starting(session.cluster, nodes, session.deadline)
@@ -200,7 +200,7 @@ def _planned_node(entry: Mapping[str, Any], cluster_id: str | None) -> LocalNode
     return node
 
 
-def _starting(cluster: Cluster, nodes: Sequence[LocalNode], deadline: Deadline) -> Generator[Event, None, Outcomes]:
+def _starting(cluster: Cluster, nodes: Sequence[LocalNode], deadline: Deadline) -> RunningAction:
     starters = {node.node_id: _launch(node, deadline) for node in nodes}
     outcomes: dict[Resource, LogctlError | None] = {}
     pending, backoff = list(nodes), Backoff()

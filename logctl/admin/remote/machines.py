@@ -6,7 +6,7 @@ import json
 from collections.abc import Callable, Generator, Mapping, Sequence
 from typing import Any, Final, NotRequired, TypedDict
 
-from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed
+from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed, RunningAction
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.contexts.inventory import RemoteHost, inventory
 from logctl.admin.contexts.session import Session
@@ -261,7 +261,7 @@ def run_script(nodes: RemoteNodes, host: RemoteHost, script: str, words: Sequenc
     refuse_failure(last_event(nodes.run([host.name], command, sudo=host.sudo, timeout_s=_SETUP_TIMEOUT_S)), failure)
 
 
-def install(session: Session, arguments: InstallArguments, dry: bool) -> Outcomes | Generator[Event, None, Outcomes]:
+def install(session: Session, arguments: InstallArguments, dry: bool) -> Outcomes | RunningAction:
     """The action that brings a node to a machine; it does again what an interrupted run has done."""
     name, data = str(arguments["node"]), read_file(arguments["source"], ARTIFACT_MAX_BYTES)
     if digest_of(data) != arguments["digest"]:
@@ -272,7 +272,7 @@ def install(session: Session, arguments: InstallArguments, dry: bool) -> Outcome
     return {} if dry else _install(session, name, data, arguments)
 
 
-def _install(session: Session, name: str, data: bytes, arguments: InstallArguments) -> Generator[Event, None, Outcomes]:
+def _install(session: Session, name: str, data: bytes, arguments: InstallArguments) -> RunningAction:
     with machines_of(session) as nodes:
         host, previous = nodes.hosts[name], arguments.get("previous")
         if formatted := arguments.get("formatted"):

@@ -10,10 +10,10 @@ program. It is taken at once for a node whose new process fails.
 
 from __future__ import annotations
 
-from collections.abc import Generator, Mapping
+from collections.abc import Mapping
 from typing import Any, Final, NamedTuple, NotRequired
 
-from logctl.admin.changes.events import Event, Outcomes
+from logctl.admin.changes.events import Outcomes, RunningAction
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.inventory import RemoteHost
@@ -323,9 +323,7 @@ class _ReplacedService(RemoteService):
         super().restart(deadline)
 
 
-def replace_program(
-    session: Session, arguments: ReplaceArguments, dry: bool
-) -> Outcomes | Generator[Event, None, Outcomes]:
+def replace_program(session: Session, arguments: ReplaceArguments, dry: bool) -> Outcomes | RunningAction:
     """The action of a step."""
     wanted, source = NodeProgram.of(arguments["program"]), arguments["source"]
     try:
@@ -339,12 +337,10 @@ def replace_program(
     return {} if dry else _replacing(session, wanted, data, arguments)
 
 
-def _replacing(
-    session: Session, wanted: NodeProgram, data: bytes | None, arguments: ReplaceArguments
-) -> Generator[Event, None, Outcomes]:
+def _replacing(session: Session, wanted: NodeProgram, data: bytes | None, arguments: ReplaceArguments) -> RunningAction:
     cluster, deadline = session.cluster, session.deadline
 
-    def step(service: _ReplacedService) -> Generator[Event, None, Outcomes]:
+    def step(service: _ReplacedService) -> RunningAction:
         outcomes = yield from rolled(cluster, Resource(_KIND, arguments["node"]), service, arguments, deadline)
         service.verify()
         return outcomes

@@ -7,10 +7,10 @@ plan saw, so a resumed plan does not restart a node twice.
 from __future__ import annotations
 
 import shlex
-from collections.abc import Generator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from logctl.admin.changes.events import Event, Outcomes
+from logctl.admin.changes.events import Outcomes, RunningAction
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.inventory import RemoteHost, inventory, select
@@ -206,14 +206,12 @@ def observe_services(session: Session, names: tuple[str, ...]) -> ObservedStates
     return observe_each(session, names, observe)
 
 
-def restart_service(
-    session: Session, arguments: RestartServiceArguments, dry: bool
-) -> Outcomes | Generator[Event, None, Outcomes]:
+def restart_service(session: Session, arguments: RestartServiceArguments, dry: bool) -> Outcomes | RunningAction:
     """The action of a step."""
     return {} if dry else _restarting(session, arguments)
 
 
-def _restarting(session: Session, arguments: RestartServiceArguments) -> Generator[Event, None, Outcomes]:
+def _restarting(session: Session, arguments: RestartServiceArguments) -> RunningAction:
     name, since = arguments["node"], arguments["since"]
     with machines_of(session) as nodes:
         service = RemoteService(nodes, host_named(nodes, name), since, arguments["command"])

@@ -7,10 +7,10 @@ when this command has read all of its objects afterwards, and found them sound.
 from __future__ import annotations
 
 import os
-from collections.abc import Generator, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypedDict
 
-from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed
+from logctl.admin.changes.events import ExplainedOutcomes, Progressed, RunningAction
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, SnapshotRequest, observe_topics
 from logctl.admin.listings.units import size_text
@@ -188,7 +188,7 @@ class _RepairRun:
         self._left = list(map(str, arguments["left"]))
         self._store: ObjectStore = open_named_store(arguments["url"], arguments["store_settings"])
 
-    def events(self) -> Generator[Event, None, Outcomes]:
+    def events(self) -> RunningAction:
         failures: list[str] = []
         try:
             for count, segment in enumerate(self._segments):
@@ -244,7 +244,7 @@ class _RepairRun:
             backoff.pause(self._deadline)
 
 
-def _upload(session: Session, arguments: UploadArguments, dry: bool) -> Generator[Event, None, Outcomes]:
+def _upload(session: Session, arguments: UploadArguments, dry: bool) -> RunningAction:
     return _RepairRun(session.cluster, arguments, session.deadline).events()
 
 

@@ -6,7 +6,7 @@ import time
 from collections.abc import Generator, Iterator, Sequence
 from typing import Any, Final, NamedTuple, TypedDict
 
-from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed
+from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed, RunningAction
 from logctl.admin.changes.snapshot import BY_STEP, Resource, SnapshotRequest, Topic, observe_topics
 from logctl.admin.contexts.session import Session
 from logctl.admin.tier.restore_batches import SKIP_HINT, PlainBatch, RestoredBatches
@@ -101,7 +101,7 @@ class _RestoreRun:
         self._began_s = self._shown_s = time.monotonic()
         self._began_bytes = 0
 
-    def events(self) -> Generator[Event, None, Outcomes]:
+    def events(self) -> RunningAction:
         resource = restored_resource(self._topic)
         try:
             sentence = yield from self._restore()
@@ -270,7 +270,7 @@ def _behind(batches: Iterator[PlainBatch], count: int) -> Iterator[PlainBatch]:
             yield batch
 
 
-def restore(session: Session, arguments: CopyArguments, dry: bool) -> Outcomes | Generator[Event, None, Outcomes]:
+def restore(session: Session, arguments: CopyArguments, dry: bool) -> Outcomes | RunningAction:
     run = _RestoreRun(session.cluster, arguments, session.deadline)
     return {} if dry else run.events()
 

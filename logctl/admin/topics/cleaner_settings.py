@@ -16,10 +16,10 @@ so only its first time counts.
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypedDict
 
-from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed
+from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed, RunningAction
 from logctl.admin.changes.history import DONE, read_history
 from logctl.admin.changes.journal import Journal, entry_time
 from logctl.admin.changes.operation import Change, Plan, Step, Undo
@@ -110,9 +110,7 @@ def refuse_running(triggers: Mapping[str, OpenTrigger], topics: Iterable[str]) -
 # -- triggering --------------------------------------------------------------------------------------------------------
 
 
-def trigger_by_settings(
-    session: Session, arguments: HurryArguments, dry: bool
-) -> Outcomes | Generator[Event, None, Outcomes]:
+def trigger_by_settings(session: Session, arguments: HurryArguments, dry: bool) -> Outcomes | RunningAction:
     """The action that sets the temporary values, waits for the cleaner, and restores the settings."""
     before = arguments["before"]
     if dry:
@@ -127,7 +125,7 @@ def _edits(settings: Mapping[str, TopicSettings]) -> ConfigArguments:
 
 def _trigger(
     session: Session, partitions: Sequence[TopicPartition], before: Mapping[str, TopicSettings]
-) -> Generator[Event, None, Outcomes]:
+) -> RunningAction:
     cluster, deadline = session.cluster, session.deadline
     cluster.refresh(deadline, list(before))
     backoff_s = _backoff_s(cluster, deadline)

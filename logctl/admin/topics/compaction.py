@@ -11,10 +11,10 @@ changes settings for a while (`cleaner_settings.py`).
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypedDict
 
-from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed
+from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed, RunningAction
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.listings.units import size_text
@@ -300,15 +300,13 @@ class TriggerCompaction(NamedTuple):
         return Plan(f"compact {what}", changes, (step,), (), tuple(warnings), snapshot.cluster_id, self.wants())
 
 
-def trigger(session: Session, arguments: TriggerArguments, dry: bool) -> Outcomes | Generator[Event, None, Outcomes]:
+def trigger(session: Session, arguments: TriggerArguments, dry: bool) -> Outcomes | RunningAction:
     """The action for nodes of logctl: every broker that holds a replica is asked."""
     places = [(str(topic), int(number)) for topic, number in arguments["places"]]
     return {} if dry else _trigger(session.cluster, places, bool(arguments["waits"]), session.deadline)
 
 
-def _trigger(
-    cluster: Cluster, places: Sequence[TopicPartition], waits: bool, deadline: Deadline
-) -> Generator[Event, None, Outcomes]:
+def _trigger(cluster: Cluster, places: Sequence[TopicPartition], waits: bool, deadline: Deadline) -> RunningAction:
 
     topics = list(by_topic(places))
     cluster.refresh(deadline, topics)

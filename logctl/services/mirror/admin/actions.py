@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes
+from logctl.admin.changes.events import ExplainedOutcomes, Outcomes, RunningAction
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted
 from logctl.client.admin.offsets import Failures, fetch_offsets
@@ -38,7 +38,7 @@ _PROPAGATION_S: Final = 10.0
 _REPEAT: Final = "repeat `logctl mirror failover`"
 
 
-def _stop(session: Session, arguments: StopArguments, dry: bool) -> Outcomes | Generator[Event, None, Outcomes]:
+def _stop(session: Session, arguments: StopArguments, dry: bool) -> Outcomes | RunningAction:
     check_mirror_name(arguments["mirror"])
     quiet_s = None if arguments["source_lost"] else float(arguments["quiet_s"])
     name, digest = arguments["mirror"], arguments["held_back"]
@@ -47,7 +47,7 @@ def _stop(session: Session, arguments: StopArguments, dry: bool) -> Outcomes | G
 
 def _stopping(
     session: Session, name: str, source_name: str | None, quiet_s: float | None, digest: str
-) -> Generator[Event, None, Outcomes]:
+) -> RunningAction:
     """`quiet_s` is None if the source is lost. `digest`: of the held-back settings and ACLs in the plan."""
     target, deadline = session.cluster, session.deadline
     mirror, writer = read_mirror(target, name, deadline), ControlWriter(target, name)

@@ -12,7 +12,7 @@ from itertools import groupby
 from pathlib import Path
 from typing import Any, Final
 
-from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed
+from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed, RunningAction
 from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Resource
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted
@@ -34,8 +34,6 @@ from logctl.services.registry.admin.register import until_visible
 from logctl.services.registry.admin.settings import COMPATIBILITY, MODE, import_mode, own_settings
 from logctl.services.registry.admin.subjects import DELETED, LIVE, SUBJECT, VersionKey, version_states
 
-_Work = Generator[Event, None, Outcomes]
-
 
 def observe_imports(session: Session, names: tuple[str, ...]) -> ObservedStates:
     """Only the step can tell how far an import is, so a resume repeats the step and an undo reverts it."""
@@ -52,7 +50,7 @@ class _Import:
         self._before = {str(subject): dict(settings) for subject, settings in arguments["before"].items()}
         self._other_configs: dict[str, dict[str, Any]] = {}
 
-    def run(self, digest: str) -> _Work:
+    def run(self, digest: str) -> RunningAction:
         try:
             yield from self._leave_import_mode()
             subjects, gaps = yield from self._compare(digest)
@@ -67,7 +65,7 @@ class _Import:
         size = f"{counted(len(subjects), 'subject')} with {counted(len(self._added), 'new version')}"
         return self._verified(f"imported {size}")
 
-    def revert(self) -> _Work:
+    def revert(self) -> RunningAction:
         for number, subject in enumerate(self._before, 1):
             self._set(subject, {MODE: self._before[subject].get(MODE)})
             yield self._progress("subject", number, len(self._before))
@@ -195,12 +193,12 @@ class _Import:
         return {Resource(SUBJECT, subject): None, self._resource: partial}
 
 
-def _run(session: Session, arguments: ImportArguments, dry: bool) -> Outcomes | _Work:
+def _run(session: Session, arguments: ImportArguments, dry: bool) -> Outcomes | RunningAction:
     work, digest = _Import(registry_of(session), arguments), str(arguments["digest"])
     return {} if dry else work.run(digest)
 
 
-def _revert(session: Session, arguments: RevertArguments, dry: bool) -> Outcomes | _Work:
+def _revert(session: Session, arguments: RevertArguments, dry: bool) -> Outcomes | RunningAction:
     work = _Import(registry_of(session), arguments)
     return {} if dry else work.revert()
 

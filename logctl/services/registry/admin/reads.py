@@ -12,7 +12,7 @@ from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files.text import source_name
 from logctl.schemas.compatibility import Incompatibility
 from logctl.schemas.formats import InvalidSchema, MissingLibrary
-from logctl.schemas.registry_client import RegisteredVersion, SchemaRegistryClient, SchemaSource
+from logctl.schemas.registry_client import RegisteredVersion, SchemaSource
 from logctl.schemas.registry_loader import SchemaLoader
 from logctl.services.registry.admin import listing
 from logctl.services.registry.admin.connection import registry_of
@@ -34,12 +34,8 @@ if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
 
 
-def _registry(session: Session) -> SchemaRegistryClient:
-    return registry_of(session)
-
-
 def subjects_view(session: Session, patterns: Sequence[str], deleted: bool) -> View:
-    registry, wanted = _registry(session), matcher(patterns)
+    registry, wanted = registry_of(session), matcher(patterns)
     with renewing_progress(session) as report:
         live = versions_by_subject(registry, report, deleted=False, wanted=wanted)
         stored = versions_by_subject(registry, report, deleted=True, wanted=wanted) if deleted else live
@@ -63,7 +59,7 @@ def _subject_item(
 
 
 def versions_view(session: Session, subject: str) -> View:
-    registry, items = _registry(session), []
+    registry, items = registry_of(session), []
     states = version_states(registry, subject)
     if not states:
         raise unknown_subject(registry, subject)
@@ -100,7 +96,7 @@ def schema_view(session: Session, subject: str | None, version: str | None, sche
             "select the schema either by a subject name or with --id SCHEMA_ID",
             "`logctl schema show --help` lists the arguments",
         )
-    number, registry = parse_version(version or "latest"), _registry(session)
+    number, registry = parse_version(version or "latest"), registry_of(session)
     if schema_id is not None:
         if (source := registry.schema(schema_id)) is None:
             raise OperationFailed(f"no schema has the id {schema_id}")
@@ -116,7 +112,7 @@ def schema_view(session: Session, subject: str | None, version: str | None, sche
 def versions_diff(session: Session, subject: str, old: str | None, new: str | None) -> list[str]:
     """By default the latest version, and the live version before it."""
     old_number, new_number = None if old is None else parse_version(old), parse_version(new or "latest")
-    registry = _registry(session)
+    registry = registry_of(session)
     after = existing_version(registry, subject, new_number)
     if old_number is None:
         old_number = max((version for version in registry.versions(subject) if version < after.version), default=None)
@@ -132,7 +128,7 @@ def file_diff(
     session: Session, subject: str, old: str | None, file: str, format_name: str | None, references: Mapping[str, str]
 ) -> list[str]:
     """Without flags, the file has the references of the version, and its format unless the extension names another."""
-    number, given, registry = parse_version(old or "latest"), parse_references(references), _registry(session)
+    number, given, registry = parse_version(old or "latest"), parse_references(references), registry_of(session)
     before = existing_version(registry, subject, number)
     source = read_schema(file, format_name or (None if format_of(file) else before.source.schema_type), given)
     source = with_numbered_references(registry, source) if given else source
@@ -160,7 +156,7 @@ def subject_check_view(
     session: Session, file: str, subject: str, level: str | None, format_name: str | None, references: Mapping[str, str]
 ) -> View:
     source, name = read_schema(file, format_name, parse_references(references)), source_name(file)
-    verdict = judge(_registry(session), subject, source, name, level=level)
+    verdict = judge(registry_of(session), subject, source, name, level=level)
     for warning in verdict.warnings:
         session.front_end.warn(warning)
     if verdict.latest is None:
@@ -206,7 +202,7 @@ def _check_view(session: Session, name: str, target: str, level: str, problems: 
 
 def settings_view(session: Session, subjects: Sequence[str]) -> View:
     """The registry's settings, then the named subjects, or else those that have settings of their own."""
-    registry = _registry(session)
+    registry = registry_of(session)
     of_registry = own_settings(registry, None)
     items, names = [_settings_item(None, of_registry, of_registry)], subjects or registry.subjects()
     with renewing_progress(session) as report:
@@ -238,7 +234,7 @@ def export_view(session: Session, directory: str, patterns: Sequence[str]) -> Vi
     folder = export_path(directory)
     earlier_files(folder)  # refuse a wrong folder before the long read
     with renewing_progress(session) as report:
-        export = read_registry(_registry(session), patterns, report, session.front_end.warn)
+        export = read_registry(registry_of(session), patterns, report, session.front_end.warn)
         for number, _ in enumerate(write_export(folder, export), 1):
             report(f"{number:,} of {len(export.subjects):,} subjects written")
     item: listing.ListedExport = {
