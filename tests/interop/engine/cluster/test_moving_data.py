@@ -55,9 +55,13 @@ class MovingCluster:
     def __init__(self, commands, folder, ports):
         self.commands, self.folder, self.size = commands, folder, len(ports)
         self.address = ",".join(f"127.0.0.1:{port}" for port in ports)
-        self.admin = AdminClient({"bootstrap.servers": self.address, "log_level": 0, "reconnect.backoff.max.ms": 200})
         self.env = {"LOGCTL_BOOTSTRAP_SERVER": self.address, **quick_environment()}
         self.topic = ""
+        self.connect()
+
+    def connect(self):
+        """Replace the admin client, which may remember a broker that an earlier test killed."""
+        self.admin = AdminClient({"bootstrap.servers": self.address, "log_level": 0, "reconnect.backoff.max.ms": 200})
 
     def __call__(self, *words, code=0, kill=None, journal="here"):
         done = self.commands.run(*map(str, words), env=self.environment(journal), kill=kill)
@@ -177,6 +181,7 @@ def nodes(request, commands, tmp_path_factory):
 
 @pytest.fixture
 def logctl(nodes, tools):
+    nodes.connect()
     yield nodes
     try:
         listed = tools.run("reassign.ReassignPartitionsCommand", "--bootstrap-server", nodes.address, "--list")
