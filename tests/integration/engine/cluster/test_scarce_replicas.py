@@ -2,6 +2,12 @@
 
 from __future__ import annotations
 
+import signal
+import subprocess
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+
 import pytest
 from support.clients.librdkafka import Librdkafka
 from support.clusters.fault_injection import (
@@ -37,6 +43,20 @@ def values(room: FaultInjector, node_id: int) -> list[int]:
     return seen
 
 
+@contextmanager
+def paused_follower(room: FaultInjector, first_lines: bytes) -> Iterator[subprocess.Popen[bytes]]:
+    """Yields a `record consume --follow` for three records, stopped by SIGSTOP after it has printed `first_lines`."""
+    command = [sys.executable, "-m", "logctl", "record", "consume", room.topic, "--follow", "--max-messages", "3"]
+    command += ["--timeout", "10m", "-b", room.bootstrap]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as follower:
+        try:
+            assert follower.stdout.read(len(first_lines)) == first_lines
+            follower.send_signal(signal.SIGSTOP)
+            yield follower
+        finally:
+            follower.kill()
+
+
 def test_too_few_in_sync_refuses_writers_and_serves_readers(room: FaultInjector) -> None:
     stays, goes = pair(room)
     room.create_topic(replicas=[stays, goes], min_insync_replicas="2")
@@ -60,14 +80,19 @@ def test_nobody_leads_who_lacks_records_unless_that_is_asked_for(room: FaultInje
     room.nodes[lacks].kill()
     wait_until(lambda: room.place(room.topic).isr == [has_all], "the other to leave the in-sync set")
     assert write(room, has_all, 2) == ("NONE", 1)
-    room.nodes[has_all].kill()
-    room.nodes[lacks].start()
-    wait_until(lambda: room.place(room.topic).leader == NO_LEADER, "nobody to lead")
-    assert room.place(room.topic).isr == [has_all]
-    assert elect_unclean(room) == "NONE"
-    wait_until(lambda: room.leader(room.topic) == lacks, "who is left to lead")
-    assert values(room, lacks) == [1], "that is what was asked for: the second record is lost"
-    assert write(room, lacks, 3) == ("NONE", 1)
+    with paused_follower(room, b"1\n2\n") as follower:
+        room.nodes[has_all].kill()
+        room.nodes[lacks].start()
+        wait_until(lambda: room.place(room.topic).leader == NO_LEADER, "nobody to lead")
+        assert room.place(room.topic).isr == [has_all]
+        assert elect_unclean(room) == "NONE"
+        wait_until(lambda: room.leader(room.topic) == lacks, "who is left to lead")
+        assert values(room, lacks) == [1], "that is what was asked for: the second record is lost"
+        assert write(room, lacks, 3) == ("NONE", 1)
+        follower.send_signal(signal.SIGCONT)
+        records, notices = follower.communicate(timeout=120)
+    assert (follower.returncode, records) == (0, b"3\n"), "the record at the offset of the lost one is not skipped"
+    assert b"truncated at offset 1 " in notices
     room.nodes[has_all].start()
     room.wait_in_sync(room.topic, members=[has_all, lacks])
     assert values(room, lacks) == [1, 3]
