@@ -373,9 +373,9 @@ def secure(
     after the data folder. require: unauthenticated clients are refused. To go back, run the command with the previous
     stage.
     """
-    from logctl.admin.access.securing import SecureRequest
     from logctl.admin.nodes.restart import RestartRequest
     from logctl.admin.nodes.rolling import RollingOptions
+    from logctl.admin.nodes.securing import SecureRequest
 
     return SecureRequest(stage, RestartRequest((), RollingOptions(blocking), data))
 

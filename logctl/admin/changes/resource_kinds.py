@@ -21,7 +21,7 @@ _KAFKA: Final = (
     ResourceKind("member", "logctl.admin.groups.members", "observe_members", shown_by="group members"),
     ResourceKind("user", "logctl.admin.access.users", "observe_users", shown_by="user list"),
     ResourceKind("login-settings", observe="logctl.admin.access.users:observe_login_settings"),
-    ResourceKind("security", "logctl.admin.access.securing", "observe_stages"),
+    ResourceKind("security", "logctl.admin.nodes.securing", "observe_stages"),
     ResourceKind("token", "logctl.admin.access.tokens", "observe_tokens", shown_by="token list"),
     ResourceKind("token-file", observe="logctl.admin.access.tokens:observe_token_files", shown_by="token list"),
     ResourceKind("acl", "logctl.admin.access.acls", "observe_acls", shown_by="acl list"),
