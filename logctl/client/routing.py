@@ -99,6 +99,14 @@ _shared_leader: Final = lru_cache(maxsize=4096)(Leader)
 """Thousands of partitions have few different leaders and epochs."""
 
 
+class PartitionReassignment(NamedTuple):
+    """Brokers that are coming to a partition, and those that will go. `replicas`: those of before and of after."""
+
+    adding: tuple[int, ...] = ()
+    removing: tuple[int, ...] = ()
+    replicas: tuple[int, ...] = ()
+
+
 class Metadata(NamedTuple):
     """One answer of the cluster about itself: `topics` are the wire's MetadataResponseTopic."""
 

@@ -13,10 +13,10 @@ from logctl.admin.moves.estimate import CopyHistory, TimeLeft
 from logctl.admin.moves.facts import reported_log_dirs
 from logctl.admin.moves.throttles import NO_THROTTLES, Throttles, replication_throttles
 from logctl.client.admin.log_dirs import BrokerLogDir
-from logctl.client.admin.partitions import PartitionReassignment, under_way
+from logctl.client.admin.partitions import under_way
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic
-from logctl.client.routing import Cluster
+from logctl.client.routing import Cluster, PartitionReassignment
 from logctl.common.errors import LogctlError
 
 

@@ -12,10 +12,10 @@ from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Partition, Resource, State, topics_of
 from logctl.admin.contexts.session import Session
 from logctl.admin.topics.partitions import parse_place, place_text
-from logctl.client.admin.partitions import PartitionReassignment, under_way
+from logctl.client.admin.partitions import under_way
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic
-from logctl.client.routing import Cluster
+from logctl.client.routing import Cluster, PartitionReassignment
 from logctl.common.errors import LogctlError, OperationFailed
 
 MOVES: Final = Resource("moves", "all")

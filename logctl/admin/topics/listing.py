@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from logctl.admin.topics.partitions import Moves
     from logctl.admin.topics.sizes import TopicSize
     from logctl.admin.topics.topics import FoundTopics
-    from logctl.client.admin.partitions import PartitionReassignment
+    from logctl.client.routing import PartitionReassignment
 
 
 class ListedTopic(TypedDict):

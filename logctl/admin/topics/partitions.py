@@ -15,11 +15,10 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Partition, Topic
-from logctl.client.admin.partitions import PartitionReassignment, under_way
 from logctl.client.deadline import Deadline
 from logctl.client.link import NotOffered
 from logctl.client.positions import TopicPartition
-from logctl.client.routing import Cluster
+from logctl.client.routing import Cluster, PartitionReassignment
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable, UsageError
 
 STILL: Final = PartitionReassignment()
@@ -32,6 +31,8 @@ _MOVES_TIMEOUT_S: Final = 2.0
 def moves(cluster: Cluster, deadline: Deadline) -> dict[TopicPartition, PartitionReassignment] | None:
     """Every partition that is moving (ListPartitionReassignments); None if the cluster does not report it, or not to
     this client."""
+    from logctl.client.admin.partitions import under_way
+
     if not cluster.offers("ListPartitionReassignments"):
         return None
     try:

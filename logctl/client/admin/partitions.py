@@ -3,27 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 from logctl.client.capabilities import need
 from logctl.client.connections import Gathered, Lost
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import TopicPartition, by_topic
-from logctl.client.routing import Cluster, refusal, refusal_in
+from logctl.client.routing import Cluster, PartitionReassignment, refusal, refusal_in
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed
 from logctl.wire import errors
 from logctl.wire.schema import Message
 
 PartitionOutcomes = dict[TopicPartition, LogctlError | None]
 _MOVED: Final = frozenset((errors.NOT_LEADER_OR_FOLLOWER, errors.LEADER_NOT_AVAILABLE, errors.REPLICA_NOT_AVAILABLE))
-
-
-class PartitionReassignment(NamedTuple):
-    """Brokers that are coming to a partition, and those that will go. `replicas`: those of before and of after."""
-
-    adding: tuple[int, ...] = ()
-    removing: tuple[int, ...] = ()
-    replicas: tuple[int, ...] = ()
 
 
 def under_way(

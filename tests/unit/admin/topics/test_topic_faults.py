@@ -14,7 +14,7 @@ from logctl.admin.topics.partitions import (
     parse_places,
     replication_factor,
 )
-from logctl.client.admin.partitions import PartitionReassignment
+from logctl.client.routing import PartitionReassignment
 from logctl.common.errors import UsageError
 
 
