@@ -73,6 +73,8 @@ def test_a_job_is_opened_again_and_stopped(node):
         dash.app.jobs[0].edit = None
         dash.app.call_later(dash.app.pop_screen)
         dash.wait_until_gone("go ahead")
+        dash.press("ctrl+c")
+        dash.wait_for("quit again to exit and interrupt 1 running job")
         dash.press(":")
         dash.type("jobs")
         dash.press("enter")
