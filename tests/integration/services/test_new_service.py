@@ -48,7 +48,7 @@ HEALTH = """
 from logctl.admin.causes.model import cause, read_remedy
 from logctl.admin.nodes.findings import HealthFinding, Severity
 
-def beacon_findings(cluster, view, deadline, *, is_named):
+def beacon_findings(session, view, *, is_named):
     return [HealthFinding("beacon", Severity.WARNING, "beacons", "topic beacons is missing")]
 
 def beacon_causes(unexplained):
@@ -109,7 +109,7 @@ def run(tmp_path):
     def run_program(program: str, *arguments: str, code: int = 0) -> str:
         command = [sys.executable, "-c", WITH_SERVICE + program, *arguments]
         done = subprocess.run(command, cwd=tmp_path, env=env, capture_output=True, text=True, check=False)
-        assert done.returncode == code, done.stderr
+        assert (done.returncode, bool(done.stdout)) == (code, True), done.stderr
         return done.stdout
 
     return run_program
