@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Iterator, Mapping
 
 from logctl.cli.apache.failures import sentence
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import connected
-from logctl.common.errors import LogctlError
 
 PURPOSE = "This tool helps to retrieve broker version information."
 OPTIONS = """
@@ -36,11 +34,6 @@ def run(given: GivenOptions) -> int:
         for node, error in sorted(versions_by_node.missing.items()):
             print(f"{session.cluster.brokers[node].address} (id: {node}) -> ERROR: {sentence(error)}")
     return 0
-
-
-def failed(error: LogctlError) -> int:
-    print(sentence(error), file=sys.stderr)
-    return 1
 
 
 def _lines(versions: Mapping[int, tuple[int, int]]) -> Iterator[str]:

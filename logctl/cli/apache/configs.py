@@ -100,11 +100,6 @@ def run(given: GivenOptions) -> int:
     return 0
 
 
-def failed(error: LogctlError) -> int:
-    print(sentence(error), file=sys.stderr)
-    return 1
-
-
 def _is_complaint(error: LogctlError) -> bool:
     """Is it about the options, and not what the cluster answered?"""
     return isinstance(error, ScriptFailure | Misused) and not isinstance(error, RefusedChange)

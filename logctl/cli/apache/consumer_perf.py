@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-import sys
 import time
 from datetime import datetime
 from typing import Final
 
-from logctl.cli.apache.failures import sentence
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import connected
-from logctl.common.errors import LogctlError
 
 PURPOSE = "This tool is used to verify the consumer performance."
 OPTIONS = """
@@ -68,11 +65,6 @@ def run(given: GivenOptions) -> int:
     )  # fmt: skip
     print(", ".join(map(str, cells)))
     return 0
-
-
-def failed(error: LogctlError) -> int:
-    print(sentence(error), file=sys.stderr)
-    return 1
 
 
 def _moment(at: datetime) -> str:

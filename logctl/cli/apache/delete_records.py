@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import sys
 
 from logctl.cli.apache.failures import ScriptFailure, java_class, sentence
 from logctl.cli.apache.options import GivenOptions
@@ -49,11 +48,6 @@ def run(given: GivenOptions) -> int:
             result = f"error: {refused[place]}" if place in refused else f"low_watermark: {starts[place].offset}"
             print(f"partition: {place[0]}-{place[1]}\t{result}")
     return 0
-
-
-def failed(error: LogctlError) -> int:
-    print(sentence(error), file=sys.stderr)
-    return 1
 
 
 def text_of(path: str) -> str:

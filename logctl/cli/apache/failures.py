@@ -57,3 +57,9 @@ def log_failure(error: LogctlError, tool: str) -> None:
     """The line that Apache's scripts write to their log, which is stderr. `tool`: the Java class of the script."""
     now = datetime.now().isoformat(" ", "milliseconds").replace(".", ",")
     print(f"[{now}] ERROR {java_class(error)}: {sentence(error)}\n ({tool})", file=sys.stderr)
+
+
+def print_failure(error: LogctlError) -> int:
+    """Print a failure as most scripts do; returns the exit code."""
+    print(sentence(error), file=sys.stderr)
+    return 1

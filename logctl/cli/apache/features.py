@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.cli.apache.failures import ScriptFailure, sentence
@@ -55,11 +54,6 @@ def run(given: GivenOptions) -> int:
         raise ScriptFailure("You must specify either --bootstrap-server or --bootstrap-controller.")
     with connected(given, "describeFeatures") as session:
         return _describe(session) if verb == "describe" else _change(session, given, verb)
-
-
-def failed(error: LogctlError) -> int:
-    print(sentence(error), file=sys.stderr)
-    return 1
 
 
 def _describe(session: Session) -> int:

@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-import sys
 from typing import Final
 
-from logctl.cli.apache.failures import ScriptFailure, sentence
+from logctl.cli.apache.failures import ScriptFailure
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import connected
-from logctl.common.errors import LogctlError
 
 PURPOSE = "This tool helps to list groups of all types."
 OPTIONS = """
@@ -46,11 +44,6 @@ def run(given: GivenOptions) -> int:
     for one in chosen:
         print(f"{one.name:<{width}} {one.kind.capitalize():<20} {one.protocol_type:<20} ")
     return 0
-
-
-def failed(error: LogctlError) -> int:
-    print(sentence(error), file=sys.stderr)
-    return 1
 
 
 def _is_meant(given: GivenOptions, kind: str, protocol: str) -> bool:

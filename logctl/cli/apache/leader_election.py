@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final
 
-from logctl.cli.apache.failures import ScriptFailure, sentence
+from logctl.cli.apache.failures import ScriptFailure
 from logctl.cli.apache.options import GivenOptions
 from logctl.cli.apache.session import carry_out, connected
-from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -50,11 +48,6 @@ def run(given: GivenOptions) -> int:
         if fine:
             print(f"Valid replica already elected for partitions {', '.join(fine)}")
     return 0
-
-
-def failed(error: LogctlError) -> int:
-    print(sentence(error), file=sys.stderr)
-    return 1
 
 
 def _check(given: GivenOptions) -> str:

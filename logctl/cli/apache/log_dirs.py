@@ -4,13 +4,11 @@ from __future__ import annotations
 
 import json
 import re
-import sys
 from typing import TYPE_CHECKING, Any
 
-from logctl.cli.apache.failures import ScriptFailure, java_class, sentence
+from logctl.cli.apache.failures import ScriptFailure, java_class
 from logctl.cli.apache.options import GivenOptions
 from logctl.cli.apache.session import connected
-from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
     from logctl.client.admin.log_dirs import BrokerLogDir
@@ -57,11 +55,6 @@ def run(given: GivenOptions) -> int:
     ]
     print(json.dumps({"brokers": described, "version": 1}, separators=(",", ":"), ensure_ascii=False))
     return 0
-
-
-def failed(error: LogctlError) -> int:
-    print(sentence(error), file=sys.stderr)
-    return 1
 
 
 def _directory(one: BrokerLogDir, topics: set[str]) -> dict[str, Any]:

@@ -3,16 +3,14 @@
 from __future__ import annotations
 
 import json
-import sys
 import time
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.cli.apache.failures import ScriptFailure, sentence
+from logctl.cli.apache.failures import ScriptFailure
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import change, connected
 from logctl.cli.apache.tables import print_tabbed
-from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -66,11 +64,6 @@ def run(given: GivenOptions) -> int:
             outcome = "DRY RUN of removing" if dry else "Removed"
             print(f"{outcome} KRaft controller {node}" + (f" with directory id {directory}" if directory else ""))
     return 0
-
-
-def failed(error: LogctlError) -> int:
-    print(sentence(error), file=sys.stderr)
-    return 1
 
 
 def _describe(session: Session, given: GivenOptions) -> None:

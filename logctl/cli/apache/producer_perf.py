@@ -2,17 +2,15 @@
 
 from __future__ import annotations
 
-import sys
 import time
 import uuid
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.cli.apache.console_producer import produce_options
-from logctl.cli.apache.failures import ScriptFailure, sentence
+from logctl.cli.apache.failures import ScriptFailure
 from logctl.cli.apache.options import Commands, GivenOptions, Misused
 from logctl.cli.apache.session import client_properties, connected
 from logctl.client.deadline import now_ms
-from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -150,11 +148,6 @@ def _with_properties(given: GivenOptions) -> GivenOptions:
         raise Misused("At least one of --bootstrap-server, --command-property or --command-config must be specified.")
     pairs = [pair for pair in given.pairs if pair[0] not in ("command-property", "producer-props")]
     return GivenOptions(given.words, pairs + [("command-property", text) for text in texts], (), {}, last_wins=True)
-
-
-def failed(error: LogctlError) -> int:
-    print(sentence(error), file=sys.stderr)
-    return 1
 
 
 def _options(given: GivenOptions) -> ProduceOptions:

@@ -2,11 +2,7 @@
 
 from __future__ import annotations
 
-import sys
-
-from logctl.cli.apache.failures import sentence
 from logctl.cli.apache.options import GivenOptions, Misused
-from logctl.common.errors import LogctlError
 
 PURPOSE = "USAGE: kafka-server-start.sh [-daemon] server.properties [--override property=value]*"
 OPTIONS = """
@@ -29,8 +25,3 @@ def run(given: GivenOptions) -> int:
     flags = StartFlags(settings=given.texts("override"))
     code = guarded(lambda: run_config(given.plain[0], flags, TERMINAL, as_in_file=True))
     return code if code in (0, 130) else 1
-
-
-def failed(error: LogctlError) -> int:
-    print(sentence(error), file=sys.stderr)
-    return 1

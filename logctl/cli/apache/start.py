@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from importlib import import_module
 from typing import Final, Protocol
 
+from logctl.cli.apache.failures import print_failure
 from logctl.cli.apache.options import GivenOptions, Misused, Table, parse, table_of
 from logctl.cli.shell.streams import OutputLost, ReaderGone, sentence
 from logctl.common.errors import LogctlError
@@ -44,7 +45,8 @@ SCRIPTS: Final = {
 
 class ScriptModule(Protocol):
     """What the module of a script has. A script that Apache parses with argparse4j also has `COMMANDS`, and one that
-    takes words besides options and commands has `TAKES_WORDS`."""
+    takes words besides options and commands has `TAKES_WORDS`. A script with its own form of failures has `failed`, which
+    replaces `print_failure`."""
 
     PURPOSE: str
     """The first line of its help."""
@@ -53,9 +55,6 @@ class ScriptModule(Protocol):
 
     def run(self, given: GivenOptions) -> int:
         """Do what the options say; returns the exit code."""
-
-    def failed(self, error: LogctlError) -> int:
-        """Print a failure as the script does; returns the exit code."""
 
 
 def script_named(word: str) -> str:
@@ -90,6 +89,7 @@ def run_script(words: Sequence[str]) -> int:
 
 
 def _run(module: ScriptModule, words: Sequence[str]) -> int:
+    failed: Callable[[LogctlError], int] = getattr(module, "failed", print_failure)
     try:
         table, commands = table_of(module.OPTIONS), getattr(module, "COMMANDS", None)
         given = parse(table, words, commands)
@@ -108,9 +108,9 @@ def _run(module: ScriptModule, words: Sequence[str]) -> int:
     except Misused as misused:
         if misused.with_options:
             return _explain(module, f"{misused}\n{misused.hint}".strip())
-        return module.failed(misused)
+        return failed(misused)
     except LogctlError as error:
-        return module.failed(error)
+        return failed(error)
 
 
 def _check_support(table: Table, given: GivenOptions) -> None:

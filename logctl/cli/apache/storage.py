@@ -6,10 +6,9 @@ import sys
 from contextlib import redirect_stdout
 from pathlib import Path
 
-from logctl.cli.apache.failures import ScriptFailure, sentence
+from logctl.cli.apache.failures import ScriptFailure
 from logctl.cli.apache.features import newest_release
 from logctl.cli.apache.options import GivenOptions, Misused, table_of
-from logctl.common.errors import LogctlError
 
 PURPOSE = "usage: kafka-storage {format,random-uuid} ..."
 OPTIONS = """
@@ -42,11 +41,6 @@ def run(given: GivenOptions) -> int:
     given.refuse("standalone", ("initial-controllers", "no-initial-controllers"))
     given.refuse("initial-controllers", ("no-initial-controllers",))
     return _format(given)
-
-
-def failed(error: LogctlError) -> int:
-    print(sentence(error), file=sys.stderr)
-    return 1
 
 
 def _random_id() -> str:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 import time
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final
@@ -11,7 +10,6 @@ from logctl.cli.apache.failures import ScriptFailure, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import change, connected
 from logctl.cli.apache.tables import print_tabbed
-from logctl.common.errors import LogctlError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -55,11 +53,6 @@ def run(given: GivenOptions) -> int:
     with connected(given, "listTransactions") as session:
         _RUN[given.plain[0]](session, given)
     return 0
-
-
-def failed(error: LogctlError) -> int:
-    print(sentence(error), file=sys.stderr)
-    return 1
 
 
 def _list(session: Session, given: GivenOptions) -> None:
