@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from logctl.cli.apache.failures import ScriptFailure, java_class, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
-from logctl.cli.apache.session import client_properties, connected
+from logctl.cli.apache.session import class_properties, client_properties, connected
 from logctl.cli.apache.topic_patterns import topic_pattern
 from logctl.common.errors import LogctlError, OperationFailed
 
@@ -254,12 +254,7 @@ def _writer(given: GivenOptions) -> Writer:
     if not name.endswith("DefaultMessageFormatter"):
         message = f"{name}: logctl cannot load Java classes; use DefaultMessageFormatter or NoOpMessageFormatter"
         raise ScriptFailure(message, "java.lang.ClassNotFoundException")
-    properties = given.texts("property") + given.texts("formatter-property")
-    path = given.text("formatter-config")
-    if path is not None:
-        from logctl.common.files.properties import read
-
-        properties = [f"{pair.name}={pair.value}" for pair in read(path)] + properties
+    properties = class_properties(given, "formatter")
     kinds = {part: given.text(f"{part}-deserializer") for part in ("key", "value")}
     for text in [one for one in properties if one.partition("=")[0] in ("key.deserializer", "value.deserializer")]:
         properties.remove(text)

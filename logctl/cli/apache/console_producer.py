@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.cli.apache.failures import ScriptFailure, java_class, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
-from logctl.cli.apache.session import client_properties, connected
+from logctl.cli.apache.session import class_properties, client_properties, connected
 from logctl.common.errors import LogctlError, UsageError
 
 if TYPE_CHECKING:
@@ -82,12 +82,7 @@ def _reader(given: GivenOptions) -> ConsoleReader:
     if name is not None and not name.endswith("LineMessageReader"):
         message = f"{name}: logctl cannot load Java classes; only LineMessageReader is supported"
         raise ScriptFailure(message, "java.lang.ClassNotFoundException")
-    properties = given.texts("property") + given.texts("reader-property")
-    path = given.text("reader-config")
-    if path is not None:
-        from logctl.common.files.properties import read
-
-        properties = [f"{pair.name}={pair.value}" for pair in read(path)] + properties
+    properties = class_properties(given, "reader")
     return console_reader(properties)
 
 

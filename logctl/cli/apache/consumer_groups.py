@@ -177,9 +177,7 @@ def _describe(session: Session, given: GivenOptions) -> None:
     from logctl.admin.groups.groups import GroupSelection
     from logctl.admin.groups.lag import lag_of_groups
 
-    names = tuple(dict.fromkeys(given.texts("group")))
-    if "all-groups" in given:
-        names = tuple(one.name for one in consumer_groups(session))
+    names = group_changes.chosen_groups(session, given)
     if not names:
         return
     try:

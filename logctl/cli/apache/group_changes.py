@@ -44,7 +44,7 @@ def run(session: Session, given: GivenOptions) -> None:
         _delete(session, given)
 
 
-def _names(session: Session, given: GivenOptions) -> tuple[str, ...]:
+def chosen_groups(session: Session, given: GivenOptions) -> tuple[str, ...]:
     if "all-groups" in given:
         return tuple(one.name for one in consumer_groups(session))
     return tuple(dict.fromkeys(given.texts("group")))
@@ -56,7 +56,7 @@ def _names(session: Session, given: GivenOptions) -> tuple[str, ...]:
 def _reset(session: Session, given: GivenOptions) -> None:
     _check_reset(given)
     moved: dict[str, dict[TopicPartition, int]] = {}
-    for name in _names(session, given):
+    for name in chosen_groups(session, given):
         state = _state_of(session, name)
         if _is_live(state):
             print(
@@ -198,7 +198,7 @@ def _delete_offsets(session: Session, given: GivenOptions) -> None:
 
 def _delete(session: Session, given: GivenOptions) -> None:
     done, refused = [], {}
-    for name in _names(session, given):
+    for name in chosen_groups(session, given):
         try:
             state = _state_of(session, name)
             if state is None or _is_live(state):

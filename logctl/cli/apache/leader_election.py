@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.cli.apache.failures import ScriptFailure
 from logctl.cli.apache.options import GivenOptions
-from logctl.cli.apache.session import carry_out, connected
+from logctl.cli.apache.session import carry_out, connected, partition_exists
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -67,8 +67,7 @@ def _check(given: GivenOptions) -> str:
 
 
 def _refuse_unknown(session: Session, kind: str, topic: str, number: int) -> None:
-    existing = session.cluster.refresh(session.deadline, [topic]).topics
-    if number in [one.partition_index for found in existing for one in found.partitions]:
+    if partition_exists(session, topic, number):
         return
     print(
         f"Error completing leader election ({kind.upper()}) for partition: {topic}-{number}: "

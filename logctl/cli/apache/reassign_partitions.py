@@ -11,6 +11,7 @@ from logctl.cli.apache.delete_records import text_of
 from logctl.cli.apache.failures import ScriptFailure, java_class, log_failure, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import carry_out, connected
+from logctl.client.positions import by_topic
 from logctl.common.errors import LogctlError, UsageError
 
 if TYPE_CHECKING:
@@ -177,11 +178,8 @@ def _directories(
     """The log directory of each replica; brokers that do not report it are left out."""
     from logctl.client.admin.log_dirs import describe_log_dirs
 
-    by_topic: dict[str, list[int]] = {}
-    for topic, number in placed:
-        by_topic.setdefault(topic, []).append(number)
     try:
-        found = describe_log_dirs(session.cluster, session.deadline, (), by_topic)
+        found = describe_log_dirs(session.cluster, session.deadline, (), by_topic(placed))
     except LogctlError:
         return {}
     return {((one.topic, one.partition), log_dir.broker): log_dir.path for log_dir, one in found.replicas()}
@@ -319,7 +317,6 @@ def _cancel(session: Session, given: GivenOptions) -> None:
     if active:
         from logctl.admin.moves.cancel import CancelMoves
         from logctl.admin.moves.limits import GATES
-        from logctl.client.positions import by_topic
 
         carry_out(session, CancelMoves(by_topic(active), GATES, keeps_throttles=True), "logctl reassign cancel")
         print(f"Successfully cancelled partition reassignment{'s' * (len(active) > 1)} for: {_joined(active)}")

@@ -53,6 +53,15 @@ def client_properties(given: GivenOptions) -> dict[str, str]:
     return found | {name: value.strip() for name, _, value in flags}
 
 
+def class_properties(given: GivenOptions, role: str) -> list[str]:
+    """The NAME=VALUE properties of a console script's 'reader' or 'formatter': its file's, then the options'."""
+    from logctl.common.files.properties import read
+
+    path = given.text(f"{role}-config")
+    from_file = [] if path is None else [f"{pair.name}={pair.value}" for pair in read(path)]
+    return [*from_file, *given.texts("property"), *given.texts(f"{role}-property")]
+
+
 def warn(sentence: str) -> None:
     print(f"WARNING: {sentence}", file=sys.stderr)
 
@@ -113,3 +122,8 @@ def consumer_groups(session: Session) -> list[GroupOverview]:
         one for one in found.groups
         if one.kind.lower() in ("", "classic", "consumer") and one.protocol_type in ("", "consumer")
     ]  # fmt: skip
+
+
+def partition_exists(session: Session, topic: str, number: int) -> bool:
+    topics = session.cluster.refresh(session.deadline, [topic]).topics
+    return any(partition.partition_index == number for listed in topics for partition in listed.partitions)

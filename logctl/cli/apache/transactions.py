@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from logctl.cli.apache.failures import ScriptFailure, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
-from logctl.cli.apache.session import change, connected
+from logctl.cli.apache.session import change, connected, partition_exists
 from logctl.cli.apache.tables import print_tabbed
 
 if TYPE_CHECKING:
@@ -97,8 +97,7 @@ def _place(session: Session, given: GivenOptions) -> tuple[str, int]:
     """The partition that is named. Raises ScriptFailure where it does not exist."""
     given.need("topic", "partition")
     topic, number = given.text("topic") or "", given.number("partition") or 0
-    existing = session.cluster.refresh(session.deadline, [topic]).topics
-    if number not in [one.partition_index for found in existing for one in found.partitions]:
+    if not partition_exists(session, topic, number):
         raise ScriptFailure(f"Failed to describe topic-partition {topic}-{number}: it does not exist")
     return topic, number
 
