@@ -11,7 +11,7 @@ from logctl.admin.listings.cells import plain_cell
 from logctl.admin.listings.columns import Column, plain
 from logctl.admin.listings.listing import Listing, Nested, View
 from logctl.cli.shell import output
-from logctl.cli.shell.command import CommonOptions, journal_command, local_listing, required
+from logctl.cli.shell.command import CommonOptions, add_group, journal_command, local_listing, required
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
@@ -28,13 +28,8 @@ PlanId = Annotated[
 
 def register(app: typer.Typer) -> None:
     """Add `logctl audit`."""
-    audit = typer.Typer(no_args_is_help=True, help="List, resume or undo cluster changes made from this machine.")
-    audit.command("list")(list_command)
-    audit.command("ls", hidden=True)(list_command)
-    audit.command("show")(show_command)
-    audit.command("resume")(resume_command)
-    audit.command("undo")(undo_command)
-    app.add_typer(audit, name="audit")
+    help_text = "List, resume or undo cluster changes made from this machine."
+    add_group(app, "audit", help_text, list=list_command, show=show_command, resume=resume_command, undo=undo_command)
 
 
 SHOWN = Listing(

@@ -10,7 +10,7 @@ from logctl.admin.contexts.context_listing import LISTED, ListedContext, context
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, moment, plain
 from logctl.admin.listings.listing import Listing, View
 from logctl.cli.shell import output
-from logctl.cli.shell.command import local_listing
+from logctl.cli.shell.command import add_group, local_listing
 from logctl.cli.shell.options import DEFAULT_TIMEOUT, Timeout
 from logctl.common.errors import OperationFailed, UsageError
 
@@ -38,18 +38,18 @@ _Guard = Annotated[
 
 def register(app: typer.Typer) -> None:
     """Add `logctl context`."""
-    context = typer.Typer(
-        no_args_is_help=True,
-        help="Manage contexts: named clusters with addresses, client properties and confirmation rules.",
+    help_text = "Manage contexts: named clusters with addresses, client properties and confirmation rules."
+    add_group(
+        app,
+        "context",
+        help_text,
+        list=list_command,
+        show=show_command,
+        use=use_command,
+        add=add_command,
+        remove=remove_command,
+        test=try_command,
     )
-    context.command("list")(list_command)
-    context.command("ls", hidden=True)(list_command)
-    context.command("show")(show_command)
-    context.command("use")(use_command)
-    context.command("add")(add_command)
-    context.command("remove")(remove_command)
-    context.command("test")(try_command)
-    app.add_typer(context, name="context")
 
 
 # -- looking at them ---------------------------------------------------------------------------------------------------

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from logctl.cli.service.run_command import Port, ServiceCall, service_command
+from logctl.cli.shell.command import add_group
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
@@ -27,9 +28,7 @@ _Settings = Annotated[
 
 def register(app: typer.Typer) -> None:
     """Add `logctl flink`."""
-    flink = typer.Typer(no_args_is_help=True, help="Run Apache Flink on this machine, for `logctl sql --engine flink`.")
-    flink.command("run")(run_command)
-    app.add_typer(flink, name="flink")
+    add_group(app, "flink", "Run Apache Flink on this machine, for `logctl sql --engine flink`.", run=run_command)
 
 
 @service_command("flink", writes=False)

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Final
 import typer
 
 from logctl.cli.service.run_command import Host, Insecure, Port, ServiceCall, service_command
+from logctl.cli.shell.command import add_group
 from logctl.common.durations import parse_timeout_s
 from logctl.common.errors import UsageError
 
@@ -93,9 +94,7 @@ _ClientAuth = Annotated[
 
 def register(app: typer.Typer) -> None:
     """Add `logctl registry`."""
-    registry = typer.Typer(no_args_is_help=True, help="Run a schema registry.")
-    registry.command("run")(run_command)
-    app.add_typer(registry, name="registry")
+    add_group(app, "registry", "Run a schema registry.", run=run_command)
 
 
 @service_command("registry")

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Any, cast
 import typer
 
 from logctl.cli.shell import output
-from logctl.cli.shell.command import cluster_command
+from logctl.cli.shell.command import add_group, cluster_command
 from logctl.cli.shell.documents import DocumentForm, write_document
 from logctl.cli.shell.options import Output
 from logctl.cli.shell.output import Format
@@ -31,14 +31,8 @@ Connectors = Annotated[
 
 def register(app: typer.Typer) -> None:
     """Add `logctl state`."""
-    state = typer.Typer(
-        no_args_is_help=True,
-        help="Export topics, ACLs, quotas, users, schemas and connectors to files, and apply such files.",
-    )
-    state.command("export")(export_command)
-    state.command("plan")(plan_command)
-    add_changes(state, "state")
-    app.add_typer(state, name="state")
+    help_text = "Export topics, ACLs, quotas, users, schemas and connectors to files, and apply such files."
+    add_changes(add_group(app, "state", help_text, export=export_command, plan=plan_command), "state")
 
 
 @cluster_command

@@ -9,7 +9,7 @@ import typer
 
 from logctl.admin.access.certificates import LISTED
 from logctl.admin.listings.listing import View
-from logctl.cli.shell.command import local_listing
+from logctl.cli.shell.command import add_group, local_listing
 from logctl.cli.shell.output import note, warn
 from logctl.local import local_nodes
 
@@ -25,13 +25,8 @@ Folder = Annotated[
 
 def register(app: typer.Typer) -> None:
     """Add `logctl tls`."""
-    tls = typer.Typer(
-        no_args_is_help=True, help="Create TLS certificates for nodes and clients, and list their expiry dates."
-    )
-    tls.command("init")(init_command)
-    tls.command("list")(list_command)
-    tls.command("ls", hidden=True)(list_command)
-    app.add_typer(tls, name="tls")
+    help_text = "Create TLS certificates for nodes and clients, and list their expiry dates."
+    add_group(app, "tls", help_text, init=init_command, list=list_command)
 
 
 def init_command(

@@ -11,6 +11,7 @@ import typer
 from logctl.cli.connect import plugin
 from logctl.cli.connect.plugin import PluginFolder
 from logctl.cli.service.run_command import Insecure, ServiceCall, service_command
+from logctl.cli.shell.command import add_group
 from logctl.cli.shell.output import warn
 from logctl.common.errors import UsageError
 from logctl.services.connect.server import KAFKA_VERSION
@@ -57,10 +58,8 @@ _Home = Annotated[
 
 def register(app: typer.Typer) -> None:
     """Add `logctl connect`."""
-    connect = typer.Typer(no_args_is_help=True, help="Run Kafka Connect workers on this machine, and install plugins.")
-    connect.command("run")(run_command)
-    plugin.register(connect)
-    app.add_typer(connect, name="connect")
+    help_text = "Run Kafka Connect workers on this machine, and install plugins."
+    plugin.register(add_group(app, "connect", help_text, run=run_command))
 
 
 @service_command("connect")

@@ -10,7 +10,7 @@ import typer
 
 from logctl.admin.listings.columns import USEFUL, plain, size
 from logctl.admin.listings.listing import Listing, View
-from logctl.cli.shell.command import local_listing
+from logctl.cli.shell.command import add_group, local_listing
 from logctl.cli.shell.output import Progress, note, warn
 from logctl.common.errors import OperationFailed, UsageError
 
@@ -30,12 +30,8 @@ PluginFolder = Annotated[
 
 def register(app: typer.Typer) -> None:
     """Add `plugin` to `logctl connect`."""
-    plugin = typer.Typer(no_args_is_help=True, help="Install, list and remove Kafka Connect plugins on this machine.")
-    plugin.command("install")(install_command)
-    plugin.command("list")(list_command)
-    plugin.command("ls", hidden=True)(list_command)
-    plugin.command("remove")(remove_command)
-    app.add_typer(plugin, name="plugin")
+    help_text = "Install, list and remove Kafka Connect plugins on this machine."
+    add_group(app, "plugin", help_text, install=install_command, list=list_command, remove=remove_command)
 
 
 def install_command(

@@ -6,12 +6,10 @@ import typer
 
 from logctl.cli.metrics.export import run_command, show_command
 from logctl.cli.metrics.setup import setup_command
+from logctl.cli.shell.command import add_group
 
 
 def register(app: typer.Typer) -> None:
     """Add `logctl metrics`."""
-    metrics = typer.Typer(no_args_is_help=True, help="Export a cluster's metrics to Prometheus.")
-    metrics.command("run")(run_command)
-    metrics.command("show")(show_command)
-    metrics.command("setup")(setup_command)
-    app.add_typer(metrics, name="metrics")
+    help_text = "Export a cluster's metrics to Prometheus."
+    add_group(app, "metrics", help_text, run=run_command, show=show_command, setup=setup_command)

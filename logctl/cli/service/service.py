@@ -10,7 +10,7 @@ import typer
 
 from logctl.admin.listings.columns import DETAIL, USEFUL, moment, plain
 from logctl.admin.listings.listing import Listing, View
-from logctl.cli.shell.command import local_listing
+from logctl.cli.shell.command import add_group, local_listing
 from logctl.cli.shell.output import flush, note, warn, write_remote
 from logctl.common.durations import parse_duration_s, parse_timeout_s
 from logctl.common.errors import OperationFailed, UsageError
@@ -21,12 +21,8 @@ _POLL_S: Final = 0.2
 
 def register(app: typer.Typer) -> None:
     """Add `logctl service`."""
-    service = typer.Typer(no_args_is_help=True, help="List and stop the services of this machine, and read their logs.")
-    service.command("list")(list_command)
-    service.command("ls", hidden=True)(list_command)
-    service.command("logs")(logs_command)
-    service.command("stop")(stop_command)
-    app.add_typer(service, name="service")
+    help_text = "List and stop the services of this machine, and read their logs."
+    add_group(app, "service", help_text, list=list_command, logs=logs_command, stop=stop_command)
 
 
 class ListedService(TypedDict):

@@ -89,6 +89,17 @@ FLAG_NAMES: Final = tuple(name for name in {**_WATCHING, **_CHANGING} if name no
 """Parameters that are added to commands: they mean the same everywhere."""
 
 
+def add_group(app: typer.Typer, name: str, help_text: str, /, **commands: Command) -> typer.Typer:
+    """Add a group of commands, each under its keyword, and return the group. `list` gets the hidden alias `ls`."""
+    group = typer.Typer(no_args_is_help=True, help=help_text)
+    for verb, command in commands.items():
+        group.command(verb)(command)
+        if verb == "list":
+            group.command("ls", hidden=True)(command)
+    app.add_typer(group, name=name)
+    return group
+
+
 def cluster_command(command: Callable[..., int | None], flags: Flags = CONNECTION_FLAGS) -> Command:
     """A command that connects to a cluster and prints its output itself: (session, ...) -> exit code."""
 
