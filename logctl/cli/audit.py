@@ -11,7 +11,7 @@ from logctl.admin.listings.cells import plain_cell
 from logctl.admin.listings.columns import Column, plain
 from logctl.admin.listings.listing import Listing, Nested, View
 from logctl.cli.shell import output
-from logctl.cli.shell.command import CommonOptions, add_group, journal_command, local_listing, required
+from logctl.cli.shell.command import CommonOptions, add_group, journal_command, local_listing, recorded_target, required
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
@@ -186,13 +186,9 @@ def _states(given: list[str] | None) -> set[str]:
 def _target(given: ClusterTarget, record: JournalledPlan) -> ClusterTarget:
     """What the flags say; where they name no cluster, the one that the change was made on."""
     services = record.document.get("services") or {}
-    given = given._replace(services={**services, **given.services}, broker_optional=bool(services))
-    if given.bootstrap is not None or given.context is not None:
-        return given
-    config = given.command_config or record.command_config
-    if record.context is not None:
-        return given._replace(context=record.context, command_config=config)
-    return given._replace(bootstrap=record.bootstrap or None, command_config=config)
+    return recorded_target(
+        given._replace(services={**services, **given.services}, broker_optional=bool(services)), record
+    )
 
 
 def _of_journal(history: History) -> dict[str, Any]:

@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-import re
 from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from logctl.cli.service.run_command import Port, ServiceCall, service_command
+from logctl.cli.service.run_command import Port, ServiceCall, check_heap, service_command
 from logctl.cli.shell.command import add_group
-from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.services.runtime.process import ServiceMain
@@ -49,8 +47,7 @@ def run_command(
     from logctl.local.jvm.install import install_flink
     from logctl.services.sql.server.flink.supervisor import FlinkSetup, parse_flink_settings, run_flink
 
-    if not re.fullmatch(r"[1-9][0-9]*[mMgG]", heap):
-        raise UsageError(f"--heap {heap} is not a size", "give a JVM heap size such as 512m or 2g")
+    check_heap(heap)
     given = parse_flink_settings(settings or ())
     setup = FlinkSetup(install_flink(TERMINAL).jars, port, heap, slots, given)
     return lambda service: run_flink(service, setup)

@@ -12,7 +12,15 @@ from logctl.admin.listings.listing import Listing, Nested, View
 from logctl.admin.listings.text import neutral, neutral_text
 from logctl.admin.playbooks.listings import PLANNED, PLAYBOOKS, RUNS, ShownPlaybook, planned_item, shown
 from logctl.cli.shell import output
-from logctl.cli.shell.command import CommonOptions, cluster_command, journal_command, local_listing, reading, required
+from logctl.cli.shell.command import (
+    CommonOptions,
+    cluster_command,
+    journal_command,
+    local_listing,
+    reading,
+    recorded_target,
+    required,
+)
 from logctl.cli.shell.exits import Exit
 from logctl.common.errors import Declined, OperationFailed, UsageError
 
@@ -106,9 +114,7 @@ def show(session: None, name: Name = None) -> View:
     Example:
       logctl playbook show preferred-leaders
     """
-    from logctl.admin.playbooks.catalogue import open_playbook
-
-    return SHOWN.view([shown(open_playbook(required(name, _UNNAMED)))])
+    return SHOWN.view([shown(_open(name))])
 
 
 def lint(
@@ -422,10 +428,4 @@ def _settled(run_id: str | None, verb: str) -> PlaybookRecord:
 
 def _target(given: ClusterTarget, record: PlaybookRecord) -> ClusterTarget:
     """What the flags say; where they name no cluster, the one that the run was begun on."""
-    given = given._replace(services={**record.services, **given.services})
-    if given.bootstrap is not None or given.context is not None:
-        return given
-    config = given.command_config or record.command_config
-    if record.context is not None:
-        return given._replace(context=record.context, command_config=config)
-    return given._replace(bootstrap=record.bootstrap or None, command_config=config)
+    return recorded_target(given._replace(services={**record.services, **given.services}), record)

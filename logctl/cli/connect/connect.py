@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -10,7 +9,7 @@ import typer
 
 from logctl.cli.connect import plugin
 from logctl.cli.connect.plugin import PluginFolder
-from logctl.cli.service.run_command import Insecure, ServiceCall, service_command
+from logctl.cli.service.run_command import Insecure, ServiceCall, check_heap, service_command
 from logctl.cli.shell.command import add_group
 from logctl.cli.shell.output import warn
 from logctl.common.errors import UsageError
@@ -109,8 +108,7 @@ def run_command(
 
 
 def _check_jvm_options(heap: str, log_level: str, kafka_version: str | None, kafka_home: Path | None) -> None:
-    if not re.fullmatch(r"[1-9][0-9]*[mMgG]", heap):
-        raise UsageError(f"--heap {heap} is not a size", "give a JVM heap size such as 512m or 2g")
+    check_heap(heap)
     if log_level not in ("warn", "info", "debug"):
         raise UsageError(f"--log-level must be warn, info or debug, not {log_level!r}")
     if kafka_version and kafka_home:

@@ -311,3 +311,9 @@ def _words(common: dict[str, Any], call: ServiceCall) -> list[str]:
         context = call.connection_settings.context
         words += ["--context", context.name] if context else ["--bootstrap-server", _bootstrap(call)]
     return [*words, "--", *arguments] if arguments else words
+
+
+def check_heap(heap: str) -> None:
+    """Refuse a --heap that is not the size of a JVM heap."""
+    if not re.fullmatch(r"[1-9][0-9]*[mMgG]", heap):
+        raise UsageError(f"--heap {heap} is not a size", "give a JVM heap size such as 512m or 2g")

@@ -41,8 +41,10 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from logctl.admin.catalogue.read_registry import Poll, Repeat
+    from logctl.admin.changes.history import JournalledPlan
     from logctl.admin.changes.operation import Operation, Unresolved
     from logctl.admin.contexts.session import ClusterTarget
+    from logctl.admin.playbooks.runs import PlaybookRecord
     from logctl.cli.shell.change_flags import ChangeFlags
 
 Command = Callable[..., Any]
@@ -208,6 +210,16 @@ class CommonOptions(NamedTuple):
     target: ClusterTarget
     timeout: str
     flags: ChangeFlags
+
+
+def recorded_target(given: ClusterTarget, record: JournalledPlan | PlaybookRecord) -> ClusterTarget:
+    """The cluster that the flags name, or else the cluster of a recorded change or playbook run."""
+    if given.bootstrap is not None or given.context is not None:
+        return given
+    config = given.command_config or record.command_config
+    if record.context is not None:
+        return given._replace(context=record.context, command_config=config)
+    return given._replace(bootstrap=record.bootstrap or None, command_config=config)
 
 
 def journal_command(command: Callable[..., int | None]) -> Command:

@@ -36,7 +36,7 @@ def confirm(run: ChangeRun, *, yes: bool, name: str | None = None) -> Answer:
 
 def confirm_plan(session: Session, plan: Plan, *, yes: bool, name: str | None) -> None:
     """Ask for a plan that was shown already. Raises Declined when it may not run."""
-    found = ruling(session, plan, Answer(yes, name, sys.stdin.isatty() and sys.stderr.isatty()))
+    found = ruling(session, plan, Answer(yes, name, can_ask()))
     refuse(found)
     if found.verdict is GuardVerdict.ASK_NAME:
         _ask_name(found.name, session.label)
@@ -46,7 +46,7 @@ def confirm_plan(session: Session, plan: Plan, *, yes: bool, name: str | None) -
 
 def approved(question: str, on: str) -> bool:
     """The operator's answer at the terminal. Raises Declined where there is none."""
-    if not (sys.stdin.isatty() and sys.stderr.isatty()):
+    if not can_ask():
         raise Declined(
             f"approval is required, but there is no terminal: {question}",
             "add --approve, or run the command in a terminal to answer the approval prompt",
