@@ -13,8 +13,8 @@ from logctl.tui.control.actions import ONE, changes
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import read_rows
 from logctl.tui.read_view import ReadView
-from logctl.tui.screens.topic_page import summary_source, topic_pages, topic_summary
-from logctl.tui.view import Detail, Page
+from logctl.tui.screens.topic_page import TopicPage, summary_source
+from logctl.tui.view import Detail
 from logctl.tui.widgets.columns import MUTED, STRONG, TableColumn, listed
 from logctl.tui.widgets.styled import Line, labelled, wrapped
 
@@ -86,7 +86,7 @@ def _edit(items: Sequence[Item]) -> Mapping[str, Any]:
     return {**_whose(items[0]), "settings": settings}
 
 
-class ConfigsView(ReadView):
+class ConfigsView(TopicPage, ReadView):
     name = "configs"
     title = "Settings of"
     needs = "topic"
@@ -113,6 +113,7 @@ class ConfigsView(ReadView):
     def __init__(self, store: ReadingStore, argument: str = "") -> None:
         super().__init__(store, argument)
         self._entity = entity_of(argument)
+        self.topic = self._entity.name if self._entity.kind == "topic" else ""
         self.source = PolledSource(f"settings of {self._entity}", 10.0, self._read)
 
     @property
@@ -126,18 +127,8 @@ class ConfigsView(ReadView):
         items = read_rows(session, self.read, **self.arguments()).items
         return ReadItems(sorted(items, key=lambda item: (not _differs(item), item["name"])))
 
-    @property
-    def _topic(self) -> str:
-        return self._entity.name if self._entity.kind == "topic" else ""
-
     def sources(self) -> Sequence[PolledSource]:
-        return (self.source, *([summary_source(self._topic)] if self._topic else ()))
-
-    def summary(self) -> Sequence[Line]:
-        return topic_summary(self.store, self._topic) if self._topic else ()
-
-    def pages(self) -> Sequence[Page]:
-        return topic_pages(self._topic) if self._topic else ()
+        return (self.source, *([summary_source(self.topic)] if self.topic else ()))
 
     def columns(self) -> Sequence[TableColumn]:
         """A setting with its default value is muted, and its default not repeated."""

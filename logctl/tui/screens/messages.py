@@ -13,8 +13,8 @@ from logctl.tui.control.actions import NOTHING, ONE, SOME, Action, Dashboard
 from logctl.tui.data.collect import Item, PolledSource, Reading, ReadItems
 from logctl.tui.records.record_address import parse_address
 from logctl.tui.records.record_rows import record_columns
-from logctl.tui.screens.topic_page import summary_source, topic_pages, topic_summary
-from logctl.tui.view import Detail, Page, ResourceView
+from logctl.tui.screens.topic_page import TopicPage, summary_source
+from logctl.tui.view import Detail
 from logctl.tui.widgets.columns import TableColumn
 
 if TYPE_CHECKING:
@@ -24,7 +24,6 @@ if TYPE_CHECKING:
     from logctl.tui.app import DashboardApp
     from logctl.tui.data.store import ReadingStore
     from logctl.tui.records.browsing import TopicBrowsing
-    from logctl.tui.widgets.styled import Line
 
 _POSITIONS = (
     "type 'end'       to read the last records",
@@ -234,7 +233,7 @@ _WRITES: Final = ("record", "produce")
 _EDIT: Final = Action("messages.edit", "Edit and resend", _edit, "e", ONE, _WRITES)
 
 
-class Messages(ResourceView):
+class Messages(TopicPage):
     name = "messages"
     title = "Records"
     needs = "topic"
@@ -287,12 +286,6 @@ class Messages(ResourceView):
         from logctl.tui.records.record_detail import record_detail
 
         return record_detail(item, width)
-
-    def summary(self) -> Sequence[Line]:
-        return topic_summary(self.store, self.topic)
-
-    def pages(self) -> Sequence[Page]:
-        return topic_pages(self.topic)
 
     def notice(self) -> str:
         browsing = self.browsing

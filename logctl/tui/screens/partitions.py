@@ -14,8 +14,8 @@ from logctl.common.errors import UsageError
 from logctl.tui.control.actions import changes, opens
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import of_metadata, reasons
-from logctl.tui.screens.topic_page import summary_source, topic_pages, topic_summary
-from logctl.tui.view import Detail, Page, ResourceView, field_lines
+from logctl.tui.screens.topic_page import TopicPage, summary_source
+from logctl.tui.view import Detail, field_lines
 from logctl.tui.widgets.columns import (
     ALERT,
     ESSENTIAL,
@@ -214,7 +214,7 @@ def _to_move(items: Sequence[Item]) -> Mapping[str, Any]:
     return {"partitions": [item["name"] for item in items], "to": brokers}
 
 
-class Partitions(ResourceView):
+class Partitions(TopicPage):
     name = "partitions"
     title = "Partitions"
     actions = (
@@ -240,17 +240,11 @@ class Partitions(ResourceView):
     def __init__(self, store: ReadingStore, argument: str = "") -> None:
         super().__init__(store, argument)
         interval_s = 5.0 if not argument or argument.startswith(OF_BROKER) else 2.0
-        self._topic = "" if argument.startswith(OF_BROKER) else argument
+        self.topic = "" if argument.startswith(OF_BROKER) else argument
         self._rows = PolledSource(f"partitions {argument}".rstrip(), interval_s, _Partitions(argument))
 
     def sources(self) -> Sequence[PolledSource]:
-        return (self._rows, FIGURES, *([summary_source(self._topic)] if self._topic else ()))
-
-    def summary(self) -> Sequence[Line]:
-        return topic_summary(self.store, self._topic) if self._topic else ()
-
-    def pages(self) -> Sequence[Page]:
-        return topic_pages(self._topic) if self._topic else ()
+        return (self._rows, FIGURES, *([summary_source(self.topic)] if self.topic else ()))
 
     def detail(self, item: Item, width: int) -> Detail | None:
         figures = self.store.item(FIGURES.name, item["name"])
@@ -284,7 +278,7 @@ class Partitions(ResourceView):
         ]
         faults = faults._replace(text=lambda item: " + ".join(_worst_first(item)) or UNKNOWN, spare=ESSENTIAL, least=18)
         name = name._replace(value=itemgetter("topic", "partition"))
-        if len(self._topic) > name.least:  # the title has the topic
+        if len(self.topic) > name.least:  # the title has the topic
             name = name._replace(text=lambda item: str(item["partition"]), number=True)
         return [name, leader, _by_list(replicas), _by_list(isr), moving, _by_list(faults), *figures, *others]
 

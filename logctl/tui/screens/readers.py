@@ -13,10 +13,10 @@ from logctl.tui.control.actions import ONE, Action, Dashboard, changes, opens
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import kept, poller, reasons
 from logctl.tui.screens.groups import TARGETS, behind_style, lag_state, open_next_record, verdict_style
-from logctl.tui.screens.topic_page import summary_source, topic_pages, topic_summary
-from logctl.tui.view import Detail, Page, ResourceView
+from logctl.tui.screens.topic_page import TopicPage, summary_source
+from logctl.tui.view import Detail
 from logctl.tui.widgets.columns import ESSENTIAL, TableColumn, listed
-from logctl.tui.widgets.styled import Line, table_lines, wrapped
+from logctl.tui.widgets.styled import table_lines, wrapped
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -65,7 +65,7 @@ def _reset(items: Sequence[Item]) -> Mapping[str, Any]:
     return {"groups": [item["name"] for item in items], "topic": [items[0]["topic"]], **dict.fromkeys(TARGETS)}
 
 
-class ReadersView(ResourceView):
+class ReadersView(TopicPage):
     name = "readers"
     title = "Groups that read"
     needs = "topic"
@@ -80,6 +80,7 @@ class ReadersView(ResourceView):
     def __init__(self, store: ReadingStore, argument: str = "") -> None:
         super().__init__(store, argument)
         check_name(argument)
+        self.topic = argument
 
     def sources(self) -> Sequence[PolledSource]:
         return (PolledSource(f"readers of {self.argument}", 5.0, self._read), summary_source(self.argument))
@@ -110,12 +111,6 @@ class ReadersView(ResourceView):
 
     def faulty(self, item: Item) -> bool:
         return bool(behind_style(item))
-
-    def summary(self) -> Sequence[Line]:
-        return topic_summary(self.store, self.argument)
-
-    def pages(self) -> Sequence[Page]:
-        return topic_pages(self.argument)
 
     def notice(self) -> str:
         return f"no consumer group that you may see reads topic {self.argument}"

@@ -14,8 +14,8 @@ from logctl.tui.data.collect import Item, PolledSource
 from logctl.tui.data.store import ReadingStore
 from logctl.tui.optional import OptionalView
 from logctl.tui.screens.acls import ACLS, AclsView
-from logctl.tui.screens.topic_page import summary_source, topic_pages, topic_summary
-from logctl.tui.view import Detail, Page
+from logctl.tui.screens.topic_page import TopicPage, summary_source
+from logctl.tui.view import Detail
 from logctl.tui.widgets.columns import MUTED, WARNING, TableColumn, listed
 from logctl.tui.widgets.styled import Line, labelled
 
@@ -38,7 +38,7 @@ def _grant(dashboard: Dashboard, items: Sequence[Item]) -> None:
     dashboard.change(find("acl", "grant"), {"principal": None, "operation": None, "topic": [dashboard.view.argument]})
 
 
-class TopicAclsView(OptionalView):
+class TopicAclsView(TopicPage, OptionalView):
     name = "topic-acls"
     title = "ACLs of topic"
     needs = "topic"
@@ -51,6 +51,7 @@ class TopicAclsView(OptionalView):
     def __init__(self, store: ReadingStore, argument: str = "") -> None:
         super().__init__(store, argument)
         check_name(argument)
+        self.topic = argument
         self._filter = Filter(resources=(("topic", argument),), pattern_type="match")
 
     def arguments(self) -> Mapping[str, Any]:
@@ -84,12 +85,6 @@ class TopicAclsView(OptionalView):
             ("from", "any host" if item["host"] == "*" else item["host"]),
         ]
         return Detail(item["principal"], labelled(fields, width))
-
-    def summary(self) -> Sequence[Line]:
-        return topic_summary(self.store, self.argument)
-
-    def pages(self) -> Sequence[Page]:
-        return topic_pages(self.argument)
 
     def notice(self) -> str:
         return self.store.fact(ACLS.name, "lacking") or f"no ACL applies to topic {self.argument}"

@@ -10,7 +10,7 @@ from logctl.admin.listings.units import count_text, rate_count_text, size_text
 from logctl.admin.wording import counted
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import HEALTH, kept
-from logctl.tui.view import Page
+from logctl.tui.view import Page, ResourceView
 from logctl.tui.widgets.columns import ALERT, MUTED, NOT_READ, STRONG, WARNING
 from logctl.tui.widgets.styled import Line, Span
 
@@ -25,6 +25,18 @@ _PAGES: Final = (
     ("Records", "messages"), ("Partitions", "partitions"), ("Groups", "readers"), ("Settings", "configs"),
     ("ACLs", "topic-acls"),
 )  # fmt: skip
+
+
+class TopicPage(ResourceView):
+    """A view that is a page of `topic`, below the topic's summary. With an empty `topic` it stands alone."""
+
+    topic = ""
+
+    def summary(self) -> Sequence[Line]:
+        return topic_summary(self.store, self.topic) if self.topic else ()
+
+    def pages(self) -> Sequence[Page]:
+        return topic_pages(self.topic) if self.topic else ()
 
 
 def topic_pages(topic: str) -> list[Page]:
