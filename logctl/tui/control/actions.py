@@ -108,14 +108,17 @@ def changes(
     takes: int = SOME,
     *,
     hint: bool = True,
+    review: bool = False,
 ) -> Action:
     """Makes a registered change; `arguments` are what the chosen items say about it. One that is None is left to the
-    operator: it stands among the first of the form, and the cursor is put there."""
+    operator: it stands among the first of the form, and the cursor is put there. `review`: the arguments are
+    complete, so the preview opens instead of the form."""
 
     def run(dashboard: Dashboard, items: Sequence[Item]) -> None:
         from logctl.admin.changes.registry import find
 
-        dashboard.change(find(*change), arguments(items))
+        show = dashboard.review if review else dashboard.change
+        show(find(*change), arguments(items))
 
     return Action(name, title, run, key, takes, change, hint)
 

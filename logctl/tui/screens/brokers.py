@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, duration, plain, size
 from logctl.admin.listings.units import UNKNOWN, count_text, size_text
 from logctl.admin.nodes.listing import LISTED
-from logctl.tui.control.actions import NOTHING, ONE, Action, Dashboard, changes, opens
+from logctl.tui.control.actions import NOTHING, ONE, Action, changes, opens, opens_row
 from logctl.tui.data.cluster_state import shown_causes
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import reasons
@@ -149,13 +149,9 @@ def load_columns(brokers: Callable[[], Sequence[Item]], cells: int) -> list[Tabl
     return [disk, relative("DATA", "size_bytes", size_text, 10), relative("LEADERS", "leaders", count_text, 3)]
 
 
-def _start(dashboard: Dashboard, items: Sequence[Item]) -> None:
-    from logctl.admin.changes.registry import find
-
-    dashboard.review(find("node", "start"), {"nodes": [items[0]["id"]]})
-
-
-START: Final = Action("brokers.start", "Start", _start, "S", ONE, ("node", "start"))
+START: Final = changes(
+    "brokers.start", "Start", ("node", "start"), lambda items: {"nodes": [items[0]["id"]]}, "S", ONE, review=True
+)
 BALANCE: Final = changes(
     "brokers.balance", "Balance", ("reassign", "execute"), lambda items: {"balance": "bytes"}, "b", NOTHING
 )
@@ -178,26 +174,16 @@ def _node(**more: Any) -> Callable[[Sequence[Item]], Mapping[str, Any]]:
     return lambda items: {"node": items[0]["id"], **more}
 
 
-def _partitions(dashboard: Dashboard, items: Sequence[Item]) -> None:
-    dashboard.open("partitions", f"{OF_BROKER}{items[0]['id']}")
-
-
 class Brokers(ResourceView):
     name = "brokers"
     title = "Brokers"
     actions = (
-        Action("brokers.partitions", "Partitions", _partitions, "enter", ONE),
+        opens_row("brokers.partitions", "Partitions", lambda item: ("partitions", f"{OF_BROKER}{item['id']}")),
         START,
         BALANCE,
         ELECT,
         opens("brokers.logdirs", "Log directories", "logdirs", "L", "id"),
-        Action(
-            "brokers.configs",
-            "Settings",
-            lambda dashboard, items: dashboard.open("configs", f"broker {items[0]['id']}"),
-            "s",
-            ONE,
-        ),
+        opens_row("brokers.configs", "Settings", lambda item: ("configs", f"broker {item['id']}"), "s"),
         changes("brokers.drain", "Drain", ("node", "drain"), _node(batch=None, throttle=None), "D", ONE),
         changes(
             "brokers.decommission",

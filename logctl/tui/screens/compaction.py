@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, count, duration, plain, size
 from logctl.admin.listings.units import duration_text, size_text, time_text
 from logctl.admin.topics.listing import LISTED, SIZED
-from logctl.tui.control.actions import SOME, Action, Dashboard, changes, opens
+from logctl.tui.control.actions import changes, opens
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import read_rows, reasons
 from logctl.tui.view import Detail, ResourceView, field_lines
@@ -153,11 +153,8 @@ STATUS: Final = PolledSource("state of compaction", 5.0, _status, of_window=True
 SIZES: Final = PolledSource("sizes of compacted topics", 10.0, _sizes, of_window=True)
 
 
-def _trigger(dashboard: Dashboard, items: Sequence[Item]) -> None:
-    """Waits, so that the result has the sizes before and after."""
-    from logctl.admin.changes.registry import find
-
-    dashboard.review(find("compact", "trigger"), {"topics": [item["name"] for item in items], "wait": True})
+def _to_compact(items: Sequence[Item]) -> Mapping[str, Any]:
+    return {"topics": [item["name"] for item in items], "wait": True}
 
 
 def _to_change(items: Sequence[Item]) -> Mapping[str, Any]:
@@ -174,7 +171,7 @@ class Compaction(ResourceView):
         opens("compaction.partitions", "Partitions", "partitions", "enter"),
         opens("compaction.configs", "Settings", "configs", "s"),
         opens("compaction.messages", "Records", "messages", "m"),
-        Action("compaction.trigger", "Compact now", _trigger, "X", SOME, ("compact", "trigger")),
+        changes("compaction.trigger", "Compact now", ("compact", "trigger"), _to_compact, "X", review=True),
         changes("compaction.change", "Edit settings", ("config", "set"), _to_change, "e"),
     )
 

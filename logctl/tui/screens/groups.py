@@ -69,17 +69,17 @@ def group_pages(group: str) -> Sequence[Page]:
     return Page("Partitions", "lag", group), Page("Members", "members", group)
 
 
-def open_next_record(dashboard: Dashboard, partition: Item) -> None:
-    """Show the record that the group reads next in a partition."""
+def next_record(partition: Item) -> tuple[str, str]:
+    """The view and argument that show the record at a partition's committed offset."""
     offset = "" if partition["committed"] is None else f"@{partition['committed']}"
-    dashboard.open("messages", f"{partition['topic']}:{partition['partition']}{offset}")
+    return "messages", f"{partition['topic']}:{partition['partition']}{offset}"
 
 
 def _open_stuck_record(dashboard: Dashboard, items: Sequence[Item]) -> None:
     group = dashboard.store.item(LAG.name, items[0]["name"])
     if group is None or not group["partitions"]:
         raise UsageError(f"no committed offset of group {items[0]['name']} is known: there is no next record to show")
-    open_next_record(dashboard, group["partitions"][0])
+    dashboard.open(*next_record(group["partitions"][0]))
 
 
 STUCK_RECORD: Final = Action("groups.record", "Next record", _open_stuck_record, "m", ONE)

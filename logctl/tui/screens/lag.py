@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.groups.lag_listing import LAG
 from logctl.admin.listings.units import count_text
-from logctl.tui.control.actions import ONE, Action, changes, opens
+from logctl.tui.control.actions import changes, opens, opens_row
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import LAG as GROUP_LAG
 from logctl.tui.data.sources import kept, poller, reasons
@@ -17,7 +17,7 @@ from logctl.tui.screens.groups import (
     behind_style,
     group_pages,
     lag_state,
-    open_next_record,
+    next_record,
     verdict_lines,
     verdict_style,
 )
@@ -57,13 +57,7 @@ class LagView(ReadView):
     sorted_by = ("LAG", True)
     read = "group lag"
     actions = (
-        Action(
-            "lag.messages",
-            "Next record",
-            lambda dashboard, items: open_next_record(dashboard, items[0]),
-            "enter|m",
-            ONE,
-        ),
+        opens_row("lag.messages", "Next record", next_record, "enter|m"),
         opens("lag.members", "Members", "members", "M", "group"),
         changes("lag.reset", "Reset offsets", ("group", "reset"), _reset, "R"),
         changes(

@@ -69,10 +69,6 @@ def _older(browsing: TopicBrowsing) -> None:
     browsing.older()
 
 
-def _newer(browsing: TopicBrowsing) -> None:
-    browsing.newer()
-
-
 def _search_help(dashboard: Dashboard, items: Sequence[Item]) -> None:
     from logctl.admin.records import masks, search
 
@@ -245,7 +241,7 @@ class Messages(TopicPage):
         Action("messages.new", "New", _new, "n", NOTHING, _WRITES),
         _EDIT,
         Action("messages.older", "Older records", _on_browsing(_older), "b", hint=False),
-        Action("messages.newer", "Newer records", _on_browsing(_newer), "N", hint=False),
+        Action("messages.newer", "Newer records", _on_browsing(lambda browsing: browsing.newer()), "N", hint=False),
         Action("messages.export", "Export", _export, "E", SOME),
         Action("messages.copy", "Copy as JSON", _copy, "c", SOME),
         Action("messages.produce", "Copy record to a topic", _produce, "P", ONE, _WRITES),

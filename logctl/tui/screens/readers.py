@@ -9,10 +9,10 @@ from logctl.admin.groups.lag_verdict import SEVERITY
 from logctl.admin.listings import shell_words
 from logctl.admin.listings.columns import Column, count, duration, frequency, plain
 from logctl.client.names import check_name
-from logctl.tui.control.actions import ONE, Action, Dashboard, changes, opens
+from logctl.tui.control.actions import changes, opens, opens_row
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import kept, poller, reasons
-from logctl.tui.screens.groups import TARGETS, behind_style, lag_state, open_next_record, verdict_style
+from logctl.tui.screens.groups import TARGETS, behind_style, lag_state, next_record, verdict_style
 from logctl.tui.screens.topic_page import TopicPage, summary_source
 from logctl.tui.view import Detail
 from logctl.tui.widgets.columns import ESSENTIAL, TableColumn, listed
@@ -57,10 +57,6 @@ def reader_item(group: Item, topic: str) -> Item | None:
     }
 
 
-def _open_next_record(dashboard: Dashboard, items: Sequence[Item]) -> None:
-    open_next_record(dashboard, items[0]["partitions"][0])
-
-
 def _reset(items: Sequence[Item]) -> Mapping[str, Any]:
     return {"groups": [item["name"] for item in items], "topic": [items[0]["topic"]], **dict.fromkeys(TARGETS)}
 
@@ -72,7 +68,7 @@ class ReadersView(TopicPage):
     sorted_by = ("LAG", True)
     actions = (
         opens("readers.lag", "Open the group", "lag", "enter"),
-        Action("readers.messages", "Next record", _open_next_record, "m", ONE),
+        opens_row("readers.messages", "Next record", lambda item: next_record(item["partitions"][0]), "m"),
         opens("readers.members", "Members", "members", "M"),
         changes("readers.reset", "Reset offsets", ("group", "reset"), _reset, "R"),
     )

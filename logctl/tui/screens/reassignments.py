@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 from logctl.admin.listings.columns import DETAIL
 from logctl.admin.listings.units import duration_text, rate_text, size_text
 from logctl.admin.moves.move_listing import LISTED
-from logctl.tui.control.actions import NOTHING, changes, opens
+from logctl.tui.control.actions import NOTHING, changes, names, opens
 from logctl.tui.control.effects import amount
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import kept
@@ -54,13 +54,7 @@ class Reassignments(ResourceView):
     title = "Reassignments"
     actions = (
         opens("reassignments.partitions", "Partitions of the topic", "partitions", "enter", "topic"),
-        changes(
-            "reassignments.cancel",
-            "Cancel",
-            ("reassign", "cancel"),
-            lambda items: {"partitions": [item["name"] for item in items]},
-            "ctrl+d",
-        ),
+        changes("reassignments.cancel", "Cancel", ("reassign", "cancel"), names("partitions"), "ctrl+d"),
         changes("reassignments.move", "Move partitions", ("partition", "move"), key="n", takes=NOTHING),
         changes("reassignments.execute", "Drain or balance", ("reassign", "execute"), key="b", takes=NOTHING),
         changes("reassignments.throttle", "Change the throttle", ("reassign", "throttle set"), key="t", takes=NOTHING),
