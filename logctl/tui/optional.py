@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from logctl.common.errors import OperationFailed
 from logctl.tui.data.collect import PolledSource, ReadItems
@@ -37,6 +37,21 @@ def optional_source(name: str, api: str, interval_s: float, read: str) -> Polled
             return ReadItems((), facts={"lacking": error.hint})
 
     return PolledSource(name, interval_s, read_or_say)
+
+
+def service_source(name: str, interval_s: float, read: str, lacking: str, **arguments: Any) -> PolledSource:
+    """The source of a registered read that needs a service. Where none is known, there are no items, and the fact
+    `lacking` is the given text."""
+
+    def read_or_explain(session: Session, visible: Sequence[str]) -> ReadItems:
+        from logctl.admin.contexts.service_kinds import NoService
+
+        try:
+            return read_rows(session, read, **arguments)
+        except NoService:
+            return ReadItems((), facts={"lacking": lacking})
+
+    return PolledSource(name, interval_s, read_or_explain)
 
 
 class OptionalView(ReadView):

@@ -3,20 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from logctl.admin.wording import counted
 from logctl.services.connect.admin.listing import LISTED, state_text
 from logctl.tui.control.actions import NOTHING, ONE, changes, names, opens
-from logctl.tui.data.collect import Item, PolledSource, ReadItems
-from logctl.tui.data.sources import read_rows
+from logctl.tui.data.collect import Item
+from logctl.tui.optional import service_source
 from logctl.tui.read_view import ReadView
 from logctl.tui.view import Detail
 from logctl.tui.widgets.columns import ALERT, GOOD, MUTED, WARNING, TableColumn, all_listed
 from logctl.tui.widgets.styled import Line, wrapped
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 _ROLES: Final = {"running": GOOD, "failed": ALERT, "degraded": ALERT, "stopped": MUTED}
 _NO_CLUSTER: Final = (
@@ -25,16 +22,7 @@ _NO_CLUSTER: Final = (
 )
 
 
-def _connectors(session: Session, visible: Sequence[str]) -> ReadItems:
-    from logctl.admin.contexts.service_kinds import NoService
-
-    try:
-        return read_rows(session, "connector list")
-    except NoService:
-        return ReadItems((), facts={"lacking": _NO_CLUSTER})
-
-
-CONNECTORS: Final = PolledSource("connectors", 3.0, _connectors)
+CONNECTORS: Final = service_source("connectors", 3.0, "connector list", _NO_CLUSTER)
 
 
 def _role(state: str) -> str:

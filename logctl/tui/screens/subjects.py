@@ -7,15 +7,14 @@ from typing import TYPE_CHECKING, Any, Final
 
 from logctl.services.registry.admin.listing import SUBJECTS
 from logctl.tui.control.actions import NOTHING, ONE, changes, names, opens
-from logctl.tui.data.collect import Item, PolledSource, ReadItems
-from logctl.tui.data.sources import read_rows
+from logctl.tui.data.collect import Item, PolledSource
+from logctl.tui.optional import service_source
 from logctl.tui.read_view import ReadView
 from logctl.tui.view import Detail
 from logctl.tui.widgets.columns import MUTED, WARNING, TableColumn, all_listed
 from logctl.tui.widgets.styled import Line, wrapped
 
 if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
     from logctl.schemas.registry_client import SchemaSource
 
 _INTERVAL_S: Final = 10.0
@@ -28,15 +27,7 @@ _NO_REGISTRY: Final = (
 def registry_source(name: str, read: str, **arguments: Any) -> PolledSource:
     """Without a registry there are no items, and the fact `lacking` says so."""
 
-    def read_or_explain(session: Session, visible: Sequence[str]) -> ReadItems:
-        from logctl.admin.contexts.service_kinds import NoService
-
-        try:
-            return read_rows(session, read, **arguments)
-        except NoService:
-            return ReadItems((), facts={"lacking": _NO_REGISTRY})
-
-    return PolledSource(name, _INTERVAL_S, read_or_explain)
+    return service_source(name, _INTERVAL_S, read, _NO_REGISTRY, **arguments)
 
 
 def source_of(item: Item) -> SchemaSource:
