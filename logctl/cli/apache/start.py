@@ -45,8 +45,8 @@ SCRIPTS: Final = {
 
 class ScriptModule(Protocol):
     """What the module of a script has. A script that Apache parses with argparse4j also has `COMMANDS`, and one that
-    takes words besides options and commands has `TAKES_WORDS`. A script with its own form of failures has `failed`, which
-    replaces `print_failure`."""
+    takes words besides options and commands has `TAKES_WORDS`. A script with its own form of failures has `failed`,
+    which replaces `print_failure`."""
 
     PURPOSE: str
     """The first line of its help."""

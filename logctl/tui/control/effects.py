@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.listings.units import count_text, size_text
+from logctl.admin.wording import counted
 from logctl.common.errors import LogctlError
 from logctl.tui.widgets.columns import ACCENT, ALERT, GOOD, MUTED, WARNING
 from logctl.tui.widgets.styled import Line, Span, bar, width_of
@@ -18,11 +19,6 @@ if TYPE_CHECKING:
 
 _LOOKUP_TIMEOUT_S: Final = 5.0
 _BAR_CELLS: Final = 12
-
-
-def amount(number: int, noun: str) -> str:
-    """'1 record', '27,505 records'."""
-    return f"{count_text(number)} {noun}{'s' * (number != 1)}"
 
 
 class OffsetEffect(NamedTuple):
@@ -39,9 +35,12 @@ class OffsetEffect(NamedTuple):
     def lines(self, width: int, *, is_done: bool = False) -> list[Line]:
         spans: list[Span] = []
         if self.skipped:
-            spans += [(f"{'skipped' if is_done else 'skips'} {amount(self.skipped, 'record')}", WARNING), (", ", "")]
+            spans += [(f"{'skipped' if is_done else 'skips'} {counted(self.skipped, 'record')}", WARNING), (", ", "")]
         if self.repeated:
-            spans += [(f"{'rewound' if is_done else 'rewinds'} {amount(self.repeated, 'record')}", WARNING), (", ", "")]
+            spans += [
+                (f"{'rewound' if is_done else 'rewinds'} {counted(self.repeated, 'record')}", WARNING),
+                (", ", ""),
+            ]
         if self.lag_before is None or self.lag_before == self.lag_after:
             return [[*spans, (f"lag {count_text(self.lag_after)}", "")]]
         role = GOOD if self.lag_after < self.lag_before else ALERT
@@ -81,9 +80,9 @@ class MoveEffect(NamedTuple):
     def sentence(self, *, is_done: bool = False) -> str:
         moved, copied = ("moved", "copied") if is_done else ("moves", "copies")
         sizes = self.moves.copied_bytes
-        sentence = f"{moved} {amount(len(sizes), 'partition')}, {copied} {size_text(sum(sizes.values()))}"
+        sentence = f"{moved} {counted(len(sizes), 'partition')}, {copied} {size_text(sum(sizes.values()))}"
         if arrived := self.moves.arrived_bytes:
-            total = amount(len(arrived) + len(sizes), "partition")
+            total = counted(len(arrived) + len(sizes), "partition")
             sentence += f"; {count_text(len(arrived))} of {total} moved earlier"
         return sentence
 

@@ -34,6 +34,7 @@ from logctl.admin.changes.state_check import ended_sentence
 from logctl.admin.changes.undo import has_undo
 from logctl.admin.contexts.session import FrontEnd, Session
 from logctl.admin.runner import Answer, ChangeRun
+from logctl.admin.wording import counted
 from logctl.common.errors import (
     Cancelled,
     DeadlineExceeded,
@@ -43,7 +44,7 @@ from logctl.common.errors import (
     unexpected,
 )
 from logctl.tui.control.checklist import Checklist, ChecklistRun
-from logctl.tui.control.effects import MoveEffect, PlanEffect, amount, effect_of
+from logctl.tui.control.effects import MoveEffect, PlanEffect, effect_of
 from logctl.tui.control.error_hints import hint_of
 from logctl.tui.control.job_progress import JobProgress
 from logctl.tui.control.stopped_moves import cancelled_moves, moves_left
@@ -230,7 +231,7 @@ class Job:
             error = error if isinstance(error, Cancelled) else Cancelled("the playbook run was cancelled")
         elif cancelled := cancelled_moves(self._failures):
             self.lines = [(text, WARNING if role == ALERT else role) for text, role in self.lines]
-            partitions = amount(cancelled, "partition")
+            partitions = counted(cancelled, "partition")
             error = Cancelled(f"reassignment cancelled for {partitions}; the original replicas stay")
         self._end(JobState.CANCELLED if isinstance(error, Cancelled) else JobState.FAILED, error)
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from logctl.admin.changes.events import GateRefusal, ItemFailed, StepLeftOut
 from logctl.admin.listings.units import rate_text
-from logctl.tui.control.effects import amount
+from logctl.admin.wording import counted
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -22,10 +22,10 @@ def moves_left(session: Session, partitions: Iterable[TopicPartition], waiting: 
 
     seen = MoveMonitor().look(session.cluster, session.deadline, list(partitions))
     names = [place_text(move.rest.place) for move in seen.moves]
-    still = f"{amount(len(names), 'partition')} still move{'s' * (len(names) == 1)}"
+    still = f"{counted(len(names), 'partition')} still move{'s' * (len(names) == 1)}"
     moving = still if names else "none of its partitions is moving"
     throttle = f", throttled to {rate_text(seen.throttle_bytes_per_s)}" if seen.throttle_bytes_per_s else ""
-    later = f"; {amount(waiting, 'partition')} will move only if you resume this job" if waiting else ""
+    later = f"; {counted(waiting, 'partition')} will move only if you resume this job" if waiting else ""
     return names, f"stopped tracking the reassignment; {moving}{throttle}{later}"
 
 

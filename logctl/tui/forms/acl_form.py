@@ -7,8 +7,8 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.access.acl_rules import OPERATIONS, Rule
+from logctl.admin.wording import counted
 from logctl.common.errors import LogctlError
-from logctl.tui.control.effects import amount
 from logctl.tui.forms.fields import (
     ANY_COMMA,
     COMMA_BEFORE_USER,
@@ -149,7 +149,7 @@ class AclForm(HandMadeForm):
             for (permission, principal, resource), operations in granted.items()
         ]
         existing = len(grant.rules) - len(plan.changes)
-        remark = f"the cluster already has {existing} of {amount(len(grant.rules), 'requested ACL')}"
+        remark = f"the cluster already has {existing} of {counted(len(grant.rules), 'requested ACL')}"
         remarks: list[Line] = [[(remark, MUTED)]] if existing else []
         warnings = [*_unknown_names(session, grant.rules), *plan.warnings]
         return [*lines, *([(warning, WARNING)] for warning in warnings), *remarks]

@@ -6,9 +6,10 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.listings.units import time_text
+from logctl.admin.wording import counted
 from logctl.common.durations import span_ms
 from logctl.common.errors import UsageError
-from logctl.tui.control.effects import amount, offset_effect
+from logctl.tui.control.effects import offset_effect
 from logctl.tui.forms.fields import COMMA_BEFORE_TOPIC, FieldKind, FieldValues, FormField, text_or_none, texts_of
 from logctl.tui.forms.form import HandMadeForm, first_empty, require
 from logctl.tui.forms.tasks import Arguments, ChangeTask, FormRequest, change_request
@@ -116,7 +117,7 @@ class ResetForm(HandMadeForm):
             if state is None:
                 lines.append([(f"group {name} does not exist and will be created", WARNING)])
             elif is_live(state):
-                members = f"group {name} has {amount(len(state['members']), 'member')}"
+                members = f"group {name} has {counted(len(state['members']), 'member')}"
                 removed = (f"{members}, which logctl will remove first", WARNING)
                 refused = (f"{members}: stop its consumers, or switch on 'Remove members'", ALERT)
                 lines.append([removed if unresolved.remove_members else refused])

@@ -7,8 +7,8 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.listings.units import duration_text, size_text
+from logctl.admin.wording import counted
 from logctl.common.errors import LogctlError
-from logctl.tui.control.effects import amount
 from logctl.tui.forms.fields import (
     ANY_COMMA,
     FieldKind,
@@ -131,13 +131,13 @@ class CreateTopicForm(HandMadeForm):
         if retention and not retention.removeprefix("-").isdecimal():
             return [[(f"{retention!r} is not a duration: write 12h, 7d or {_FOREVER}", ALERT)]]
         parts = [
-            amount(int(count), noun) for count, noun in ((partitions, "partition"), (replicas, "replica")) if count
+            counted(int(count), noun) for count, noun in ((partitions, "partition"), (replicas, "replica")) if count
         ]
         kept = _retention_text(int(retention)) if retention else defaults.get("retention")
         parts += _kept_records(config.get(_POLICY) or defaults.get("policy", ""), kept)
         min_isr = str(config.get("min.insync.replicas") or defaults.get("min_isr", "1"))
         if replicas and int(replicas) > brokers:
-            problem = f"replication factor {replicas} exceeds the cluster's {amount(brokers, 'running broker')}"
+            problem = f"replication factor {replicas} exceeds the cluster's {counted(brokers, 'running broker')}"
             warnings.insert(0, [(problem, ALERT)])
         elif replicas and int(replicas) == 1 < brokers:
             warnings.append([("with one replica, a partition is offline while its broker is down", WARNING)])
@@ -185,7 +185,7 @@ class CompactForm(HandMadeForm):
         size, dirty, held = (
             sum(row[name] or 0 for row in rows) for name in ("size_bytes", "dirty_bytes", "held_bytes")
         )
-        summary = f"this change will compact {amount(len(rows), 'partition')}, {size_text(size)} in total"
+        summary = f"this change will compact {counted(len(rows), 'partition')}, {size_text(size)} in total"
         lines: list[Line] = [[(summary, "")]]
         if all(row["dirty_bytes"] is None for row in rows):
             return [*lines, [("the cluster does not report how much data is uncompacted", MUTED)], *warnings]

@@ -154,6 +154,7 @@ SIZES: Final = PolledSource("sizes of compacted topics", 10.0, _sizes, of_window
 
 
 def _to_compact(items: Sequence[Item]) -> Mapping[str, Any]:
+    """Waits, so that the result has the sizes before and after."""
     return {"topics": [item["name"] for item in items], "wait": True}
 
 

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Final
 from logctl.admin.listings.columns import DETAIL
 from logctl.admin.listings.units import duration_text, rate_text, size_text
 from logctl.admin.moves.move_listing import LISTED
+from logctl.admin.wording import counted
 from logctl.tui.control.actions import NOTHING, changes, names, opens
-from logctl.tui.control.effects import amount
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import kept
 from logctl.tui.screens.jobs import JOB_PAGES
@@ -84,7 +84,7 @@ class Reassignments(ResourceView):
             return ()
         copied, total, stuck = totals["copied_bytes"], totals["total_bytes"], totals["stuck"]
         share = copied / total if total else totals["arrived"] / totals["partitions"]
-        count = f"{totals['arrived']:,} of {amount(totals['partitions'], 'partition')}"
+        count = f"{totals['arrived']:,} of {counted(totals['partitions'], 'partition')}"
         left = "" if totals["left_ms"] is None else f", about {duration_text(totals['left_ms'])} left"
         rate, throttle = totals["bytes_per_second"], totals["throttle_bytes_per_second"]
         sizes = f"{size_text(copied)} of {size_text(total)}{'' if rate is None else f' at {rate_text(rate)}'}"
