@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from logctl.admin.changes.registry import find
 from logctl.cli.shell.command import cluster_command
 from logctl.cli.shell.documents import DocumentForm, write_document
 from logctl.cli.shell.output import Format, note
@@ -24,7 +25,6 @@ def register(app: typer.Typer) -> None:
 
 def set_on_command_line(arguments: dict[str, Any]) -> Unresolved:
     """Unlike a form of the dashboard, a command line must not hold a secret."""
-    from logctl.admin.changes.registry import find
     from logctl.services.connect.admin.requests import PatchSettings
     from logctl.services.connect.admin.secret_settings import CommandLineValue
 
@@ -66,7 +66,6 @@ def restart_flags(
         return arguments
     if not arguments["failed"]:
         raise UsageError("--watch requires --failed", "add --failed")
-    from logctl.admin.changes.registry import find
     from logctl.common.durations import parse_duration_s
     from logctl.services.connect.admin.requests import Selected
     from logctl.services.connect.admin.supervision import Supervision

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
 
 import typer
@@ -270,8 +271,6 @@ def try_command(
 
 
 def _tested(session: Session) -> dict[str, Any]:
-    import time
-
     cluster, deadline = session.cluster, session.deadline
     cluster.refresh(deadline)
     entrance = cluster.entrance(deadline)

@@ -10,7 +10,7 @@ import typer
 from logctl.admin.listings.columns import Column, plain
 from logctl.admin.listings.listing import Listing, Nested, View
 from logctl.admin.listings.text import neutral, neutral_text
-from logctl.admin.playbooks.listings import PLANNED, PLAYBOOKS, RUNS, ShownPlaybook, planned_item, shown
+from logctl.admin.playbooks.listings import PLANNED, PLAYBOOKS, RUNS, ShownPlaybook, planned_item, run_item, shown
 from logctl.cli.shell import output
 from logctl.cli.shell.command import (
     CommonOptions,
@@ -296,7 +296,6 @@ def history(session: None) -> View:
       logctl playbook history
     """
     from logctl.admin.changes.journal import Journal
-    from logctl.admin.playbooks.listings import run_item
     from logctl.admin.playbooks.runs import read_runs
 
     return RUNS.view([run_item(one) for one in read_runs(Journal()).records])

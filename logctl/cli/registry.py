@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
@@ -161,8 +162,6 @@ def _store_settings(topic: str, group: str | None, session_timeout: str, level: 
 
 
 def _checked_url(url: str | None, *, has_tls: bool) -> str | None:
-    import re
-
     scheme = "https" if has_tls else "https?"
     if url is not None and not re.fullmatch(
         scheme + r"://([\w.-]{1,200}|\[[0-9a-fA-F:.]+\])(:\d{1,5})?/?", url, re.ASCII

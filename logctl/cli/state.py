@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Annotated, Any, cast
 
 import typer
 
+from logctl.admin.changes.registry import find
 from logctl.cli.shell import output
 from logctl.cli.shell.command import add_group, cluster_command
 from logctl.cli.shell.documents import DocumentForm, write_document
@@ -116,7 +117,6 @@ def plan_command(
     Example:
       logctl state plan orders.yaml --exit-code
     """
-    from logctl.admin.changes.registry import find
     from logctl.cli.shell.change import change
     from logctl.cli.shell.change_flags import ChangeFlags
 

@@ -17,6 +17,7 @@ from logctl.tui.data.cluster import ShownCluster
 from logctl.tui.data.collect import Collector, Reading
 from logctl.tui.data.store import ReadingStore
 from logctl.tui.recordings.recorder import ReadingRecorder
+from logctl.tui.recordings.recording import load
 from logctl.tui.terminal.first_frame import FirstFrame
 from logctl.tui.view import view_class
 from logctl.tui.widgets.header import cluster_label
@@ -187,7 +188,6 @@ class _Relay:
 def replay(path: Path, view: str, argument: str) -> None:
     """Show a recording until the operator quits. Raises UsageError for a file that is none."""
     from logctl.tui.recordings.player import RecordingPlayer
-    from logctl.tui.recordings.recording import load
 
     view_class(view)
     recording = load(path)

@@ -28,6 +28,7 @@ from logctl.admin.nodes.cluster_listing import (
     quorum_item,
 )
 from logctl.client.names import is_internal
+from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.causes.services import HealthWithServices
@@ -180,7 +181,6 @@ def health(
     from logctl.admin.causes.services import HealthWithServices
     from logctl.admin.nodes.findings import HealthThresholds
     from logctl.common.durations import parse_duration_s
-    from logctl.common.errors import UsageError
 
     if not 0 < full <= 100:
         raise UsageError(f"--full {full}: expected a percentage from 1 to 100")
@@ -203,7 +203,6 @@ def _until_healthy(monitor: HealthWithServices, session: Session) -> HealthRepor
     """Repeat the checks until the cluster is healthy or time is up, also while the cluster is unreachable."""
     from logctl.admin.nodes.health import was_cut_short
     from logctl.client.deadline import Backoff
-    from logctl.common.errors import DeadlineExceeded, Unreachable
 
     backoff = Backoff()
     report: HealthReport | None = None
@@ -308,7 +307,6 @@ def api_versions(
     Replaces kafka-broker-api-versions.
     """
     from logctl.client.capabilities import ask_each, compared, served
-    from logctl.common.errors import OperationFailed
 
     metadata = session.cluster.refresh(session.deadline)
     for broker in brokers:

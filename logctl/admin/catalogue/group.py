@@ -17,6 +17,7 @@ from logctl.admin.groups.lag_listing import LAG, SUMMARY, LaggingGroup, items_of
 from logctl.admin.groups.listing import DESCRIBED, LISTED, MEMBERS, ListedGroup, described, listed, member_item
 from logctl.admin.groups.peek_listing import PEEKED, peeked_item
 from logctl.admin.listings.listing import View
+from logctl.common.durations import parse_duration_s
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
@@ -239,7 +240,6 @@ def lag(
     may not describe, so lag in those never causes exit code 1: give a monitoring user `describe` on both.
     """
     from logctl.admin.groups.lag_monitor import LagMonitor
-    from logctl.common.durations import parse_duration_s
 
     limits = alerts(lag, time_lag, fail_on)
     monitor = LagMonitor(_selection(groups, named, state, kind), parse_duration_s(patience))

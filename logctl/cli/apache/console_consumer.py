@@ -13,6 +13,7 @@ from logctl.cli.apache.failures import ScriptFailure, java_class, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import class_properties, client_properties, connected
 from logctl.cli.apache.topic_patterns import topic_pattern
+from logctl.client.deadline import Deadline
 from logctl.common.errors import LogctlError, OperationFailed
 
 if TYPE_CHECKING:
@@ -183,8 +184,6 @@ def _print_timeout() -> None:
 def _topics(session: Session, given: GivenOptions) -> list[str]:
     """The topics to read. One that does not exist is requested, so that the cluster may create it, and waited for; none
     when the time is over."""
-    from logctl.client.deadline import Deadline
-
     name, include = given.text("topic"), given.text("include")
     limit_ms = _limit(given, "timeout-ms")
     deadline = Deadline(_FOREVER_S if limit_ms is None else limit_ms / 1000)

@@ -6,17 +6,21 @@ import json
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
+from logctl.admin.moves.limits import GATES, pace_of
+from logctl.admin.moves.reassignments import TargetReplicas, held
 from logctl.cli.apache import replica_directories
 from logctl.cli.apache.delete_records import text_of
 from logctl.cli.apache.failures import ScriptFailure, java_class, log_failure, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import carry_out, connected
+from logctl.client.admin.log_dirs import describe_log_dirs
+from logctl.client.admin.partitions import under_way
 from logctl.client.positions import by_topic
 from logctl.common.errors import LogctlError, UsageError
+from logctl.common.files.json_text import parse
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.admin.moves.reassignments import TargetReplicas
     from logctl.client.positions import TopicPartition
 
 PURPOSE = "This tool helps to move topic partitions between replicas."
@@ -125,8 +129,6 @@ def _generate(session: Session, given: GivenOptions) -> None:
 
 def _topics_in(path: str) -> list[str]:
     """The names in {"topics": [{"topic": "orders"}], "version": 1}. Raises ScriptFailure."""
-    from logctl.common.files.json_text import parse
-
     form = '{"topics": [{"topic": "orders"}], "version": 1}'
     document = parse(text_of(path), path, form)
     try:
@@ -176,8 +178,6 @@ def _directories(
     session: Session, placed: Mapping[TopicPartition, Sequence[int]]
 ) -> dict[tuple[TopicPartition, int], str]:
     """The log directory of each replica; brokers that do not report it are left out."""
-    from logctl.client.admin.log_dirs import describe_log_dirs
-
     try:
         found = describe_log_dirs(session.cluster, session.deadline, (), by_topic(placed))
     except LogctlError:
@@ -205,8 +205,6 @@ def _document(
 
 def _execute(session: Session, given: GivenOptions) -> None:
     """Waits until the cluster has accepted the reassignment; --verify reports how it went on."""
-    from logctl.client.admin.partitions import under_way
-
     targets, timeout_ms = _targets(given), given.number("timeout")
     if not targets:
         raise ScriptFailure("Partition reassignment list cannot be empty", _REFUSED)
@@ -260,9 +258,7 @@ def _joined(partitions: Iterable[TopicPartition]) -> str:
 
 def _begin(session: Session, targets: Sequence[TargetReplicas], throttle: int | None) -> dict[TopicPartition, str]:
     """Returns the cluster's reason for each partition that it refused. Apache's script has no gates, and one wave."""
-    from logctl.admin.moves.limits import GATES, pace_of
     from logctl.admin.moves.move_partitions import MovePartitions
-    from logctl.admin.moves.reassignments import held
     from logctl.admin.runner import Answer, Origin, plan_change
 
     pace = pace_of(None if throttle is None else str(throttle), None, allowed=GATES)
@@ -276,8 +272,6 @@ def _begin(session: Session, targets: Sequence[TargetReplicas], throttle: int | 
 
 
 def _verify(session: Session, given: GivenOptions) -> None:
-    from logctl.client.admin.partitions import under_way
-
     targets = _targets(given)
     current = _replicas(session, [one.place[0] for one in targets])
     moving = under_way(session.cluster, None, session.deadline)
@@ -309,8 +303,6 @@ def _clear_throttles(session: Session, targets: Sequence[TargetReplicas]) -> Non
 
 
 def _cancel(session: Session, given: GivenOptions) -> None:
-    from logctl.client.admin.partitions import under_way
-
     targets = _targets(given)
     moving = under_way(session.cluster, None, session.deadline)
     active = [one.place for one in targets if one.place in moving]
@@ -331,8 +323,6 @@ def _cancel(session: Session, given: GivenOptions) -> None:
 
 
 def _list(session: Session, given: GivenOptions) -> None:
-    from logctl.client.admin.partitions import under_way
-
     moving = under_way(session.cluster, None, session.deadline)
     if not moving:
         print("No partition reassignments found.")

@@ -5,10 +5,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
+from logctl.admin.moves.limits import GATES
+from logctl.admin.moves.log_dir_moves import MoveBetweenLogDirs
 from logctl.admin.moves.replica_paths import CancelLogDirMoves, ReplicaPath, replica_paths
+from logctl.admin.moves.throttles import LOG_DIR_RATE
 from logctl.cli.apache.failures import ScriptFailure
 from logctl.cli.apache.session import carry_out, change
 from logctl.client.deadline import Backoff, Deadline
+from logctl.client.positions import by_topic
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -17,8 +21,6 @@ if TYPE_CHECKING:
 
 def throttle(session: Session, targets: Sequence[TargetReplicas], bytes_per_s: int) -> None:
     """Limit the brokers for which a directory is named, until --verify or --cancel."""
-    from logctl.admin.moves.throttles import LOG_DIR_RATE
-
     if brokers := sorted({str(replica.broker) for replica in _look(session, targets)}):
         change(session, "config set", {"broker": brokers, "settings": {LOG_DIR_RATE: str(bytes_per_s)}})
     print(f"The replica-alter-dir throttle limit was set to {bytes_per_s} B/s")
@@ -26,10 +28,7 @@ def throttle(session: Session, targets: Sequence[TargetReplicas], bytes_per_s: i
 
 def start(session: Session, targets: Sequence[TargetReplicas], timeout_s: float) -> None:
     """Begin the moves once the brokers have their new replicas. Raises ScriptFailure, and a broker's refusal."""
-    from logctl.admin.moves.limits import GATES
-    from logctl.admin.moves.log_dir_moves import MoveBetweenLogDirs
     from logctl.admin.runner import Answer, Origin, plan_change
-    from logctl.client.positions import by_topic
 
     replicas = _when_created(session, targets, Deadline(timeout_s))
     if outdated := tuple(replica for replica in replicas if replica.future and replica.current == replica.wanted):

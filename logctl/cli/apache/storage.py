@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import sys
 from contextlib import redirect_stdout
 from pathlib import Path
@@ -45,7 +46,6 @@ def run(given: GivenOptions) -> int:
 
 def _random_id() -> str:
     """22 characters of base64, the first of them no dash, so that it is not taken for an option."""
-    import base64
     import uuid
 
     while True:

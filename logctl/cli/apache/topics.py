@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import sys
 from typing import TYPE_CHECKING, Any, Final
 
@@ -263,8 +264,6 @@ def _describe(session: Session, given: GivenOptions) -> None:
 
 
 def _checked_id(text: str) -> str:
-    import base64
-
     try:
         size = len(base64.urlsafe_b64decode(text + "=" * (-len(text) % 4)))
     except ValueError:

@@ -24,6 +24,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from logctl.common.atomic_write import atomic_write
+from logctl.common.errors import LogctlError
 from logctl.common.folders import NoHome, cache_home, config_home
 
 TREE: Final = Path(__file__).with_name("tree.json")
@@ -178,7 +179,6 @@ def _key(target: dict[str, str]) -> str:
 
 def _ask(kind: str, target: dict[str, str]) -> list[str]:
     from logctl.admin.contexts.session import ClusterTarget, open_session
-    from logctl.common.errors import LogctlError
 
     flags: dict[str, Any] = {**target, "broker_optional": True}
     flags["services"] = {name: flags.pop(name) for name in ("registry", "connect") if name in target}
@@ -297,7 +297,6 @@ _LISTS: Final = ("SETTING", "TITLES")
 
 def _contexts() -> list[str]:
     from logctl.admin.contexts.contexts import load
-    from logctl.common.errors import LogctlError
 
     try:
         return sorted(load().contexts)
@@ -324,7 +323,6 @@ def _nodes_here() -> list[str]:
 def _plans() -> list[str]:
     from logctl.admin.changes.history import read_history
     from logctl.admin.changes.journal import Journal
-    from logctl.common.errors import LogctlError
 
     try:
         return [record.plan_id for record in reversed(read_history(Journal()).records)]

@@ -10,6 +10,7 @@ import typer
 
 from logctl.admin.listings.columns import USEFUL, plain, size
 from logctl.admin.listings.listing import Listing, View
+from logctl.admin.listings.text import neutral
 from logctl.cli.shell.command import add_group, local_listing
 from logctl.cli.shell.output import Progress, note, warn
 from logctl.common.errors import OperationFailed, UsageError
@@ -86,7 +87,6 @@ def install_command(
 
 
 def _install(home: Path, source: PluginSource) -> None:
-    from logctl.admin.listings.text import neutral
     from logctl.services.connect.server.plugins import install_plugin
 
     progress = Progress()

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import sys
 from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from logctl.admin.listings.text import neutral
 from logctl.cli.service.run_command import Port, ServiceCall, service_command
 from logctl.cli.shell.command import cluster_command
 from logctl.cli.shell.output import write_bytes
@@ -146,10 +148,6 @@ def show_command(
 
 def _print(body: bytes) -> None:
     """Label values can hold control characters, which a terminal must not receive."""
-    import sys
-
-    from logctl.admin.listings.text import neutral
-
     if sys.stdout.isatty():
         body = "\n".join(map(neutral, body.decode().split("\n"))).encode()
     write_bytes(body)

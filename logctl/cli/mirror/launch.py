@@ -22,6 +22,7 @@ from logctl.cli.shell import output
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import Declined, OperationFailed, PartialFailure, UsageError
+from logctl.services.mirror.model.control import read_control
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.group_rules import GroupVerdict
 from logctl.services.mirror.model.instance_status import MirrorProblem
@@ -94,7 +95,6 @@ def _show_dry_run(
     source: ServiceCall, target: ServiceCall, requested: MirrorDefinition, form: output.Format, timeout_s: float
 ) -> None:
     from logctl.services.mirror.admin.dry_run import dry_run, dry_run_lines
-    from logctl.services.mirror.model.control import read_control
     from logctl.services.mirror.server import start
 
     with (

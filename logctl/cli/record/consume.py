@@ -5,8 +5,10 @@ What the command works with is imported when it runs: its help and its usage err
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from enum import Enum
+from functools import partial
 from typing import TYPE_CHECKING, Annotated
 
 import typer
@@ -225,7 +227,6 @@ def _topics(
     """The topics that are named or matched (internal topics only by name), and a test for the names of later topics.
     Raises OperationFailed when a pattern matches none."""
     import fnmatch
-    import re
 
     from logctl.client.names import is_internal, is_pattern
 
@@ -279,7 +280,6 @@ def _options(
 
 def _with_offsets(options: ConsumeOptions, offsets: str | None, group: str | None) -> ConsumeOptions:
     """Raises UsageError."""
-    import re
 
     from logctl.client.positions import BEGINNING, END
 
@@ -308,7 +308,6 @@ def _printed(
     null_value: str | None,
 ) -> Printed:
     """How records are to be written. Raises UsageError."""
-    from functools import partial
 
     from logctl.admin.records import text
     from logctl.cli.record.output import Printed

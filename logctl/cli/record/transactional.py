@@ -12,6 +12,7 @@ from logctl.cli.record.producing import InputStopped, Source, feed, offsets_text
 from logctl.cli.shell import output
 from logctl.cli.shell.confirm import check_allowed
 from logctl.cli.shell.exits import Exit
+from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.producer import ProduceOptions, Producer, Tally
 from logctl.client.transaction_errors import (
     CommitUnknown,
@@ -63,8 +64,6 @@ def _init(session: Session, transaction: TransactionalProducer, may_lower: bool)
 
 def _max_timeout_ms(session: Session) -> int | None:
     """The lowest limit of the brokers; None if the user may not read it."""
-    from logctl.client.admin.configs import Entity, describe_each
-
     brokers = [Entity("broker", str(broker)) for broker in session.cluster.brokers]
     answers = describe_each(session.cluster, brokers, session.deadline, [_MAX_TIMEOUT]).answers.values()
     return min((int(config.value) for configs in answers for config in configs if config.value), default=None)

@@ -12,8 +12,10 @@ names its clusters with options of its own uses `service_command_with_own_cluste
 
 from __future__ import annotations
 
+import json
 import os
 import re
+import sys
 from collections.abc import Callable, Collection
 from typing import TYPE_CHECKING, Annotated, Any, Final, NamedTuple
 
@@ -259,8 +261,6 @@ def _start(kind: str, common: dict[str, Any], prepare: _Prepare) -> None:
 
 def _run_detached(kind: str, common: dict[str, Any], prepare: _Prepare) -> None:
     """The process that `start_in_background` has started."""
-    import json
-    import sys
 
     from logctl.admin.contexts.target import refuse_to_ask
     from logctl.common.detached import Announcer

@@ -11,6 +11,7 @@ from typing import Protocol, runtime_checkable
 
 from logctl.admin.changes.history import JournalledPlan
 from logctl.admin.changes.operation import Operation, Unresolved
+from logctl.admin.changes.plan_files import read_plan
 from logctl.admin.changes.preview import preview, service_lines
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import View
@@ -98,7 +99,6 @@ def carry_out_file(session: Session, path: str, flags: ChangeFlags) -> int:
     Raises UsageError for a file that holds none or one for another cluster, and StalePlan when something is neither as
     it was when it was planned nor as the plan wants it.
     """
-    from logctl.admin.changes.plan_files import read_plan
     from logctl.common.files.text import read_text, source_name
 
     plan = read_plan(read_text(path, "--plan", max_bytes=ARTIFACT_MAX_BYTES), source_name(path))

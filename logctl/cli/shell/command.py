@@ -24,6 +24,7 @@ What a command needs beyond the flags is imported when it runs: help and usage e
 from __future__ import annotations
 
 import inspect
+import os
 from collections.abc import Callable, Collection
 from functools import partial
 from typing import TYPE_CHECKING, Annotated, Any, Final, NamedTuple
@@ -386,7 +387,6 @@ def target_of(common: dict[str, Any], data: Path | str | None = None) -> Cluster
 
 def _with_to_cluster(common: dict[str, Any]) -> dict[str, Any]:
     """--to takes precedence over the environment, and is refused beside -b or -C."""
-    import os
 
     from logctl.admin.contexts.target import named_cluster
 

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from typing import Final, TypeVar
 
 from logctl.admin.changes.events import GateClosed, Progressed, StepStarted, Verified, Waiting
+from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.outcomes import outcome, progress_text
 from logctl.admin.listings.text import neutral, neutral_text
 from logctl.admin.playbooks.listings import PlaybookRunItem, run_item
@@ -23,7 +24,7 @@ from logctl.admin.playbooks.run import (
     PlaybookTells,
     PlaybookWaits,
 )
-from logctl.admin.playbooks.runs import STAYS, TAKEN_BACK
+from logctl.admin.playbooks.runs import STAYS, TAKEN_BACK, read_runs
 from logctl.admin.remote.events import RemoteOutput
 from logctl.cli.shell import output
 from logctl.cli.shell.output import Format
@@ -148,9 +149,6 @@ class PlaybookAccount:
 
 
 def _document(run_id: str) -> PlaybookRunItem:
-    from logctl.admin.changes.journal import Journal
-    from logctl.admin.playbooks.runs import read_runs
-
     return run_item(read_runs(Journal()).find(run_id))
 
 

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import os
 import sys
 from collections.abc import Sequence
 from enum import Enum
+from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import typer
@@ -12,11 +14,10 @@ from typer.core import TyperGroup
 
 from logctl.cli.shell.command import StatementOptions, sql_command
 from logctl.cli.sql.run import run_command
+from logctl.common.amounts import size_bytes
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
     from logctl.services.sql.admin.answer import SqlOptions
 
 _MEMORY_BYTES_RANGE: Final = range(64 << 20, (1 << 50) + 1)
@@ -176,8 +177,6 @@ def _checked_masks(rules: Sequence[str]) -> tuple[str, ...]:
 
 
 def _memory_bytes(text: str) -> int:
-    from logctl.common.amounts import size_bytes
-
     size = size_bytes(text)
     if size is None or not _MEMORY_BYTES_RANGE.start <= size < _MEMORY_BYTES_RANGE.stop:
         raise UsageError(f"--memory {text}: expected a size from 64MiB to 1024TiB", "give --memory a size such as 2GiB")
@@ -186,8 +185,6 @@ def _memory_bytes(text: str) -> int:
 
 def _allowed_paths(name: str) -> tuple[str, ...]:
     """A statement may name the file as the option does, or by its absolute path."""
-    import os
-
     if not os.path.isfile(name):
         cause = "is not a regular file" if os.path.exists(name) else "does not exist"
         raise UsageError(f"--allow-file: {name} {cause}", "give --allow-file the path of an existing file")
@@ -195,9 +192,6 @@ def _allowed_paths(name: str) -> tuple[str, ...]:
 
 
 def _parquet_file(name: str | None, overwrite: bool) -> Path | None:
-    import os
-    from pathlib import Path
-
     if name is None:
         if overwrite:
             raise UsageError("--overwrite requires --parquet")

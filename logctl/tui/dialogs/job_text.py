@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.changes.guard import GuardVerdict
+from logctl.admin.changes.preview import Preview, step_parts
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import duration_text
@@ -18,7 +19,6 @@ from logctl.tui.widgets.columns import ACCENT, ALERT, GOOD, MUTED, STRONG, WARNI
 from logctl.tui.widgets.styled import Line, Span, bar
 
 if TYPE_CHECKING:
-    from logctl.admin.changes.preview import Preview
     from logctl.admin.listings.columns import Column
 
 _RISK_ROLES: Final = {Risk.SAFE: GOOD, Risk.DISRUPTIVE: WARNING, Risk.DESTRUCTIVE: ALERT}
@@ -131,8 +131,6 @@ def _stored_summary_role(line: str, without_brokers: bool) -> str | None:
 
 def preview_lines(preview: Preview, *, without_brokers: bool = False) -> Iterator[Line]:
     """The preview of the shell in colours. `without_brokers`: a table shows the brokers before and after."""
-    from logctl.admin.changes.preview import step_parts
-
     for index, line in enumerate(preview.lines):
         if (step := preview.steps.get(index)) and step.risk is not Risk.SAFE:
             sentence, mark = step_parts(step)

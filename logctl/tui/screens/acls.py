@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Final
 
-from logctl.admin.access.acl_listing import LISTED
+from logctl.admin.access.acl_listing import LISTED, explained_item, explained_lines
+from logctl.admin.changes.registry import find
 from logctl.common.errors import UsageError
 from logctl.tui.control.actions import ONE, SOME, Action, Dashboard, changes
 from logctl.tui.data.collect import Item
@@ -61,7 +62,6 @@ def _revoke(dashboard: Dashboard, items: Sequence[Item]) -> None:
     """Revoke exactly the chosen ACLs. Raises UsageError where the arguments would mean others too."""
     from logctl.admin.access.acl_rules import Rule
     from logctl.admin.access.acls import Revoke
-    from logctl.admin.changes.registry import find
 
     patterns = {item["pattern_type"] for item in items}
     arguments = _described(items) | {"pattern": patterns.pop() if len(patterns) == 1 else "any"}
@@ -82,7 +82,6 @@ def _revoke(dashboard: Dashboard, items: Sequence[Item]) -> None:
 def _explain(dashboard: Dashboard, items: Sequence[Item]) -> None:
     """Show whether the ACL's principal may do what it speaks of, from the ACLs on the screen."""
     from logctl.admin.access.acl_explanations import AccessCase, AuthorizerSettings, explain
-    from logctl.admin.access.acl_listing import explained_item, explained_lines
     from logctl.admin.access.acl_rules import ANYWHERE, OPERATIONS, Rule
 
     rules = [Rule(*(item[field] for field in Rule._fields)) for item in dashboard.store.items(ACLS.name)]

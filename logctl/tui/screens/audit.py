@@ -6,7 +6,9 @@ from collections.abc import Sequence
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final, cast
 
-from logctl.admin.changes.listing import LISTED
+from logctl.admin.changes.history import read_history
+from logctl.admin.changes.journal import Journal
+from logctl.admin.changes.listing import LISTED, listed, plan_text, shown
 from logctl.tui.control.actions import ONE, Action, Dashboard
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import cluster_id_of
@@ -44,9 +46,6 @@ def change_time(change: Item) -> str:
 
 def _show(dashboard: Dashboard, items: Sequence[Item]) -> None:
     """The steps, what became of each, and the differences."""
-    from logctl.admin.changes.history import read_history
-    from logctl.admin.changes.journal import Journal
-    from logctl.admin.changes.listing import plan_text, shown
     from logctl.tui.dialogs.job_text import text_table
 
     plan = shown(read_history(Journal()).find(items[0]["name"]))
@@ -87,10 +86,6 @@ class AuditView(ResourceView):
 
     def _read(self, session: Session, visible: Sequence[str]) -> ReadItems:
         """The newest first. A journal that has not grown is not read again, unless a plan was running in it."""
-        from logctl.admin.changes.history import read_history
-        from logctl.admin.changes.journal import Journal
-        from logctl.admin.changes.listing import listed
-
         journal = Journal()
         if not journal.path.exists():
             return ReadItems(())

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, duration, plain, size
 from logctl.admin.listings.units import UNKNOWN, count_text, size_text
-from logctl.admin.nodes.listing import LISTED
+from logctl.admin.nodes.listing import LISTED, described
 from logctl.tui.control.actions import NOTHING, ONE, Action, changes, opens, opens_row
 from logctl.tui.data.cluster_state import shown_causes
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
@@ -31,7 +32,6 @@ _BEHIND_MS: Final = 10_000
 
 
 def _brokers(session: Session, visible: Sequence[str]) -> ReadItems:
-    from logctl.admin.nodes.listing import described
     from logctl.admin.nodes.nodes import list_nodes
 
     found = list_nodes(session.cluster, session.deadline, brief=True)
@@ -41,8 +41,6 @@ def _brokers(session: Session, visible: Sequence[str]) -> ReadItems:
 
 def _load(session: Session, visible: Sequence[str]) -> ReadItems:
     """Leaders and replicas of each broker. A broker that has replicas and that the cluster does not list is missing."""
-    from collections import Counter
-
     leaders: Counter[int] = Counter()
     replicas: Counter[int] = Counter()
     metadata = session.cluster.refresh(session.deadline, None)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, count, duration, plain, size
 from logctl.admin.listings.units import duration_text, size_text, time_text
-from logctl.admin.topics.listing import LISTED, SIZED
+from logctl.admin.topics.listing import LISTED, SIZED, sized
 from logctl.tui.control.actions import changes, opens
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import read_rows, reasons
@@ -66,7 +66,6 @@ def _settings(values: Mapping[str, str | None]) -> dict[str, Any]:
 
 def _sizes(session: Session, visible: Sequence[str]) -> ReadItems:
     """Sizes and numbers of offsets of the topics in the window."""
-    from logctl.admin.topics.listing import sized
     from logctl.admin.topics.sizes import topic_sizes
     from logctl.admin.topics.topics import TopicSelection
     from logctl.client.admin.partition_offsets import edges

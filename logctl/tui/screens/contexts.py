@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, cast
 
-from logctl.admin.contexts.context_listing import LISTED
+from logctl.admin.contexts.context_listing import LISTED, context_item
 from logctl.admin.listings.columns import Column
 from logctl.tui.control.actions import ONE, Action, Dashboard
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
@@ -18,7 +18,6 @@ if TYPE_CHECKING:
 
 
 def _read(session: Session, visible: Sequence[str]) -> ReadItems:
-    from logctl.admin.contexts.context_listing import context_item
     from logctl.admin.contexts.contexts import load
 
     contexts = load()

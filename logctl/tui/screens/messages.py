@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import threading
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final, cast
@@ -130,8 +131,6 @@ def _export(dashboard: Dashboard, items: Sequence[Item]) -> None:
     records = _records(items if table.marks else table.shown)
 
     def take(path: str, is_confirmed: bool) -> str:
-        import os
-
         if os.path.lexists(os.path.expanduser(path)) and not is_confirmed:
             return "the export file exists; press enter again to replace it"
         whole = _whole(app, browsing)

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, cast
 
 from logctl.admin.listings import shell_words
+from logctl.admin.listings.text import neutral_json
 from logctl.admin.listings.units import time_text
 from logctl.admin.wording import counted
 from logctl.common.errors import Declined, LogctlError, UsageError
@@ -64,7 +65,6 @@ def _ask_again(dashboard: Dashboard, items: Sequence[Item]) -> None:
 
 
 def _copy(dashboard: Dashboard, items: Sequence[Item]) -> None:
-    from logctl.admin.listings.text import neutral_json
     from logctl.services.sql.admin.result_values import json_text, row_document
 
     run = _last_run(dashboard)

@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from logctl.admin.access.acl_listing import LISTED
 from logctl.admin.access.acl_rules import Filter, Rule
+from logctl.admin.changes.registry import find
 from logctl.admin.listings.columns import Column
 from logctl.client.names import check_name
 from logctl.tui.control.actions import NOTHING, Action, Dashboard
@@ -33,8 +34,6 @@ def _permission_style(item: Item) -> str:
 
 
 def _grant(dashboard: Dashboard, items: Sequence[Item]) -> None:
-    from logctl.admin.changes.registry import find
-
     dashboard.change(find("acl", "grant"), {"principal": None, "operation": None, "topic": [dashboard.view.argument]})
 
 

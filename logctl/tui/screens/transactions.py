@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.transactions.listing import DESCRIBED, LISTED
+from logctl.admin.transactions.listing import DESCRIBED, LISTED, producer_item, since_ms
 from logctl.common.errors import LogctlError, UsageError
 from logctl.tui.control.actions import ONE, changes
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
@@ -60,8 +60,6 @@ def _hanging(session: Session, visible: Sequence[str]) -> ReadItems:
 
 
 def _hanging_item(one: Hanging, now_ms: int) -> dict[str, Any]:
-    from logctl.admin.transactions.listing import producer_item, since_ms
-
     item = producer_item(one.state)
     return {
         **item,
