@@ -164,7 +164,7 @@ class SpanReader(Fetcher[FetchCursor]):
 
     def _turn(self) -> None:
         self._send()
-        self._receive(0.0 if self._events else MAX_WAIT_S)
+        self._receive(2 * MAX_WAIT_S if self._calls else MAX_WAIT_S)
         if self._may_read_ahead():
             self._dispatch()
 
