@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Sequence
+from fnmatch import fnmatchcase
 from typing import Any, Final
 
 from logctl.common.errors import OperationFailed, UsageError
@@ -33,6 +34,11 @@ def check_name(name: str) -> None:
 def is_pattern(name: str) -> bool:
     """Does it hold one of the shell's wildcards? None of them is legal in a topic's name."""
     return any(character in name for character in "*?[")
+
+
+def matches(name: str, patterns: Iterable[str]) -> bool:
+    """Whether the name matches one of the shell patterns."""
+    return any(fnmatchcase(name, pattern) for pattern in patterns)
 
 
 def refuse_patterns(names: Iterable[str], flag: str = "--matching") -> None:

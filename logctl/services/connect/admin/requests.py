@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, NamedTuple
 
 from logctl.admin.changes.snapshot import observe
+from logctl.client.names import matches
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.security.secret_sources import resolve_nonempty
 from logctl.security.secrets import Secret
@@ -21,7 +22,7 @@ from logctl.services.connect.admin.operations import (
 from logctl.services.connect.admin.plugins import CLASS, masking_rules
 from logctl.services.connect.admin.rest import ConnectApi
 from logctl.services.connect.admin.secret_settings import refuse_clear_secrets, settings_to_read, with_secrets
-from logctl.services.connect.admin.status import connector_names, matches, read_connector, unknown_connector
+from logctl.services.connect.admin.status import connector_names, read_connector, unknown_connector
 from logctl.services.connect.model.masking import DEFAULT_RULES, revealed
 
 if TYPE_CHECKING:

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping, Sequence
-from fnmatch import fnmatchcase
 from typing import Any, Final, NamedTuple
 
-from logctl.client.names import is_pattern, near_names
+from logctl.client.names import is_pattern, matches, near_names
 from logctl.security.secrets import Secret
 from logctl.services.connect.admin.plugins import CLASS, masking_rules
 from logctl.services.connect.admin.rest import ConnectApi, NotFound, connector_path, is_addressable
@@ -153,10 +152,6 @@ def select_connectors(api: ConnectApi, patterns: Sequence[str] = ()) -> list[Con
             raise unknown_connector(name, existing)
     names = [name for name in existing if name in patterns or matches(name, set(patterns).difference(existing))]
     return list(read_connectors(api, names).values())
-
-
-def matches(name: str, patterns: Iterable[str]) -> bool:
-    return any(fnmatchcase(name, pattern) for pattern in patterns)
 
 
 def unknown_connector(name: str, existing: Iterable[str] = ()) -> NotFound:

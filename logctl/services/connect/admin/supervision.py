@@ -7,11 +7,12 @@ from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.listings.units import duration_text
+from logctl.client.names import matches
 from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable
 from logctl.services.connect.admin.operations import RestartConnectors
 from logctl.services.connect.admin.requests import Selected
 from logctl.services.connect.admin.rest import ConnectApi
-from logctl.services.connect.admin.status import STOPPED, matches, read_connectors
+from logctl.services.connect.admin.status import STOPPED, read_connectors
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation

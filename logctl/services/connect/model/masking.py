@@ -9,10 +9,10 @@ these forms, and a context can name further settings of either kind.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
-from fnmatch import fnmatchcase
+from collections.abc import Mapping
 from typing import Final, NamedTuple
 
+from logctl.client.names import matches
 from logctl.security.secrets import HIDDEN, Secret, looks_secret
 from logctl.services.connect.model.masked_texts import REFERENCE, embedded_secrets, parts_of
 
@@ -83,7 +83,7 @@ class MaskingRules(NamedTuple):
 
     def is_secret(self, name: str) -> bool:
         """Whether the setting is known to hold a secret, which is more than not being known as harmless."""
-        if name in self.passwords or _matches(name, self.masked):
+        if name in self.passwords or matches(name, self.masked):
             return True
         return looks_secret(name.lower()) or _SECRET_NAME.search(name.lower()) is not None
 
@@ -97,7 +97,7 @@ def is_harmless(name: str, value: str, rules: MaskingRules = DEFAULT_RULES) -> b
         return True
     if _is_masked_whole(name, rules):
         return False
-    if name in _NEVER_SECRET or value.lower() in ("true", "false") or _matches(name, rules.shown):
+    if name in _NEVER_SECRET or value.lower() in ("true", "false") or matches(name, rules.shown):
         return True
     words = "." + re.sub(r"[_-]|(?<=[a-z])(?=[A-Z])", ".", _ALIAS.sub("", name)).lower()
     if _HEADER_VALUE.search(words) or (_LOGIN_PLACE.search(words) and _LOGIN.search(value.strip())):
@@ -139,10 +139,6 @@ def secrets_in(config: Mapping[str, str], rules: MaskingRules = DEFAULT_RULES) -
         found.update(embedded, whole if rules.is_secret(name) else ())
         found.update(text for text in (*whole, *parts) if len(text) >= _TRACED_LENGTH_MIN)
     return frozenset(Secret(text) for text in found if text and text != HIDDEN)
-
-
-def _matches(name: str, patterns: Iterable[str]) -> bool:
-    return any(fnmatchcase(name, pattern) for pattern in patterns)
 
 
 def _is_masked_whole(name: str, rules: MaskingRules) -> bool:

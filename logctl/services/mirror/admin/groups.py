@@ -12,6 +12,7 @@ from logctl.admin.listings.units import duration_text
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.offsets import fetch_offsets, pending_offsets
 from logctl.client.deadline import Deadline, now_ms
+from logctl.client.names import matches
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster
 from logctl.common.errors import OperationFailed, UsageError
@@ -23,7 +24,6 @@ from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.group_offsets import group_states
 from logctl.services.mirror.model.group_rules import is_followed
 from logctl.services.mirror.model.group_sync import GroupTranslation, GroupVerdict, plan_groups
-from logctl.services.mirror.model.selection import matches
 
 _GROUPS_AT_ONCE: Final = 50
 

@@ -11,6 +11,7 @@ from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import duration_text, time_text
 from logctl.admin.wording import counted, listed
 from logctl.client.deadline import now_ms
+from logctl.client.names import matches
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, UsageError
@@ -40,7 +41,6 @@ from logctl.services.mirror.model.control_json import UnreadableControl
 from logctl.services.mirror.model.instance_status import MirrorProblem, PartitionStatus
 from logctl.services.mirror.model.positions import read_positions
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause
-from logctl.services.mirror.model.selection import matches
 from logctl.services.mirror.model.state_reader import UnreadableMirrorState
 from logctl.services.mirror.model.state_topics import MirrorStateLost
 

@@ -13,6 +13,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import ReadOutcome, View
 from logctl.admin.wording import counted
 from logctl.client.deadline import Deadline
+from logctl.client.names import matches
 from logctl.client.positions import Range, TopicPartition, by_topic, ranges
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import Cancelled, LogctlError, OperationFailed, Unreachable
@@ -22,7 +23,7 @@ from logctl.services.mirror.admin.verify_comparison import ComparisonCounts, com
 from logctl.services.mirror.admin.verify_fetching import FetchedLog
 from logctl.services.mirror.admin.verify_listing import VERIFIED_COPIES, CopyVerdict, VerifiedCopy, not_compared
 from logctl.services.mirror.admin.verify_spans import CopyMaps, MappedCopy
-from logctl.services.mirror.model.selection import is_selected, matches
+from logctl.services.mirror.model.selection import is_selected
 from logctl.wire import errors
 
 _VERDICTS: Final = get_args(CopyVerdict)

@@ -11,9 +11,9 @@ import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from logctl.client.names import is_pattern
+from logctl.client.names import is_pattern, matches
 from logctl.services.mirror.model.definition import MirrorDefinition
-from logctl.services.mirror.model.selection import is_selected, matches
+from logctl.services.mirror.model.selection import is_selected
 from logctl.wire.access_control import (
     EVERY_NAME,
     EVERYONE,

@@ -7,6 +7,7 @@ from enum import Enum
 from typing import Final, NamedTuple
 
 from logctl.client.admin.offsets import OffsetAndMetadata
+from logctl.client.names import matches
 from logctl.client.positions import TopicPartition
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.group_offsets import has_members, named_groups
@@ -15,7 +16,7 @@ from logctl.services.mirror.model.instance_status import MirrorProblem
 from logctl.services.mirror.model.names import GROUP_PREFIX
 from logctl.services.mirror.model.offset_map import Accuracy, Translation
 from logctl.services.mirror.model.progress import CopyPosition
-from logctl.services.mirror.model.selection import is_selected, matches
+from logctl.services.mirror.model.selection import is_selected
 
 _LEFT_OUT: Final = ("console-consumer-", "__")
 

@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
-from fnmatch import fnmatchcase
 from typing import Final
 
+from logctl.client.names import matches
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.names import HEARTBEATS_TOPIC, mirror_of_topic
 from logctl.tier.names import METADATA_TOPIC
@@ -16,10 +15,6 @@ _MIRROR_MAKER_TOPIC: Final = re.compile(rf"(.*\.)?(mm2-.*\.internal|checkpoints\
 _SERVICE_TOPIC: Final = re.compile(
     r"__.*|_schemas|_logctl_.*|_confluent.*|_redpanda.*|(.*[-_.])?connect([-_.].*)?[-_.](config|offset|status)(s|es)?"
 )
-
-
-def matches(name: str, patterns: Iterable[str]) -> bool:
-    return any(fnmatchcase(name, pattern) for pattern in patterns)
 
 
 def is_requested(definition: MirrorDefinition, topic: str) -> bool:

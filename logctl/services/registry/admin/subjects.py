@@ -5,12 +5,11 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State
 from logctl.admin.wording import listed
-from logctl.client.names import is_pattern, near_names
+from logctl.client.names import is_pattern, matches, near_names
 from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.schemas.registry_client import PathNotServed, RegisteredVersion, SchemaRegistryClient
 from logctl.services.registry.admin.connection import registry_of
@@ -41,7 +40,7 @@ def renewing_progress(session: Session) -> Iterator[ReportProgress]:
 def matcher(patterns: Sequence[str]) -> Callable[[str], bool]:
     """A name matches itself too, because a subject may contain wildcard characters. No pattern matches everything."""
     names, wildcards = set(patterns), list(filter(is_pattern, patterns))
-    return lambda name: not names or name in names or any(fnmatchcase(name, pattern) for pattern in wildcards)
+    return lambda name: not names or name in names or matches(name, wildcards)
 
 
 def version_states(registry: SchemaRegistryClient, subject: str) -> dict[int, str]:
