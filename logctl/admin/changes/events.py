@@ -32,6 +32,15 @@ class ExplainedOutcomes(dict[Resource, LogctlError | None]):
         self.seen: dict[Resource, State] = {}
 
 
+def explained(resource: Resource, sentence: str, seen: State = None) -> Outcomes:
+    """Returns the outcome of an action that changed one resource. `seen`: the state that it has verified, if any."""
+    outcomes = ExplainedOutcomes([resource])
+    outcomes.sentences[resource] = sentence
+    if seen is not None:
+        outcomes.seen[resource] = seen
+    return outcomes
+
+
 class HandedOver(Exception):
     """Thrown into the events of a run whose rest the cluster does by itself: nothing waits for it any more."""
 

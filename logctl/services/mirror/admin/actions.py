@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from logctl.admin.changes.events import ExplainedOutcomes, Outcomes, RunningAction
+from logctl.admin.changes.events import ExplainedOutcomes, Outcomes, RunningAction, explained
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted
 from logctl.client.admin.offsets import Failures, fetch_offsets
@@ -225,11 +225,7 @@ def _complete(session: Session, arguments: MirrorArguments, dry: bool) -> Outcom
             raise OperationFailed(message, _REPEAT)
         backoff.pause(patience)
     write_stage(cluster, name, FailoverStage.COMPLETE, control.phase, deadline)
-    outcomes = ExplainedOutcomes([failover_resource(name)])
-    outcomes.sentences[failover_resource(name)] = (
-        f"mirror {name} has failed over: start the clients on the target cluster"
-    )
-    return outcomes
+    return explained(failover_resource(name), f"mirror {name} has failed over: start the clients on the target cluster")
 
 
 ACTIONS: Final = {

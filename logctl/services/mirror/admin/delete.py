@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import NamedTuple
 
-from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
+from logctl.admin.changes.events import Outcomes, explained
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import SnapshotRequest
 from logctl.admin.contexts.session import Session
@@ -96,6 +96,4 @@ def delete_mirror(session: Session, arguments: MirrorArguments, dry: bool) -> Ou
         for error in topic_changes.delete(session, {"name": topic}, False).values():
             if error is not None and error.kafka_name != "UNKNOWN_TOPIC_OR_PARTITION":
                 raise error
-    outcomes = ExplainedOutcomes([mirror_resource(name)])
-    outcomes.sentences[mirror_resource(name)] = f"deleted mirror {name}; copied topics and group offsets remain"
-    return outcomes
+    return explained(mirror_resource(name), f"deleted mirror {name}; copied topics and group offsets remain")

@@ -12,7 +12,7 @@ from itertools import groupby
 from pathlib import Path
 from typing import Any, Final
 
-from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed, RunningAction
+from logctl.admin.changes.events import Event, Outcomes, Progressed, RunningAction, explained
 from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Resource
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted
@@ -176,10 +176,7 @@ class _Import:
         return Progressed(noun, done, total)
 
     def _verified(self, sentence: str) -> Outcomes:
-        outcomes = ExplainedOutcomes([self._resource])
-        outcomes.seen[self._resource] = {"versions": len(self._added), "subjects": len(self._before)}
-        outcomes.sentences[self._resource] = sentence
-        return outcomes
+        return explained(self._resource, sentence, {"versions": len(self._added), "subjects": len(self._before)})
 
     def _failed(self, error: LogctlError) -> Outcomes:
         """With a subject that was written, the journal has the step as partly done, and an undo includes it."""

@@ -6,7 +6,7 @@ import json
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypedDict, TypeVar
 
-from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
+from logctl.admin.changes.events import Outcomes, explained
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.wording import listed
@@ -184,10 +184,7 @@ def until_visible(deadline: Deadline, read: Callable[[], _Found | None], change:
 
 def verified(registry: SchemaRegistryClient, subject: str, sentence: str) -> Outcomes:
     """The outcome of a step that has seen its own effect."""
-    resource = Resource(SUBJECT, subject)
-    outcomes = ExplainedOutcomes([resource])
-    outcomes.seen[resource], outcomes.sentences[resource] = subject_state(registry, subject), sentence
-    return outcomes
+    return explained(Resource(SUBJECT, subject), sentence, subject_state(registry, subject))
 
 
 def _register(session: Session, arguments: RegisterArguments, dry: bool) -> Outcomes:

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
-from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
+from logctl.admin.changes.events import Outcomes, explained
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
@@ -213,9 +213,7 @@ def _set_mode(session: Session, arguments: SettingArguments, dry: bool) -> Outco
 
 
 def _done(subject: str | None, setting: str, value: str | None) -> Outcomes:
-    outcomes = ExplainedOutcomes([settings_resource(subject)])
-    outcomes.sentences[settings_resource(subject)] = _outcome(subject, setting, value, "now")
-    return outcomes
+    return explained(settings_resource(subject), _outcome(subject, setting, value, "now"))
 
 
 ACTIONS: Final = {COMPATIBILITY: _set_level, MODE: _set_mode}

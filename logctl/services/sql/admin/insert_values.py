@@ -13,7 +13,7 @@ from typing import Any, Final, NamedTuple, TypedDict
 
 import duckdb
 
-from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
+from logctl.admin.changes.events import Outcomes, explained
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import BY_STEP, SnapshotRequest
 from logctl.admin.contexts.session import Session
@@ -110,10 +110,7 @@ def _insert(session: Session, arguments: InsertArguments, dry: bool) -> Outcomes
         message = f"{tally.acknowledged} of {counted(len(records), 'row')} were written: {'; '.join(tally.failures)}"
         hint = f"check which rows are in topic {relation.topic}, and insert only the missing rows to avoid duplicates"
         raise kind(message, hint if len(records) > 1 else "")
-    outcomes = ExplainedOutcomes([resource])
-    outcomes.seen[resource] = {"rows": len(records)}
-    outcomes.sentences[resource] = f"wrote {counted(len(records), 'row')} to {label(relation)}"
-    return outcomes
+    return explained(resource, f"wrote {counted(len(records), 'row')} to {label(relation)}", {"rows": len(records)})
 
 
 ACTIONS: Final = {"insert": _insert}
