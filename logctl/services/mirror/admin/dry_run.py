@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Annotated, Any, Final, TypedDict
 
-from logctl.admin.access.acl_rules import Rule, word_of
+from logctl.admin.access.acl_rules import rule_of
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.columns import USEFUL, count, plain, size
 from logctl.admin.listings.listing import Listing, View
@@ -28,7 +28,6 @@ from logctl.services.mirror.model.group_rules import is_followed
 from logctl.services.mirror.model.positions import read_positions
 from logctl.services.mirror.model.progress import CopyPosition
 from logctl.services.mirror.model.topic_plan import PlannedTopic, TopicsPlan, plan_topics
-from logctl.wire.access_control import AccessControlEntry
 
 _SHOWN: Final = 20
 
@@ -227,14 +226,10 @@ def _acls(
         failures["acls"] = error
         return None
     failures.update((found.problem, OperationFailed(found.problem, found.advice)) for found in plan.problems)
-    add, delete, held_back = (list(map(_acl_text, acls)) for acls in (plan.to_add, plan.to_delete, plan.held_back))
+    add, delete, held_back = (
+        [str(rule_of(acl)) for acl in acls] for acls in (plan.to_add, plan.to_delete, plan.held_back)
+    )
     return DryRunAcls(add=add, delete=delete, held_back=held_back, other_resources=plan.other_resources)
-
-
-def _acl_text(acl: AccessControlEntry) -> str:
-    resource = word_of("resource type", acl.resource_type), acl.resource_name, word_of("pattern type", acl.pattern_type)
-    right = word_of("operation", acl.operation), word_of("permission", acl.permission_type)
-    return str(Rule(acl.principal, acl.host, *resource, *right))
 
 
 def _schemas(

@@ -6,7 +6,7 @@ import hashlib
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from logctl.admin.access.acl_rules import Rule, word_of
+from logctl.admin.access.acl_rules import rule_of
 from logctl.admin.access.acls import Grant
 from logctl.admin.changes.operation import Operation, Plan
 from logctl.admin.changes.snapshot import observe
@@ -78,7 +78,7 @@ def not_followed(
     changed = [f"{'topic' if len(topics) == 1 else 'topics'} {listed(topics)}"] if topics else []
     if definition.copies_acls:
         acls = plan_acls(source, target, plan, control, deadline, as_last_narrowed=True)
-        changed += [f"the ACLs ({listed(map(_rule, acls.outdated))})"] if acls.outdated else []
+        changed += [f"the ACLs ({listed(map(rule_of, acls.outdated))})"] if acls.outdated else []
     return f"the mirror has not copied the latest changes of {' and '.join(changed)}" if changed else ""
 
 
@@ -96,7 +96,7 @@ def acl_warnings(source: Cluster | None, target: Cluster, mirror: FoundMirror, d
             "after the failover"
         )
     if narrowed := narrowed_acls(control):
-        patterns = [f"{_rule(acl)} (would cover {topic})" for acl, topic in sorted(narrowed.items())]
+        patterns = [f"{rule_of(acl)} (would cover {topic})" for acl, topic in sorted(narrowed.items())]
         warnings.append(
             "these ACLs are copied for the mirrored topics only, because their patterns also match other topics on the "
             f"target: {listed(patterns, _MAX_NAMED_ACLS)}; if topics created later need these ACLs, use "
@@ -113,7 +113,7 @@ def acl_warnings(source: Cluster | None, target: Cluster, mirror: FoundMirror, d
 
 
 def _named(acls: Iterable[AccessControlEntry]) -> str:
-    return listed(map(_rule, acls), _MAX_NAMED_ACLS)
+    return listed(map(rule_of, acls), _MAX_NAMED_ACLS)
 
 
 def _planned(session: Session, operations: Sequence[Operation]) -> list[Plan]:
@@ -143,23 +143,10 @@ def _settings_sentence(plan: Plan) -> str:
 
 def _acl_plans(session: Session, definition: MirrorDefinition) -> list[Plan]:
     """The step of the ALLOW rules is also about the DENY rules, so it is skipped if one of those fails."""
-    rules = [_rule(entry) for entry in held_back_acls(session.cluster, definition, session.deadline)]
+    rules = [rule_of(entry) for entry in held_back_acls(session.cluster, definition, session.deadline)]
     parts = [tuple(rule for rule in rules if rule.permission == permission) for permission in ("deny", "allow")]
     plans = _planned(session, [Grant(part) for part in parts if part])
     if len(plans) == 2:
         [deny], [allow] = plans[0].steps, plans[1].steps
         plans[1] = plans[1]._replace(steps=(allow._replace(about=(*allow.about, *deny.about)),))
     return plans
-
-
-def _rule(entry: AccessControlEntry) -> Rule:
-    resource_type, resource_name, pattern_type, principal, host, operation, permission = entry
-    return Rule(
-        principal,
-        host,
-        word_of("resource type", resource_type),
-        resource_name,
-        word_of("pattern type", pattern_type),
-        word_of("operation", operation),
-        word_of("permission", permission),
-    )
