@@ -7,7 +7,7 @@ after an interruption, and the job id in a definition is only information. Flink
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -20,8 +20,6 @@ from logctl.services.sql.model.definitions import QUERY_PREFIX, QueryDefinition,
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.services.sql.admin.answer import SqlAnswer, SqlOptions
-    from logctl.services.sql.model.continuous.plan import SqlRelation
     from logctl.services.sql.model.flink.sources import TopicReading
 
 _ENDED: Final = ("FINISHED", "CANCELED", "FAILED")
@@ -208,17 +206,3 @@ def _abort(cluster: Cluster, transactional_ids: list[str], deadline: Deadline) -
 
     for name in transactional_ids:
         TransactionRequests(cluster, name).init_producer_id(TRANSACTION_TIMEOUT_MS, NO_IDENTITY, deadline)
-
-
-def push_query(session: Session, plan: QueryPlan, options: SqlOptions, limit: int | None = None) -> SqlAnswer:
-    """SELECT ... EMIT CHANGES or FINAL, as a job that ends with the answer."""
-    from logctl.services.sql.admin.flink_answers import push_answer
-
-    return push_answer(session, plan, options, limit)
-
-
-def ask(session: Session, text: str, options: SqlOptions, declared: Callable[[str], SqlRelation | None]) -> SqlAnswer:
-    """As `adhoc_query.ask`, as a batch job."""
-    from logctl.services.sql.admin.flink_answers import adhoc_answer
-
-    return adhoc_answer(session, text, options, declared)

@@ -46,9 +46,9 @@ def prepare(session: Session, text: str, options: SqlOptions) -> SqlAnswer | Ope
 
 def _ask(session: Session, text: str, options: SqlOptions) -> SqlAnswer:
     if options.engine == "flink":
-        from logctl.services.sql.admin import flink_jobs
+        from logctl.services.sql.admin.flink_answers import adhoc_answer
 
-        return flink_jobs.ask(session, text, options, declared_relations(session))
+        return adhoc_answer(session, text, options, declared_relations(session))
     from logctl.services.sql.admin.adhoc_query import ask
     from logctl.services.sql.admin.pull import in_duckdb_spelling
 
@@ -62,9 +62,9 @@ def _push(session: Session, statement: PushQuery, options: SqlOptions) -> SqlAns
     definitions = read_definitions(session.cluster, session.deadline)
     plan = plan_query(statement, {name: find_relation(definitions, name) for name in statement.select.input_names})
     if options.engine == "flink":
-        from logctl.services.sql.admin import flink_jobs
+        from logctl.services.sql.admin.flink_answers import push_answer
 
-        return flink_jobs.push_query(session, plan, options, statement.limit)
+        return push_answer(session, plan, options, statement.limit)
     from logctl.services.sql.admin.push import push_query
 
     derived_topics = {query.sink.topic for query in definitions.queries.values()}

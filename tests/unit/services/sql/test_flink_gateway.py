@@ -15,9 +15,10 @@ from logctl.client.deadline import Deadline
 from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable, UsageError
 from logctl.security.http_json import JsonService
 from logctl.services.sql.admin.answer import SqlOptions
+from logctl.services.sql.admin.flink_answers import adhoc_answer
 from logctl.services.sql.admin.flink_gateway import FlinkSession
 from logctl.services.sql.admin.flink_inputs import flink_connection
-from logctl.services.sql.admin.flink_jobs import FlinkJob, ask, list_jobs
+from logctl.services.sql.admin.flink_jobs import FlinkJob, list_jobs
 
 Result = Callable[[int], tuple[int, Any]]
 LOGIN = ("security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN", "sasl.username=ann", "sasl.password=env:PASSWORD")
@@ -117,7 +118,7 @@ def test_the_session_of_a_select_is_closed_only_after_the_job_has_started() -> N
     """Flink does not cancel a job whose submission it has interrupted, and may crash at a job that is starting."""
     pages = [page([], 0, "NOT_READY")] * 3 + [page([], 1), page([], 2), page([["1"]], 3)]
     with gateway(lambda token: pages.pop(0)) as scripted, session_with(scripted) as session:
-        with ask(session, "SELECT 1", SqlOptions(engine="flink"), lambda name: None) as answer:
+        with adhoc_answer(session, "SELECT 1", SqlOptions(engine="flink"), lambda name: None) as answer:
             assert next(answer.batches()) == []
         assert (pages, scripted.requests[-1].method) == ([], "DELETE")
 
