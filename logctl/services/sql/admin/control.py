@@ -28,7 +28,7 @@ from logctl.services.sql.admin.new_queries import QueryStart
 from logctl.services.sql.admin.query_positions import committed_offsets
 from logctl.services.sql.admin.query_rights import grant_plan, refuse_author_without_rights, revoke_plan
 from logctl.services.sql.model.continuous.plan import SqlRelation
-from logctl.services.sql.model.definitions import QUERY_PREFIX, RELATION_PREFIX, QueryDefinition, SqlDefinitions
+from logctl.services.sql.model.definitions import RELATION_PREFIX, QueryDefinition, SqlDefinitions
 from logctl.services.sql.model.ksql.statements import DropStatement
 
 if TYPE_CHECKING:
@@ -136,7 +136,7 @@ class TerminateQueries(NamedTuple):
 
     def resolve(self, session: Session) -> PlannedStatement:
         definitions = read_definitions(session.cluster, session.deadline)
-        unreadable = [key.removeprefix(QUERY_PREFIX) for key in definitions.unreadable if key.startswith(QUERY_PREFIX)]
+        unreadable = definitions.unreadable_queries
         ids = [*sorted(definitions.queries), *unreadable] if self.selection.is_all else []
         notes = ["the cluster has no continuous queries"] if self.selection.is_all and not ids else []
         for word in self.selection.words:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Mapping, Sequence
 from fnmatch import fnmatchcase
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple, cast
 
 from logctl.admin.contexts.record_settings import record_settings
 from logctl.admin.listings.units import duration_text
@@ -206,10 +206,5 @@ def _item(
         "state_rows": status.state_rows if status else None,
         "watermark_ms": status.watermark_ms if status else None,
         "advice": condition.advice,
-        "positions": [_position_item(position) for position in positions or ()],
+        "positions": [cast(ListedQueryPosition, position._asdict()) for position in positions or ()],
     }
-
-
-def _position_item(position: QueryPosition) -> ListedQueryPosition:
-    topic, partition, offset, end, lag = position
-    return {"topic": topic, "partition": partition, "offset": offset, "end": end, "lag": lag}

@@ -38,7 +38,7 @@ from logctl.services.sql.admin.service_rights import (
     open_condition,
     open_definitions_warnings,
 )
-from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QUERY_PREFIX, QueryDefinition, SqlDefinitions
+from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition, SqlDefinitions
 from logctl.services.sql.model.status import STATUS_TOPIC
 
 _NOTHING: Final = Plan("")
@@ -280,7 +280,7 @@ def revoke_unused(session: Session, arguments: RevokeUnusedArguments, dry: bool)
 def _users_of(rule: Rule, definitions: SqlDefinitions, ended: Collection[str]) -> list[str]:
     """The other queries that need the rule. A query that this version cannot read may need any rule."""
     users = [query.id for query in definitions.queries.values() if rule in service_rules([query])]
-    users += [key.removeprefix(QUERY_PREFIX) for key in definitions.unreadable if key.startswith(QUERY_PREFIX)]
+    users += definitions.unreadable_queries
     return [query_id for query_id in users if query_id not in ended]
 
 

@@ -108,6 +108,15 @@ class SqlDefinitions:
             _check_name(query.id, query_id)
             self.queries[query_id] = query
 
+    @property
+    def unreadable_queries(self) -> dict[str, str]:
+        """The reasons why query definitions cannot be read, by query id."""
+        return {
+            key.removeprefix(QUERY_PREFIX): reason
+            for key, reason in self.unreadable.items()
+            if key.startswith(QUERY_PREFIX)
+        }
+
     def readers_of(self, name: str) -> list[QueryDefinition]:
         return [query for query in self.queries.values() if any(source.name == name for source in query.inputs)]
 

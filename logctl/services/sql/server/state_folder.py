@@ -26,7 +26,7 @@ import duckdb
 
 from logctl.client.admin.offsets import OffsetAndMetadata
 from logctl.common.errors import OperationFailed
-from logctl.common.fsync import fsync
+from logctl.common.fsync import fsync, fsync_folder
 from logctl.common.process_lock import take_lock
 from logctl.local.local_nodes import write_private
 from logctl.services.sql.model.database import open_database
@@ -116,11 +116,7 @@ class ResultOutbox:
             file.flush()
             fsync(file.fileno(), data_only=True)
         if is_new:
-            descriptor = os.open(self._path.parent, os.O_RDONLY)
-            try:
-                fsync(descriptor)
-            finally:
-                os.close(descriptor)
+            fsync_folder(self._path.parent)
 
     def read(self, token: str) -> list[NewRecord] | None:
         """None unless the outbox has the undamaged results of this checkpoint."""

@@ -11,7 +11,7 @@ from logctl.client.producer import ProduceOptions, Producer
 from logctl.client.routing import Cluster
 from logctl.client.topic_table import TIMEOUT_S, RecordsLost, TableOutdated, TableReader, create_table, table_end
 from logctl.common.errors import LogctlError, OperationFailed
-from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QUERY_PREFIX, QueryDefinition, SqlDefinitions
+from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition, SqlDefinitions
 from logctl.services.sql.model.status import (
     HEARTBEAT_INTERVAL_MS,
     STATUS_TOPIC,
@@ -71,12 +71,7 @@ class DefinitionsFollower:
             return
         for record in records:
             self._definitions.apply(record.key, record.value)
-        unreadable = {
-            key.removeprefix(QUERY_PREFIX): reason
-            for key, reason in self._definitions.unreadable.items()
-            if key.startswith(QUERY_PREFIX)
-        }
-        self.defined = DefinedQueries(dict(self._definitions.queries), unreadable, position)
+        self.defined = DefinedQueries(dict(self._definitions.queries), self._definitions.unreadable_queries, position)
         self._changed.set()
 
     def is_current(self, cluster: Cluster, deadline: Deadline) -> bool:
