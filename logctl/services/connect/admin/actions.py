@@ -12,7 +12,7 @@ from logctl.admin.changes.snapshot import Resource, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings import shell_words
 from logctl.client.deadline import Backoff
-from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError
+from logctl.common.errors import DeadlineExceeded, OperationFailed
 from logctl.security.secrets import HIDDEN
 from logctl.services.connect.admin import loggers, offsets
 from logctl.services.connect.admin.observers import CONNECTOR, ObservedConnector
@@ -22,6 +22,7 @@ from logctl.services.connect.admin.operations import (
     CreateArguments,
     RestartConnectorArguments,
     SettingsArguments,
+    masked_setting,
 )
 from logctl.services.connect.admin.plugins import masking_rules, validate
 from logctl.services.connect.admin.rest import ConnectApi, NotFound, connector_path
@@ -53,12 +54,7 @@ def _config(present: Mapping[str, str], arguments: SettingsArguments) -> dict[st
     changed = {key: revealed(value) for key, value in arguments["set"].items()}
     for key, value in changed.items():
         if HIDDEN in value:
-            raise UsageError(
-                f"connector {arguments['name']}: setting {key} contains the literal text {HIDDEN!r} instead of a "
-                "secret",
-                f"replace {HIDDEN!r} in connector setting {key} with the secret, or with a config provider "
-                "reference such as ${env:NAME}",
-            )
+            raise masked_setting(arguments["name"], key)
     return {key: value for key, value in present.items() if key not in arguments["unset"]} | changed
 
 

@@ -132,11 +132,15 @@ def connector_facts(item: Mapping[str, Any]) -> dict[str, Any]:
     return {field: item[field] for field in ConnectorFacts.__annotations__}
 
 
-def offset_item(partition_json: str, offset_json: str) -> ConnectorOffset:
+def offset_name(partition_json: str) -> str:
+    """Returns TOPIC:PARTITION for a sink connector's partition, and the JSON for any other."""
     partition = json.loads(partition_json)
     is_of_sink = set(partition or ()) == {"kafka_topic", "kafka_partition"}
-    name = f"{partition['kafka_topic']}:{partition['kafka_partition']}" if is_of_sink else partition_json
-    return {"name": name, "partition": partition, "offset": json.loads(offset_json)}
+    return f"{partition['kafka_topic']}:{partition['kafka_partition']}" if is_of_sink else partition_json
+
+
+def offset_item(partition: str, offset: str) -> ConnectorOffset:
+    return {"name": offset_name(partition), "partition": json.loads(partition), "offset": json.loads(offset)}
 
 
 def state_text(item: Mapping[str, Any]) -> str:

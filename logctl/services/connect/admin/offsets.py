@@ -17,6 +17,7 @@ from logctl.common.errors import DeadlineExceeded, OperationFailed, PartialFailu
 from logctl.common.files import json_text
 from logctl.common.files.text import read_text, source_name
 from logctl.security.secrets import HIDDEN, Secret
+from logctl.services.connect.admin.listing import offset_name
 from logctl.services.connect.admin.observers import CONNECTOR, existing_in
 from logctl.services.connect.admin.rest import ConnectApi, NotFound, connector_path
 from logctl.services.connect.admin.sink_offsets import abridged, check_sink_offsets
@@ -206,11 +207,11 @@ def _changed(api: ConnectApi, name: str, wanted: Offsets, verb: str) -> tuple[st
             backoff.pause(api.deadline)
     unconfirmed = f"the Connect worker did not report the new offsets of connector {name} {api.deadline.limit}"
     reason = refusal.message if refusal else unconfirmed
-    if left is not None and (moved := [_label(partition) for partition in due if partition not in left]):
+    if left is not None and (moved := [offset_name(partition) for partition in due if partition not in left]):
         raise PartialFailure(
             f"the request changed the offsets of connector {name} in only {len(moved)} of {len(due)} partitions: "
             f"{abridged(moved)}",
-            [f"not changed: {abridged([_label(partition) for partition in left])}: {reason}"],
+            [f"not changed: {abridged([offset_name(partition) for partition in left])}: {reason}"],
             "`logctl connector offsets` shows the current offsets; `logctl audit undo last` restores the previous ones",
         )
     if refusal is not None and left is not None:
@@ -230,10 +231,3 @@ def _send(api: ConnectApi, name: str, offsets: Offsets | None) -> OperationFaile
     except OperationFailed as refusal:
         return refusal
     return None
-
-
-def _label(partition: str) -> str:
-    """TOPIC:NUMBER for the partition of a sink."""
-    fields = json.loads(partition)
-    is_of_sink = fields.keys() == {"kafka_topic", "kafka_partition"}
-    return f"{fields['kafka_topic']}:{fields['kafka_partition']}" if is_of_sink else partition

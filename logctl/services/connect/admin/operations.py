@@ -232,12 +232,17 @@ def _unmasked(definition: ConnectorDefinition, present: Connector | None) -> dic
     clear, masked = (present.config, present.masked) if present else ({}, {})
     for key, value in config.items():
         if HIDDEN in value and not (key in clear and _stands_for(value, clear[key], masked[key])):
-            raise UsageError(
-                f"connector {definition.name}: setting {key} contains the literal text {HIDDEN!r} instead of a secret",
-                f"replace {HIDDEN!r} in connector setting {key} with the secret, or with a config provider "
-                "reference such as ${env:NAME}",
-            )
+            raise masked_setting(definition.name, key)
     return {key: clear[key] if HIDDEN in value else value for key, value in sorted(config.items())}
+
+
+def masked_setting(name: str, key: str) -> UsageError:
+    """Returns the refusal of a setting that holds the mask in place of its secret."""
+    return UsageError(
+        f"connector {name}: setting {key} contains the literal text {HIDDEN!r} instead of a secret",
+        f"replace {HIDDEN!r} in connector setting {key} with the secret, or with a config provider "
+        "reference such as ${env:NAME}",
+    )
 
 
 def _stands_for(given: str, clear: str, masked: str) -> bool:
