@@ -30,7 +30,8 @@ from logctl.services.mirror.admin.states import (
     write_stage,
 )
 from logctl.services.mirror.model.control import ControlReader, ControlWriter, MirrorControl, MirrorPhase, fence_slots
-from logctl.services.mirror.model.group_sync import GroupTranslation, commit_groups, plan_groups
+from logctl.services.mirror.model.group_rules import GroupTranslation
+from logctl.services.mirror.model.group_sync import commit_groups, plan_groups
 from logctl.services.mirror.model.names import check_mirror_name
 
 _INSTANCE_EXIT_S: Final = 5.0

@@ -22,8 +22,8 @@ from logctl.services.mirror.admin.partition_progress import partition_label
 from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.group_offsets import group_states
-from logctl.services.mirror.model.group_rules import is_followed
-from logctl.services.mirror.model.group_sync import GroupTranslation, GroupVerdict, plan_groups
+from logctl.services.mirror.model.group_rules import GroupTranslation, GroupVerdict, is_followed
+from logctl.services.mirror.model.group_sync import plan_groups
 
 _GROUPS_AT_ONCE: Final = 50
 

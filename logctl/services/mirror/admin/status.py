@@ -246,7 +246,7 @@ def list_mirrors(session: Session) -> View:
 
 def _listed_without_state(name: str, error: LogctlError) -> ListedMirror:
     state = "undefined" if isinstance(error, UndefinedMirror) else "unreadable"
-    known = {"name": name, "state": state, "problems": ["; ".join(filter(None, (error.message, error.hint)))]}
+    known = {"name": name, "state": state, "problems": [error.with_hint()]}
     return cast(ListedMirror, dict.fromkeys(ListedMirror.__annotations__) | known)
 
 

@@ -42,16 +42,6 @@ from logctl.services.mirror.model.group_translator import GroupTranslator
 from logctl.services.mirror.model.mirror_maker_records import MirrorMakerTopics
 from logctl.services.mirror.model.source_history import SourceHistory
 
-__all__ = [
-    "GroupActiveOnTarget",
-    "GroupSync",
-    "GroupTranslation",
-    "GroupVerdict",
-    "GroupsPlan",
-    "commit_groups",
-    "plan_groups",
-]
-
 
 class GroupsPlan(NamedTuple):
     """`translations`: sorted by group and partition. `failures`: why groups may be missing. `read_ms`: when all groups

@@ -7,7 +7,7 @@ from support.command_runner import run_command
 
 from logctl.services.mirror.admin.groups import group_loss
 from logctl.services.mirror.model.control import MirrorControl
-from logctl.services.mirror.model.group_sync import GroupTranslation
+from logctl.services.mirror.model.group_rules import GroupTranslation
 from logctl.services.mirror.model.instance_status import InstanceStatus, PartitionStatus, status_records
 from logctl.services.mirror.model.offset_map import Accuracy, Translation
 from logctl.services.mirror.model.progress import CopyPosition
