@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from logctl.admin.changes.snapshot import observe
+from logctl.admin.contexts.session import Session
 from logctl.client.names import matches
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.security.secret_sources import resolve_nonempty
@@ -24,9 +25,6 @@ from logctl.services.connect.admin.rest import ConnectApi
 from logctl.services.connect.admin.secret_settings import refuse_clear_secrets, settings_to_read, with_secrets
 from logctl.services.connect.admin.status import connector_names, read_connector, unknown_connector
 from logctl.services.connect.model.masking import DEFAULT_RULES, revealed
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 NamedOperation = DeleteConnectors | SetConnectorState | RestartConnectors
 

@@ -7,8 +7,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from logctl.admin.contexts.session import Session
 from logctl.common.errors import UsageError
 from logctl.security.secret_sources import WAYS, is_reference, resolve_nonempty
 from logctl.security.secrets import HIDDEN, Secret
@@ -17,9 +18,6 @@ from logctl.services.connect.admin.plugins import masking_rules
 from logctl.services.connect.admin.rest import ConnectApi
 from logctl.services.connect.model.masked_texts import REFERENCE, masked_text
 from logctl.services.connect.model.masking import MaskingRules, is_harmless
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 _EVIDENT_SOURCE: Final = re.compile(r"env:[A-Z_][A-Z0-9_]*|keyring:.+/.+")
 """Unlike the tag `env:prod`, or the URL `file:/data`."""

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator, Mapping
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
+from logctl.admin.changes.operation import Operation
+from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text
 from logctl.client.names import matches
 from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable
@@ -13,10 +15,6 @@ from logctl.services.connect.admin.operations import RestartConnectors
 from logctl.services.connect.admin.requests import Selected
 from logctl.services.connect.admin.rest import ConnectApi
 from logctl.services.connect.admin.status import STOPPED, read_connectors
-
-if TYPE_CHECKING:
-    from logctl.admin.changes.operation import Operation
-    from logctl.admin.contexts.session import Session
 
 _RECOVERED_S: Final = 600.0
 

@@ -7,12 +7,13 @@ names the folder and its digest, and keeps what an undo needs: the added version
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypedDict
+from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.history import INTERRUPTED, PARTLY, UNKNOWN, JournalledPlan, read_history
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, SnapshotRequest
+from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted, listed
 from logctl.common.errors import OperationFailed
 from logctl.schemas.formats import InvalidSchema, MissingLibrary
@@ -42,9 +43,6 @@ from logctl.services.registry.admin.settings import (
     setting_step,
 )
 from logctl.services.registry.admin.subjects import DELETED, VersionKey, observed, renewing_progress, version_states
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 IMPORT_KIND: Final = "schema-import"
 _RUN: Final = f"{IMPORT_KIND}.run"

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING
 
+from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import View
 from logctl.admin.wording import counted
 from logctl.common.errors import OperationFailed, UsageError
@@ -29,9 +29,6 @@ from logctl.services.registry.admin.subjects import (
 )
 from logctl.services.registry.admin.texts import diff_lines, schema_lines
 from logctl.services.registry.admin.verdict import judge, judge_files, with_numbered_references
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 
 def subjects_view(session: Session, patterns: Sequence[str], deleted: bool) -> View:

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypedDict, TypeVar
+from typing import Any, Final, NamedTuple, TypedDict, TypeVar
 
 from logctl.admin.changes.events import Outcomes, explained
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest
+from logctl.admin.contexts.session import Session
 from logctl.admin.wording import listed
 from logctl.client.deadline import Backoff, Deadline
 from logctl.common.errors import DeadlineExceeded, OperationFailed, StalePlan
@@ -34,9 +35,6 @@ from logctl.services.registry.admin.settings import (
 from logctl.services.registry.admin.subjects import LIVE, SUBJECT, observe_each, observed, subject_state
 from logctl.services.registry.admin.texts import diff_lines
 from logctl.services.registry.admin.verdict import judge, with_numbered_references
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 _DIFF_LINES_MAX: Final = 200
 _Found = TypeVar("_Found")

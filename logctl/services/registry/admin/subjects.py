@@ -5,17 +5,15 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State
+from logctl.admin.contexts.session import Session
 from logctl.admin.wording import listed
 from logctl.client.names import is_pattern, matches, near_names
 from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.schemas.registry_client import PathNotServed, RegisteredVersion, SchemaRegistryClient
 from logctl.services.registry.admin.connection import registry_of
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 SUBJECT: Final = "subject"
 LIVE: Final = "live"

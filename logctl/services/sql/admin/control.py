@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from copy import deepcopy
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot, Topic
+from logctl.admin.contexts.session import Session
 from logctl.admin.topics.changes import DeleteTopics
 from logctl.admin.wording import counted, listed
 from logctl.client.deadline import now_ms
@@ -30,9 +31,6 @@ from logctl.services.sql.admin.query_rights import grant_plan, refuse_author_wit
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.definitions import RELATION_PREFIX, QueryDefinition, SqlDefinitions
 from logctl.services.sql.model.ksql.statements import DropStatement
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 
 class DropRelation(NamedTuple):

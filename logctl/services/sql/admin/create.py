@@ -8,10 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, cast
+from typing import Any, Final, NamedTuple, cast
 
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic, observe
+from logctl.admin.contexts.session import Session
 from logctl.admin.topics.changes import CreateTopic
 from logctl.admin.wording import counted
 from logctl.client.deadline import now_ms
@@ -45,9 +46,6 @@ from logctl.services.sql.model.formats.rules import check_formats, check_writabl
 from logctl.services.sql.model.ksql.planning import declared_relation, plan_query
 from logctl.services.sql.model.ksql.relations import is_declared_by
 from logctl.services.sql.model.ksql.statements import CreateAsSelect, CreateRelation, InsertSelect, WithProperties
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 Creation = CreateRelation | CreateAsSelect | InsertSelect
 _INHERITED_SETTINGS: Final = ("retention.ms", "max.message.bytes")

@@ -6,8 +6,9 @@ import re
 import time
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import ExitStack, suppress
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from logctl.admin.contexts.session import Session
 from logctl.client.deadline import Deadline
 from logctl.common.errors import Cancelled, Declined, OperationFailed, UsageError
 from logctl.services.sql.admin.answer import SqlAnswer, SqlOptions, SqlRow
@@ -20,9 +21,6 @@ from logctl.services.sql.model.flink.adhoc_query import RECORD_COLUMNS, UNREAD_C
 from logctl.services.sql.model.flink.connection import FlinkConnection
 from logctl.services.sql.model.flink.queries import FlinkProgram, select_program
 from logctl.services.sql.model.flink.results import FlinkChangelog
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 _POLL_S: Final = 0.1
 _TOPIC_CHECK_S: Final = 2.0

@@ -6,9 +6,10 @@ import re
 import secrets
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final, Literal
+from typing import Final, Literal
 
 from logctl.admin.changes.snapshot import Topic, topics_of
+from logctl.admin.contexts.session import Session
 from logctl.admin.topics.service_topics import local_service_topics, service_content
 from logctl.client.admin.groups import describe
 from logctl.client.coordinators import Coordinators
@@ -23,9 +24,6 @@ from logctl.services.sql.admin.query_reads import START_SERVICE
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition
 from logctl.services.sql.model.status import ELECTION_GROUP, STATUS_TOPIC
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 QueryStart = Literal["earliest", "latest", "committed"]
 _NAME_IN_ID_MAX: Final = 40

@@ -11,8 +11,9 @@ from __future__ import annotations
 import itertools
 import math
 from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+import duckdb
 import numpy as np
 from numpy.typing import NDArray
 
@@ -27,9 +28,6 @@ from logctl.services.sql.model.formats.rules import WINDOW_BYTES
 from logctl.services.sql.model.ksql.pull_text import pull_query_text
 from logctl.services.sql.model.ksql.script import lexemes
 from logctl.wire.record_chunk import BinaryColumn, RecordChunk
-
-if TYPE_CHECKING:
-    import duckdb
 
 _KEYS_MAX: Final = 100
 _CHECKED_KEYS: Final = 32

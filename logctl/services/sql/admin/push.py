@@ -16,10 +16,11 @@ from contextlib import ExitStack
 from functools import cache
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import duckdb
 
+from logctl.admin.contexts.session import Session
 from logctl.admin.records.masks import MASK
 from logctl.admin.wording import counted
 from logctl.client.chunk_reader import ChunkReader
@@ -36,9 +37,6 @@ from logctl.services.sql.model.continuous.pipeline import QueryPipeline, StepRes
 from logctl.services.sql.model.continuous.plan import QueryPlan
 from logctl.services.sql.model.database import open_database
 from logctl.wire.record_chunk import RecordChunk
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 IDLE_AFTER_S: Final = 3.0
 _POLL_S: Final = 0.2

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from logctl.admin.access.access_settings import ALLOW_WITHOUT_ACL, AuthorizerSettings
 from logctl.admin.access.acl_rules import Filter
@@ -12,7 +12,7 @@ from logctl.admin.access.acls import list_rules
 from logctl.admin.access.secured_folder import new_password, write_login
 from logctl.admin.access.users import AlterUser, CreateUser, Credential
 from logctl.admin.changes.snapshot import observe
-from logctl.admin.contexts.session import ClusterTarget, open_session
+from logctl.admin.contexts.session import ClusterTarget, Session, open_session
 from logctl.client.admin.users import list_users
 from logctl.client.deadline import Backoff, Deadline
 from logctl.common.errors import AccessDenied
@@ -33,9 +33,6 @@ from logctl.services.sql.admin.query_rights import (
 from logctl.services.sql.admin.service_rights import SERVICE_USER, open_definitions_warnings
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC
 from logctl.services.sql.model.status import ELECTION_GROUP, STATUS_TOPIC, query_group
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 _OWN_RULES: Final = (
     *(service_rule(operation, "topic", DEFINITIONS_TOPIC) for operation in ("read", "describe-configs", "create")),

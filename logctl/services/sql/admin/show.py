@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from logctl.admin.changes.snapshot import SnapshotRequest, observe
+from logctl.admin.contexts.session import Session
 from logctl.client.names import legal
 from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.services.sql.admin.answer import SqlAnswer, SqlOptions, SqlRow
@@ -17,9 +18,6 @@ from logctl.services.sql.admin.query_reads import described_queries, select_quer
 from logctl.services.sql.model.continuous.plan import SqlColumn, SqlRelation
 from logctl.services.sql.model.definitions import QUERY_PREFIX, RELATION_PREFIX, SqlDefinitions
 from logctl.services.sql.model.ksql.statements import DescribeStatement, ShowStatement
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 _QUERY_COLUMNS: Final = {
     "id": "VARCHAR",

@@ -16,17 +16,15 @@ Rows lack `_arrival_ms` and `_order` if the query needs neither.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from logctl.services.sql.model.continuous.event_time import EventTime
 from logctl.services.sql.model.continuous.plan import QueryPlan, SqlRelation
 from logctl.services.sql.model.continuous.step_tables import StepTables
 from logctl.services.sql.model.database import quote_name
 from logctl.services.sql.model.formats.decoding import RowDecoder
-
-if TYPE_CHECKING:
-    from logctl.services.sql.model.schemas import SqlSchemas
-    from logctl.wire.record_chunk import RecordChunk
+from logctl.services.sql.model.schemas import SqlSchemas
+from logctl.wire.record_chunk import RecordChunk
 
 ORDER_TYPE: Final = "STRUCT(t BIGINT, p INTEGER, o BIGINT)"
 

@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from logctl.services.sql.model.continuous.plan import QueryPlan
 from logctl.services.sql.model.continuous.step_tables import StepTables, converted
 from logctl.services.sql.model.database import quote_name
 from logctl.services.sql.model.formats.encoding import RowEncoder
-
-if TYPE_CHECKING:
-    from logctl.services.sql.model.schemas import SqlSchemas
-    from logctl.wire.records import NewRecord
+from logctl.services.sql.model.schemas import SqlSchemas
+from logctl.wire.records import NewRecord
 
 
 class StepOutput:

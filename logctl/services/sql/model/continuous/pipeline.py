@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
+
+import duckdb
 
 from logctl.services.sql.model.continuous.aggregation import GroupAggregation
 from logctl.services.sql.model.continuous.event_time import NO_TIME, EventTime
@@ -15,13 +17,9 @@ from logctl.services.sql.model.continuous.projection import RowProjection
 from logctl.services.sql.model.continuous.step_tables import StepTables, converted
 from logctl.services.sql.model.continuous.stream_join import WindowedJoin
 from logctl.services.sql.model.continuous.table_join import TableJoin
-
-if TYPE_CHECKING:
-    import duckdb
-
-    from logctl.services.sql.model.schemas import SqlSchemas
-    from logctl.wire.record_chunk import RecordChunk
-    from logctl.wire.records import NewRecord
+from logctl.services.sql.model.schemas import SqlSchemas
+from logctl.wire.record_chunk import RecordChunk
+from logctl.wire.records import NewRecord
 
 
 class ResultChange(NamedTuple):

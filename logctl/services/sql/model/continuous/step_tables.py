@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
+
+import duckdb
 
 from logctl.services.sql.model.continuous.plan import SqlExpression
 from logctl.services.sql.model.database import StatementCache
-
-if TYPE_CHECKING:
-    import duckdb
 
 # An expression that only names a column cannot fail.
 _COLUMN: Final = re.compile(r'([lr]\.)?("[^"]+"|\w+)')

@@ -7,8 +7,9 @@ through Python, which rewrites them for another run of the statement or finds th
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
+import duckdb
 import numpy as np
 
 from logctl.services.sql.model.arrow import ChunkTable
@@ -22,9 +23,6 @@ from logctl.services.sql.model.formats.rules import KAFKA_BYTES, WINDOW_BYTES, c
 from logctl.services.sql.model.formats.time_patterns import strptime_pattern
 from logctl.services.sql.model.schemas import SqlSchemas
 from logctl.wire.record_chunk import BinaryColumn, RecordChunk
-
-if TYPE_CHECKING:
-    import duckdb
 
 _BAD_KEY: Final = 1
 _BAD_VALUE: Final = 2

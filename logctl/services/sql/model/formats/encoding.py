@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import Any
+
+import duckdb
 
 from logctl.client.partitioner import partition_for
 from logctl.common.errors import OperationFailed
@@ -14,9 +16,6 @@ from logctl.services.sql.model.formats.payloads import required_schemas
 from logctl.services.sql.model.formats.rules import SCHEMA_FORMATS, WINDOW_BYTES, check_writable, is_unwrapped
 from logctl.services.sql.model.schemas import SqlSchemas
 from logctl.wire.records import NewRecord
-
-if TYPE_CHECKING:
-    import duckdb
 
 
 class RowEncoder:

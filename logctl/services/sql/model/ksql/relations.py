@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from logctl.common.errors import UsageError
 from logctl.services.sql.model.continuous.plan import DataFormat, SqlColumn, SqlRelation
@@ -16,9 +16,7 @@ from logctl.services.sql.model.ksql.refusals import name_hint, refusal
 from logctl.services.sql.model.ksql.scopes import PSEUDO_COLUMNS, WINDOW_COLUMNS
 from logctl.services.sql.model.ksql.statements import CreateRelation, TextPosition
 from logctl.services.sql.model.ksql.tokens import repeated_name
-
-if TYPE_CHECKING:
-    from logctl.services.sql.model.schemas import SqlSchemas
+from logctl.services.sql.model.schemas import SqlSchemas
 
 RESERVED_COLUMNS: Final = frozenset({*PSEUDO_COLUMNS, *WINDOW_COLUMNS, "_KEY", "_IS_TOMBSTONE"})
 

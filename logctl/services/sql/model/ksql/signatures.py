@@ -6,6 +6,8 @@ from collections.abc import Callable, Sequence
 from functools import lru_cache
 from typing import NamedTuple
 
+import duckdb
+
 from logctl.services.sql.model.continuous.plan import SqlExpression
 from logctl.services.sql.model.ksql.casts import string_literal, unified, widened
 from logctl.services.sql.model.ksql.type_rules import SIMPLE_TYPES, common_type, element_type, family, is_number
@@ -61,7 +63,6 @@ def _fits(kind: str, argument: SqlExpression) -> bool:
 @lru_cache(maxsize=256)
 def duckdb_refusal(query: str, value: str) -> str | None:
     """Run a query with one parameter. Return the first line of DuckDB's error, if there is one."""
-    import duckdb
 
     with duckdb.connect(config={"autoinstall_known_extensions": False, "threads": 1}) as database:
         try:
