@@ -143,7 +143,7 @@ class CatchUp:
         """A running instance may have passed the positions that were read, so only its own reports count."""
         stops: list[PartitionStop] = []
         for partition, bounds in sorted(logs.items()):
-            stop = control.partitions[partition].stop if partition in control.partitions else None
+            stop = control.stop_of(partition)
             if stop is None or stop.cause is StopCause.SOURCE_DELETED:
                 stop = source_fault(partition, positions.get(partition), bounds)
                 stop = None if stop and is_running and stop.cause is StopCause.RECORDS_EXPIRED else stop

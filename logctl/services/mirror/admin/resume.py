@@ -76,7 +76,7 @@ class ResumeMirror(NamedTuple):
         control, stops, notes = mirror.control, {}, []
         for topic, numbers in parse_places(self.topics).items():
             partitions = _named_partitions(mirror.name, topic, numbers, known)
-            found = {one: stop for one in partitions if (stop := _stop_of(control, one))}
+            found = {one: stop for one in partitions if (stop := control.stop_of(one))}
             repairs = [(one, stop) for one, stop in found.items() if stop.resumed is None]
             if repairs and (numbers is not None or len(repairs) == len(found)):
                 partition, stop = repairs[0]
@@ -107,10 +107,6 @@ def _named_partitions(
         if (topic, number) not in known:
             raise OperationFailed(f"mirror {name} does not copy partition {number} of topic {topic}", hint)
     return partitions if numbers is None else [(topic, number) for number in numbers]
-
-
-def _stop_of(control: MirrorControl, partition: TopicPartition) -> PartitionStop | None:
-    return control.partitions[partition].stop if partition in control.partitions else None
 
 
 def _described(partition: TopicPartition, stop: PartitionStop, position: CopyPosition | None) -> list[str]:
@@ -161,7 +157,7 @@ def accept_stops(session: Session, arguments: ResumeArguments, dry: bool) -> Out
     while True:
         control = reader.read(deadline)
         is_running = bool(running_statuses(control))
-        present = {partition: _stop_of(control, partition) for partition in stops}
+        present = {partition: control.stop_of(partition) for partition in stops}
         waiting = [one for one, stop in present.items() if stop and stop_state(stop) == stop_state(stops[one])]
         if not (waiting and is_running) or patience.expired:
             break

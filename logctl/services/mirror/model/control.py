@@ -127,6 +127,9 @@ class MirrorControl:
         ordered = sorted(self.instances.values(), key=lambda status: status.updated_ms)
         return {partition: found for status in ordered for partition, found in status.partitions.items()}
 
+    def stop_of(self, partition: TopicPartition) -> PartitionStop | None:
+        return self.partitions[partition].stop if partition in self.partitions else None
+
 
 def is_accepted(control: MirrorControl, partition: TopicPartition, stop: PartitionStop) -> bool:
     accepted = control.acceptances.get(partition)
