@@ -81,7 +81,8 @@ def _source(value: Value, fields: Mapping[str, Value]) -> SchemaSource:
     schema_type = fields["format"].text().upper() if "format" in fields else None
     if schema_type not in (*EXTENSIONS, None) or (schema_type is None and "schema" in fields):
         raise fields.get("format", value).wrong("the schema's `format` must be avro, json or protobuf")
-    targets = {name: target.text() for name, target in _pairs(fields.get("references")).items()}
+    references = fields["references"].pairs() if "references" in fields else {}
+    targets = {name: target.text() for name, target in references.items()}
     text = (fields.get("schema") or fields["file"]).text()
     try:
         if "schema" in fields:
@@ -90,10 +91,6 @@ def _source(value: Value, fields: Mapping[str, Value]) -> SchemaSource:
         return read_schema(path, schema_type, parse_references(targets))
     except UsageError as error:
         raise value.wrong(error.message, error.hint.replace("--format ", "format: ")) from None
-
-
-def _pairs(value: Value | None) -> dict[str, Value]:
-    return {} if value is None else value.pairs()
 
 
 def _level(value: Value) -> str:

@@ -63,7 +63,6 @@ def _fits(kind: str, argument: SqlExpression) -> bool:
 @lru_cache(maxsize=256)
 def duckdb_refusal(query: str, value: str) -> str | None:
     """Run a query with one parameter. Return the first line of DuckDB's error, if there is one."""
-
     with duckdb.connect(config={"autoinstall_known_extensions": False, "threads": 1}) as database:
         try:
             database.execute(query, [value]).fetchall()
