@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from logctl.services.sql.model.ksql.parsing import parse_statement
-from logctl.services.sql.model.ksql.planning import declared_relation, plan_query
+from logctl.services.sql.model.ksql.planning import plan_query
+from logctl.services.sql.model.ksql.relations import declared_relation
 
 _DECLARATIONS = (
     "STREAM orders (id STRING KEY, customer STRING, amount INT, price DECIMAL(6,2), weight DOUBLE, big BIGINT,"

@@ -13,7 +13,8 @@ from logctl.services.sql.model.continuous.pipeline import QueryPipeline, StepRes
 from logctl.services.sql.model.continuous.plan import QueryPlan
 from logctl.services.sql.model.database import open_database
 from logctl.services.sql.model.ksql.parsing import parse_statement
-from logctl.services.sql.model.ksql.planning import declared_relation, plan_query
+from logctl.services.sql.model.ksql.planning import plan_query
+from logctl.services.sql.model.ksql.relations import declared_relation
 from logctl.wire.record_chunk import BinaryColumn, RecordChunk
 
 

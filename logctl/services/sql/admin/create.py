@@ -43,8 +43,8 @@ from logctl.services.sql.model.continuous.limits import check_plan as check_step
 from logctl.services.sql.model.continuous.plan import QueryPlan, SqlExpression, SqlRelation
 from logctl.services.sql.model.definitions import RELATION_PREFIX, QueryDefinition, QueryEngine, plan_of
 from logctl.services.sql.model.formats.rules import check_formats, check_writable
-from logctl.services.sql.model.ksql.planning import declared_relation, plan_query
-from logctl.services.sql.model.ksql.relations import is_declared_by
+from logctl.services.sql.model.ksql.planning import plan_query
+from logctl.services.sql.model.ksql.relations import declared_relation, is_declared_by
 from logctl.services.sql.model.ksql.statements import CreateAsSelect, CreateRelation, InsertSelect, WithProperties
 
 Creation = CreateRelation | CreateAsSelect | InsertSelect

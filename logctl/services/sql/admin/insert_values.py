@@ -31,8 +31,8 @@ from logctl.services.sql.model.database import open_database
 from logctl.services.sql.model.definitions import relation_document, relation_from
 from logctl.services.sql.model.formats.encoding import RowEncoder, topic_partition
 from logctl.services.sql.model.ksql.parsing import parse_statement
-from logctl.services.sql.model.ksql.planning import values_query
 from logctl.services.sql.model.ksql.statements import InsertValues
+from logctl.services.sql.model.ksql.values import values_query
 
 _TABLE: Final = "inserted"
 

@@ -11,7 +11,8 @@ from support.fakes.ksql import RELATIONS, declare, plan, sink_columns
 
 from logctl.common.errors import UsageError
 from logctl.services.sql.model.ksql.parsing import parse_statement
-from logctl.services.sql.model.ksql.planning import declared_relation, plan_query, values_query
+from logctl.services.sql.model.ksql.planning import plan_query
+from logctl.services.sql.model.ksql.relations import declared_relation
 from logctl.services.sql.model.ksql.script import lexemes, split_statements
 from logctl.services.sql.model.ksql.statements import (
     CreateAsSelect,
@@ -20,6 +21,7 @@ from logctl.services.sql.model.ksql.statements import (
     InsertValues,
     PushQuery,
 )
+from logctl.services.sql.model.ksql.values import values_query
 
 HOUR_MS = 3_600_000
 PAID = "payments p JOIN customers c ON c.id = p.method"

@@ -13,7 +13,7 @@ from logctl.common.errors import UsageError
 from logctl.services.sql.model.continuous.plan import SqlColumn, SqlRelation
 from logctl.services.sql.model.ksql import statements as s
 from logctl.services.sql.model.ksql.parsing import MAX_STATEMENT_CHARACTERS, parse_statement
-from logctl.services.sql.model.ksql.planning import values_query
+from logctl.services.sql.model.ksql.values import values_query
 
 JSON = "KAFKA_TOPIC='t', VALUE_FORMAT='JSON'"
 AVRO = "KAFKA_TOPIC='t', VALUE_FORMAT='AVRO'"

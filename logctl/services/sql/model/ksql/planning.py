@@ -10,9 +10,8 @@ from logctl.common.errors import UsageError
 from logctl.services.sql.model.continuous.plan import QueryPlan, SqlExpression, SqlRelation, TimeWindow
 from logctl.services.sql.model.ksql.expressions import compile_condition, compile_expression
 from logctl.services.sql.model.ksql.joins import DAY_MS, join_keys, plan_join
-from logctl.services.sql.model.ksql.pull_text import pull_query_text
 from logctl.services.sql.model.ksql.refusals import name_hint, position_of, refusal
-from logctl.services.sql.model.ksql.relations import check_key_type, declared_relation
+from logctl.services.sql.model.ksql.relations import check_key_type
 from logctl.services.sql.model.ksql.scopes import GroupScope, NamedInput, RowScope
 from logctl.services.sql.model.ksql.select_list import OutputColumn, output_columns
 from logctl.services.sql.model.ksql.sinks import ResultKey, with_existing_sink, with_new_sink, with_push_sink
@@ -25,9 +24,6 @@ from logctl.services.sql.model.ksql.statements import (
     SqlStatement,
     TextPosition,
 )
-from logctl.services.sql.model.ksql.values import values_query
-
-__all__ = ["declared_relation", "plan_query", "pull_query_text", "values_query"]
 
 
 def plan_query(statement: SqlStatement, relations: Mapping[str, SqlRelation]) -> QueryPlan:
