@@ -417,11 +417,11 @@ def test_a_playbook_applies_statements_once_and_sees_the_queries(operator, tmp_p
 def jobs(monkeypatch) -> dict[str, flink_jobs.FlinkJob]:
     jobs: dict[str, flink_jobs.FlinkJob] = {}
 
-    def set_state(state: str, cluster, query, deadline) -> flink_jobs.FlinkJob:
+    def set_state(state: str, session, query) -> flink_jobs.FlinkJob:
         jobs[query.id] = flink_jobs.FlinkJob(f"job of {query.id}", query.id, state)
         return jobs[query.id]
 
-    monkeypatch.setattr(flink_jobs, "list_jobs", lambda cluster, deadline, is_patient=True: jobs)
+    monkeypatch.setattr(flink_jobs, "list_jobs", lambda session, is_patient=True: jobs)
     monkeypatch.setattr(flink_jobs, "submit_query", partial(set_state, "RUNNING"))
     monkeypatch.setattr(flink_jobs, "stop_query", partial(set_state, "CANCELED"))
     return jobs
