@@ -18,7 +18,7 @@ NOT_A_NODE = ENGINE / "apache", ENGINE / "simulation"
 def names_in_the_source() -> set[str]:
     files = [path for path in ENGINE.rglob("*.py") if path.name not in TABLES and not {*NOT_A_NODE} & {*path.parents}]
     files += [ENGINE.parent / "tier" / name for name in ("names.py", "aiven_settings.py")]
-    files += [ENGINE.parent / "local" / "metrics_listener.py"]
+    files += [ENGINE.parent / "common" / "metrics_listener.py"]
     found = {name for path in files for name in QUOTED.findall(path.read_text(encoding="utf-8"))}
     behind_others = [*topic_configs.CATALOGUE.values(), *group_configs.CATALOGUE.values()]
     return found | {setting.name for config in behind_others if config.acted_on for setting in config.synonyms}

@@ -191,20 +191,10 @@ def up(
       logctl up --engine apache --nodes 3 --detach
     """
     flags = StartFlags(
-        port=port,
-        settings=settings or (),
-        unset=unset or (),
-        log_format=log_format,
-        heap=heap,
-        change_tier=change_tier,
-        engine=engine,
-        nodes=nodes,
-        controllers=controllers,
-        kafka_version=kafka_version,
-        kafka_home=kafka_home,
-        detach=detach,
-        timeout_s=parse_timeout_s(timeout),
-    )
+        port=port, settings=settings or (), unset=unset or (), log_format=log_format, change_tier=change_tier,
+        engine=engine, nodes=nodes, controllers=controllers, kafka_version=kafka_version, kafka_home=kafka_home,
+        heap=heap, detach=detach, timeout_s=parse_timeout_s(timeout),
+    )  # fmt: skip
     _check_switches(engine, until_eof=until_eof, detach=detach, ephemeral=ephemeral, secure=secure)
     folder = None if ephemeral else data or local_nodes.data_home()
     if settings and not insecure:

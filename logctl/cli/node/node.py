@@ -120,14 +120,9 @@ def start(
     if (config is None) == (not nodes and options.plan_file is None):
         raise UsageError("give either --config FILE or the id of a node in the data folder")
     flags = StartFlags(
-        settings=settings or (),
-        log_format=log_format,
-        heap=heap,
-        engine=engine,
-        kafka_version=kafka_version,
-        kafka_home=kafka_home,
-        detach=detach,
-    )
+        settings=settings or (), log_format=log_format, detach=detach,
+        engine=engine, kafka_version=kafka_version, kafka_home=kafka_home, heap=heap,
+    )  # fmt: skip
     check_format(log_format)
     if translate and (config is None or engine != "apache"):
         raise UsageError("--translate requires --config and --engine apache")
@@ -140,15 +135,19 @@ def start(
             )
         return start_local(options, nodes or [], data, flags)
     _refuse_options_of_node_ids(options, detach, data)
+    _run_config(str(config), flags, translate=translate)
+    return None
+
+
+def _run_config(config: str, flags: StartFlags, *, translate: bool) -> None:
     if _is_apache(flags):
         from logctl.local.apache import foreground
 
-        foreground.run_config(str(config), flags, TERMINAL, translate=translate)
+        foreground.run_config(config, flags, TERMINAL, translate=translate)
     else:
         from logctl.local.bundled import single_node
 
-        single_node.run_config(str(config), flags, TERMINAL)
-    return None
+        single_node.run_config(config, flags, TERMINAL)
 
 
 def _refuse_options_of_node_ids(options: StartingOptions, detach: bool, data: Path | None) -> None:
@@ -241,38 +240,55 @@ def format_(
     if (config is None) == (data is None):
         raise UsageError("select the log directories to format with either --config FILE or --data DIR")
     flags = StartFlags(
-        port=port,
-        settings=settings or (),
-        engine=engine,
-        nodes=nodes,
-        controllers=controllers,
-        kafka_version=kafka_version,
-        kafka_home=kafka_home,
-    )
+        port=port, settings=settings or (), nodes=nodes,
+        engine=engine, controllers=controllers, kafka_version=kafka_version, kafka_home=kafka_home,
+    )  # fmt: skip
     if sum((standalone, first is not None, joining)) > 1:
         raise UsageError("--standalone, --initial-controllers and --no-initial-controllers exclude each other")
     if not _is_apache(flags):
-        from logctl.local.bundled.single_node import format_storage
-
-        folder, voters = data and data.absolute(), "standalone" if standalone else first or ""
-        for message in format_storage(config, folder, flags, cluster_id, voters, lambda: _passwords(users)):
-            note(message)
-        return
-    from logctl.local.apache.engine import format_folder
-    from logctl.local.apache.foreground import format_config
-    from logctl.local.apache.scripts import scram_options
-
-    if data is None:
-        options = ["--standalone"] if standalone else ["--no-initial-controllers"] if joining else []
-        options += [] if first is None else ["--initial-controllers", first]
-        format_config(str(config), flags, cluster_id, options + scram_options(_passwords(users)), TERMINAL)
+        _format_bundled(config, data, flags, cluster_id, "standalone" if standalone else first or "", users)
+    elif data is None:
+        _format_apache_config(str(config), flags, cluster_id, _quorum_options(standalone, first, joining), users)
     elif standalone or first is not None or users:
         raise UsageError(
             "for an Apache Kafka node, the options --standalone, --initial-controllers and --user require --config",
             "give --config FILE instead of --data, or leave out --standalone, --initial-controllers and --user",
         )
     else:
+        from logctl.local.apache.engine import format_folder
+
         format_folder(data.absolute(), flags, cluster_id, TERMINAL)
+
+
+def _format_bundled(
+    config: Path | None,
+    data: Path | None,
+    flags: StartFlags,
+    cluster_id: str | None,
+    voters: str,
+    users: list[str] | None,
+) -> None:
+    from logctl.local.bundled.single_node import format_storage
+
+    for message in format_storage(
+        config, data and data.absolute(), flags, cluster_id, voters, lambda: _passwords(users)
+    ):
+        note(message)
+
+
+def _quorum_options(standalone: bool, first: str | None, joining: bool) -> list[str]:
+    """Return the same options for Apache's kafka-storage."""
+    options = ["--standalone"] if standalone else ["--no-initial-controllers"] if joining else []
+    return options + ([] if first is None else ["--initial-controllers", first])
+
+
+def _format_apache_config(
+    config: str, flags: StartFlags, cluster_id: str | None, options: list[str], users: Sequence[str] | None
+) -> None:
+    from logctl.local.apache.foreground import format_config
+    from logctl.local.apache.scripts import scram_options
+
+    format_config(config, flags, cluster_id, options + scram_options(_passwords(users)), TERMINAL)
 
 
 def _passwords(users: Sequence[str] | None) -> dict[str, Secret]:
