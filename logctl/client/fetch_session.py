@@ -80,7 +80,7 @@ class _Registered(NamedTuple):
     max_bytes: int
 
 
-class FetchSession:
+class ClientFetchSession:
     """The Fetch requests to one broker, one at a time."""
 
     def __init__(self) -> None:
@@ -181,10 +181,10 @@ def fetch_once(
         cursor.topic_id = cluster.topic_ids.get(topic, ZERO_UUID)
     grouped = cluster.by_leader(wanted)
     failures: dict[TopicPartition, LogctlError] = {key: leaderless([key]) for key in grouped.pop(-1, ())}
-    sessions = {node: FetchSession() for node in grouped}
+    sessions = {node: ClientFetchSession() for node in grouped}
     requests = {node: sessions[node].request({key: wanted[key] for key in grouped[node]}, options) for node in grouped}
     responses, missing = cluster.scatter(requests, deadline)
-    answers = {}
+    answers: dict[TopicPartition, Any] = {}
     for node, response in responses.items():
         answers |= {partition: answer for partition, answer in sessions[node].answers(response) if partition in wanted}
         if response.error_code:

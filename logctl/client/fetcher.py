@@ -24,7 +24,7 @@ from typing import Any, Final, Generic, NamedTuple, TypeVar
 
 from logctl.client.call import Call
 from logctl.client.deadline import Deadline, now_ms
-from logctl.client.fetch_session import FetchCursor, FetchOptions, FetchSession
+from logctl.client.fetch_session import ClientFetchSession, FetchCursor, FetchOptions
 from logctl.client.link import Link, NotOffered, State
 from logctl.client.positions import TopicPartition, offsets_request
 from logctl.client.read_errors import read_refusal
@@ -76,7 +76,7 @@ class _LeaderState(Generic[CursorT]):
 
     def __init__(self) -> None:
         self.cursors: list[CursorT] = []
-        self.session = FetchSession()
+        self.session = ClientFetchSession()
         self.link: Link | None = None
         self.flight: _Flight[CursorT] | None = None
         self.next_request_s = 0.0
@@ -87,7 +87,7 @@ class _LeaderState(Generic[CursorT]):
             self.link.submit(Call(request))
 
 
-class Fetcher(ABC, Generic[CursorT]):
+class PartitionFetcher(ABC, Generic[CursorT]):
     """See the module's theory of operation. Errors that may pass are retried until no partition was fetched for
     `timeout_s`; with None, all errors are retried without a limit."""
 

@@ -21,7 +21,7 @@ from logctl.client.aborted import batches_read
 from logctl.client.damage_hint import damage_hint
 from logctl.client.deadline import Deadline
 from logctl.client.fetch_session import FetchCursor, FetchOptions
-from logctl.client.fetcher import Fetched, Fetcher
+from logctl.client.fetcher import Fetched, PartitionFetcher
 from logctl.client.positions import TopicPartition, ranges
 from logctl.client.read_errors import (
     LogTruncated,
@@ -95,7 +95,7 @@ def fetch_options(*, committed: bool, count: int | None = None) -> FetchOptions:
     return FetchOptions(_MAX_BYTES, partition_bytes, int(MAX_WAIT_S * 1000), committed)
 
 
-class SpanReader(Fetcher[FetchCursor]):
+class SpanReader(PartitionFetcher[FetchCursor]):
     """See the module's theory of operation. The cluster's metadata must have the topics. With `skips_unreadable`, an
     error of one partition is an event, and the other partitions are read to their end."""
 

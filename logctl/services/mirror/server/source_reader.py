@@ -18,7 +18,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.fetch_session import FetchOptions
-from logctl.client.fetcher import Fetched, Fetcher
+from logctl.client.fetcher import Fetched, PartitionFetcher
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import METADATA_MAX_AGE_S, Cluster, Metadata, leaderless, refusal
 from logctl.common.errors import LogctlError
@@ -78,7 +78,7 @@ class SourceStopped(NamedTuple):
         return self.stop._replace(resumed=resumed)
 
 
-class SourceReader(Fetcher[SourceCursor]):
+class SourceReader(PartitionFetcher[SourceCursor]):
     """Partitions have the source's topic names. A Fetch may wait on the connections of `cluster` between polls."""
 
     _FETCH_REFUSED = "the source cluster refused a Fetch request"
