@@ -11,9 +11,9 @@ from graphlib import TopologicalSorter
 from typing import NamedTuple
 
 import pytest
+from support.syntax_trees import ROOT, syntax_trees
 
 from logctl.services.registry.model.packages import PACKAGES
-from support.syntax_trees import ROOT, syntax_trees
 
 PACKAGE_OF_MODULE = {"google": "protobuf", "grpc_tools": "grpcio-tools", "re2": "google-re2", "yaml": "pyyaml"}
 
