@@ -157,7 +157,7 @@ class CreateUser(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         resource = self.wants().resources[0]
-        _raise_failure(snapshot, self.name)
+        snapshot.raise_failure(self.name)
         if snapshot.states.get(resource) is not None:
             raise OperationFailed(
                 f"user {self.name} already exists", f"run `logctl user alter {self.name}` to change the password"
@@ -231,7 +231,7 @@ class DeleteUser(NamedTuple):
         return SnapshotRequest(resources=(EVERY,))
 
     def plan(self, snapshot: Snapshot) -> Plan:
-        _raise_failure(snapshot, self.name)
+        snapshot.raise_failure(self.name)
         title = f"delete user {self.name}"
         if self.if_exists and self.name not in users_seen(snapshot):
             return Plan(title, (), (), (f"user {self.name} does not exist",), (), snapshot.cluster_id)
@@ -256,7 +256,7 @@ class DeleteUser(NamedTuple):
 
 
 def _existing(snapshot: Snapshot, name: str) -> User:
-    _raise_failure(snapshot, name)
+    snapshot.raise_failure(name)
     users = users_seen(snapshot)
     if name not in users:
         raise unknown_user(name, users)
@@ -268,11 +268,6 @@ def unknown_user(name: str, existing: Iterable[str]) -> OperationFailed:
     near = " or ".join(near_names(name, existing))
     hint = f"did you mean the user {near}?" if near else f"run `logctl user create {name}` to create the user"
     return OperationFailed(f"user {name} does not exist", hint)
-
-
-def _raise_failure(snapshot: Snapshot, name: str) -> None:
-    if name in snapshot.failures:
-        raise snapshot.failures[name]
 
 
 def _described(mechanisms: Sequence[str], credential: Credential) -> str:

@@ -147,6 +147,16 @@ class Snapshot(NamedTuple):
     def complete(self) -> bool:
         return not self.failures
 
+    def raise_failure(self, name: str) -> None:
+        """Raise the error that kept this topic or resource from being observed, if there is one."""
+        if name in self.failures:
+            raise self.failures[name]
+
+    def raise_any_failure(self) -> None:
+        """Raise the first error, unless the snapshot is complete."""
+        for failure in self.failures.values():
+            raise failure
+
 
 def observe(session: Session, wants: SnapshotRequest) -> Snapshot:
     """Everything that `wants` names, in as few requests as the cluster allows."""

@@ -108,8 +108,7 @@ def standings(plan: Plan, snapshot: Snapshot) -> dict[Resource, ChangeState]:
     found: dict[Resource, ChangeState] = {}
     moved = []
     for change in plan.changes:
-        if change.resource.name in snapshot.failures:
-            raise snapshot.failures[change.resource.name]
+        snapshot.raise_failure(change.resource.name)
         seen = state_of(snapshot, change.resource)
         found[change.resource] = standing_of(change, seen, snapshot.types)
         if found[change.resource] is ChangeState.MOVED:

@@ -94,8 +94,7 @@ class ChangeSettings(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         self.check()
-        for failure in snapshot.failures.values():
-            raise failure
+        snapshot.raise_any_failure()
         missing = [entity.name for entity in self.entities if entity not in snapshot.settings]
         if missing:
             raise unknown_topics(missing, snapshot.names)

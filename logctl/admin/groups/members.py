@@ -100,8 +100,7 @@ class RemoveMembers(NamedTuple):
         )
 
     def plan(self, snapshot: Snapshot) -> Plan:
-        for failure in snapshot.failures.values():
-            raise failure
+        snapshot.raise_any_failure()
         title = f"remove members of group {self.group}"
         missing = [name for name in self.named or () if not any(_is_called(one, name) for one in self.present)]
         if missing:

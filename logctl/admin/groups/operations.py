@@ -44,8 +44,7 @@ def group_resource(name: str) -> Resource:
 
 def state_of_group(snapshot: Snapshot, name: str) -> State:
     """The group as it was observed; None when it does not exist. Raises what kept it from being observed."""
-    if name in snapshot.failures:
-        raise snapshot.failures[name]
+    snapshot.raise_failure(name)
     return snapshot.states.get(group_resource(name))
 
 

@@ -55,8 +55,7 @@ class CancelMoves(NamedTuple):
         return SnapshotRequest(None if self.places is None else tuple(self.places), near=True, resources=resources)
 
     def plan(self, snapshot: Snapshot) -> Plan:
-        for failure in snapshot.failures.values():
-            raise failure
+        snapshot.raise_any_failure()
         moving = snapshot.states.get(MOVES) or {}
         chosen = [
             one

@@ -59,8 +59,7 @@ def chosen_partitions(snapshot: Snapshot, places: Mapping[str, Sequence[int] | N
 
 def refuse_unknown(node: int, snapshot: Snapshot) -> None:
     """Raises OperationFailed for a broker that is not there, and what kept the cluster from being looked at."""
-    for failure in snapshot.failures.values():
-        raise failure
+    snapshot.raise_any_failure()
     if node not in snapshot.brokers:
         known = ", ".join(map(str, sorted(snapshot.brokers)))
         raise OperationFailed(f"broker {node} is not running or does not exist", f"running brokers: {known}")

@@ -40,8 +40,7 @@ class MovePartitions(NamedTuple):
         return SnapshotRequest(topics, near=True, resources=resources_for(self.pace))
 
     def plan(self, snapshot: Snapshot) -> Plan:
-        for failure in snapshot.failures.values():
-            raise failure
+        snapshot.raise_any_failure()
         chosen = chosen_partitions(snapshot, self.places or by_topic(one.place for one in self.listed))
         targets = self.listed or [TargetReplicas(one.place, _turned(self.brokers, at)) for at, one in enumerate(chosen)]
         plan = schedule(targets, snapshot, self.pace).plan(f"move {counted_plain(len(targets), 'partition')}")

@@ -43,8 +43,7 @@ class Reassign(NamedTuple):
 
     def scheduled(self, snapshot: Snapshot) -> tuple[MoveSchedule, ListedReassignmentPlan]:
         """Closed gates are reported here, and refuse in `plan`."""
-        for failure in snapshot.failures.values():
-            raise failure
+        snapshot.raise_any_failure()
         if self.goal is None:
             chosen_partitions(snapshot, by_topic(target.place for target in self.listed))
             found = schedule(self.listed, snapshot, self.limits)

@@ -190,8 +190,7 @@ class ChangeFeatures(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         self.check()
-        for failure in snapshot.failures.values():
-            raise failure
+        snapshot.raise_any_failure()
         changes: list[Change] = []
         notes: list[str] = []
         for name, level in self.levels.items():

@@ -39,8 +39,7 @@ class GrowQuorum(NamedTuple):
         return SnapshotRequest(resources=(QUORUM, KRAFT_VERSION, *(voter(one.node_id) for one in self.candidates)))
 
     def plan(self, snapshot: Snapshot) -> Plan:
-        for failure in snapshot.failures.values():
-            raise failure
+        snapshot.raise_any_failure()
         changes: list[Change] = []
         steps: list[Step] = []
         if (snapshot.states[KRAFT_VERSION] or {"level": 0})["level"] < 1:

@@ -136,8 +136,7 @@ class RemoveVoter(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         self.check()
-        for failure in snapshot.failures.values():
-            raise failure
+        snapshot.raise_any_failure()
         title = f"remove node {self.node_id} from the quorum's voters"
         known = snapshot.states[voter(self.node_id)]
         if known is None or self.directory_id not in (None, known["directory_id"]):
@@ -175,8 +174,7 @@ def removal(node_id: int, known: Mapping[str, Any]) -> tuple[Change, Step]:
 
 def refuse_fixed_voters(snapshot: Snapshot) -> None:
     """Raises what kept us from looking, and OperationFailed where voters are fixed by the nodes' settings."""
-    for failure in snapshot.failures.values():
-        raise failure
+    snapshot.raise_any_failure()
     feature = snapshot.states[KRAFT_VERSION]
     if feature is None or feature["level"] < 1:
         able = feature is not None and (feature["highest"] or 0) >= 1

@@ -114,8 +114,7 @@ class InstallNodes(NamedTuple):
         return SnapshotRequest(resources=tuple(Resource(KIND, node.host.name) for node in self.nodes))
 
     def plan(self, snapshot: Snapshot) -> Plan:
-        for failure in snapshot.failures.values():
-            raise failure
+        snapshot.raise_any_failure()
         names, cluster_id = ", ".join(node.host.name for node in self.nodes), self.security.cluster_id
         pairs, warnings = [], list(self.warnings)
         for node in self.nodes:

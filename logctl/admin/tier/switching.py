@@ -57,8 +57,7 @@ class _TopicSettings:
 
     def __init__(self, topic: str, snapshot: Snapshot) -> None:
         self.topic, self.entity, self._snapshot = topic, Entity("topic", topic), snapshot._replace(failures={})
-        if topic in snapshot.failures:
-            raise snapshot.failures[topic]
+        snapshot.raise_failure(topic)
         if self.entity not in snapshot.settings:
             raise unknown_topics([topic], snapshot.names)
         self.configs = {config.name: config for config in snapshot.settings[self.entity]}

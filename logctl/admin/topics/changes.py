@@ -112,8 +112,7 @@ class CreateTopic(NamedTuple):
     def plan(self, snapshot: Snapshot) -> Plan:
         self.check()
         title = f"create topic {self.name}"
-        if self.name in snapshot.failures:
-            raise snapshot.failures[self.name]
+        snapshot.raise_failure(self.name)
         existing = snapshot.topics.get(self.name)
         if existing is not None:
             return self._already_there(title, existing, snapshot)
@@ -250,8 +249,7 @@ class AddPartitions(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         self.check()
-        if self.name in snapshot.failures:
-            raise snapshot.failures[self.name]
+        snapshot.raise_failure(self.name)
         topic = snapshot.topics.get(self.name)
         if topic is None:
             raise unknown_topics([self.name], snapshot.names)
@@ -326,8 +324,7 @@ class DeleteTopics(NamedTuple):
         return SnapshotRequest(None if self._searches else self.names, near=not self.if_exists)
 
     def plan(self, snapshot: Snapshot) -> Plan:
-        for failure in snapshot.failures.values():
-            raise failure
+        snapshot.raise_any_failure()
         absent = [name for name in self.names if name not in snapshot.topics]
         if absent and not self.if_exists:
             raise unknown_topics(absent, snapshot.names or tuple(snapshot.topics))

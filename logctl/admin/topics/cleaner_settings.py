@@ -304,8 +304,7 @@ class CloseTriggers(NamedTuple):
         return SnapshotRequest(tuple(self.triggers), configs=True)
 
     def plan(self, snapshot: Snapshot) -> Plan:
-        for failure in snapshot.failures.values():
-            raise failure
+        snapshot.raise_any_failure()
         changes, steps, warnings = [], [], []
         for topic in sorted(self.triggers.keys() & snapshot.topics.keys()):
             trigger, resource = self.triggers[topic], Resource("topic", topic)

@@ -112,8 +112,7 @@ class CloneTopic(NamedTuple):
         return plan._replace(title=f"clone topic {self.source} as {self.target}", warnings=warnings)
 
     def _seen(self, snapshot: Snapshot) -> Definition:
-        if self.source in snapshot.failures:
-            raise snapshot.failures[self.source]
+        snapshot.raise_failure(self.source)
         if self.source not in snapshot.topics:
             raise unknown_topics([self.source], snapshot.names)
         return definition_of(snapshot.topics[self.source])

@@ -101,8 +101,7 @@ class Elect(NamedTuple):
             return {(topic.name, one.number): one for topic in snapshot.topics.values() for one in topic.partitions}
         chosen: dict[TopicPartition, Partition] = {}
         for name, numbers in self.places.items():
-            if name in snapshot.failures:
-                raise snapshot.failures[name]
+            snapshot.raise_failure(name)
             if name not in snapshot.topics:
                 raise unknown_topics([name], snapshot.names)
             chosen.update(_of_topic(snapshot.topics[name], numbers))

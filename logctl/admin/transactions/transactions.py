@@ -87,8 +87,7 @@ class AbortHanging(NamedTuple):
         self.check()
         where = f"partition {self.partition} of topic {self.topic}"
         title = f"abort the transaction that begins at offset {self.start_offset} of {where}"
-        if self.resource.name in snapshot.failures:
-            raise snapshot.failures[self.resource.name]
+        snapshot.raise_failure(self.resource.name)
         before = snapshot.states.get(self.resource)
         if before is None:
             note = f"no transaction that begins at offset {self.start_offset} is open in {where}"
@@ -216,8 +215,7 @@ class Terminate(NamedTuple):
     def plan(self, snapshot: Snapshot) -> Plan:
         self.check()
         title = f"terminate the transaction of transactional id {self.transactional_id}"
-        if self.resource.name in snapshot.failures:
-            raise snapshot.failures[self.resource.name]
+        snapshot.raise_failure(self.resource.name)
         before = snapshot.states.get(self.resource)
         if before is None:
             raise OperationFailed(
