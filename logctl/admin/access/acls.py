@@ -11,6 +11,7 @@ from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.access.acl_rules import Filter, Rule, entry_of, ineffective, rule_from, rule_of
 from logctl.admin.changes.acl_ranges import RANGES, unmatched_ranges
+from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
@@ -176,7 +177,7 @@ def revoking(rules: Sequence[Rule], cluster_id: str | None) -> Plan:
     changes = tuple(Change(_resource(rule), _state(rule), None) for rule in rules)
     arguments: RulesArguments = {"rules": [rule._asdict() for rule in rules]}
     undo = Undo(
-        "acl.grant", f"add {_count(rules)} again", RulesArguments({**arguments, "restores": True}), _risk(rules, "deny")
+        "acl.grant", f"add {_count(rules)} again", RulesArguments({**arguments, "restores": True}), _risk(rules)
     )
     step = Step("acl.revoke", f"remove {_rules_text(rules)}", arguments, Risk.DISRUPTIVE, _resources(rules), undo)
     return Plan(f"remove {_count(rules)}", changes, (step,), (), (), cluster_id, _looks(rules))
@@ -186,11 +187,11 @@ def granting(rules: Sequence[Rule]) -> Step:
     """The step that adds these rules. A deny rule removes access, an allow rule does not."""
     arguments: RulesArguments = {"rules": [rule._asdict() for rule in rules]}
     undo = Undo("acl.revoke", f"remove {_count(rules)} again", arguments, Risk.DISRUPTIVE)
-    return Step("acl.grant", f"add {_rules_text(rules)}", arguments, _risk(rules, "deny"), _resources(rules), undo)
+    return Step("acl.grant", f"add {_rules_text(rules)}", arguments, _risk(rules), _resources(rules), undo)
 
 
-def _risk(rules: Iterable[Rule], permission: str) -> Risk:
-    return Risk.DISRUPTIVE if any(rule.permission == permission for rule in rules) else Risk.SAFE
+def _risk(rules: Iterable[Rule]) -> Risk:
+    return Risk.DISRUPTIVE if any(rule.permission == "deny" for rule in rules) else Risk.SAFE
 
 
 def _lockouts(missing: Iterable[Rule], present: Iterable[Rule]) -> Iterable[str]:
@@ -231,8 +232,6 @@ def _looks(rules: Sequence[Rule]) -> SnapshotRequest:
 
 
 # -- the actions of the steps ------------------------------------------------------------------------------------------
-
-Outcomes = dict[Resource, LogctlError | None]
 
 
 def grant(session: Session, arguments: RulesArguments, dry: bool) -> Outcomes:

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Sequence
 from typing import Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.access.access_settings import enabled_mechanisms, read_settings
+from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
@@ -19,7 +20,7 @@ from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
 from logctl.client.names import near_names
 from logctl.client.routing import Cluster
-from logctl.common.errors import LogctlError, OperationFailed, UsageError
+from logctl.common.errors import OperationFailed, UsageError
 from logctl.security.node_principal import NODE_USER
 from logctl.security.secret_sources import is_reference
 from logctl.security.secrets import Secret as Secret
@@ -283,8 +284,6 @@ def _not_enabled(mechanisms: Sequence[str], snapshot: Snapshot) -> tuple[str, ..
 
 
 # -- the actions of the steps ------------------------------------------------------------------------------------------
-
-Outcomes = dict[Resource, LogctlError | None]
 
 
 def set_password(session: Session, arguments: PasswordArguments, dry: bool) -> Outcomes:

@@ -15,9 +15,7 @@ from logctl.local import known_folders, local_nodes
 from logctl.local.node_faults import faults_of
 
 
-def unreachable_cause(
-    error: LogctlError, addresses: Sequence[Address], last: ClusterView | None = None, since_ms: int | None = None
-) -> Cause:
+def unreachable_cause(error: LogctlError, addresses: Sequence[Address], last: ClusterView | None = None) -> Cause:
     """`error`: why the last read failed. `addresses`: the bootstrap addresses. `last`: the last view that was read, if
     any. Reads the data folders of this machine, and sends no request."""
     if isinstance(error, AccessDenied):
@@ -44,7 +42,6 @@ def unreachable_cause(
         hint=hint,
         effects=[error.message] if states else [],
         remedies=[start_remedy(label, ids, str(_folder(nodes)))] if ids else [],
-        since_ms=since_ms,
     )
 
 

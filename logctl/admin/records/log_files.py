@@ -85,12 +85,12 @@ class AbortedEntry(NamedTuple):
     last_stable_offset: int
 
 
-def read_batches(path: Path, start: int = 0, limit: int | None = None) -> Iterator[StoredBatch]:
-    """The complete batches from a position on, within the first `limit` bytes of the file. Raises UsageError."""
+def read_batches(path: Path, limit: int | None = None) -> Iterator[StoredBatch]:
+    """The complete batches within the first `limit` bytes of the file. Raises UsageError."""
     try:
         with path.open("rb") as file:
             end = path.stat().st_size if limit is None else min(limit, path.stat().st_size)
-            position = start
+            position = 0
             while end - position >= HEADER_BYTES:
                 file.seek(position)
                 head = file.read(HEADER_BYTES)
