@@ -16,11 +16,15 @@ counted_plain: Final = partial(counted, separator="")
 """(1200, 'topic') -> '1200 topics'."""
 
 
-def listed(names: Iterable[object], shown: int = 3) -> str:
+def listed(names: Iterable[object], shown: int = 3, separator: str = ",") -> str:
     """'a, b, c and 4 more'."""
     texts = [str(name) for name in names]
-    more = f" and {len(texts) - shown:,} more" if len(texts) > shown else ""
+    more = f" and {len(texts) - shown:{separator}} more" if len(texts) > shown else ""
     return ", ".join(texts[:shown]) + more
+
+
+listed_plain: Final = partial(listed, separator="")
+"""'a, b, c and 1200 more'."""
 
 
 def first_paragraph(text: str) -> str:

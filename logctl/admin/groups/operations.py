@@ -14,7 +14,7 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.groups.committed import key, place
 from logctl.admin.groups.groups import group_names, unknown_group
-from logctl.admin.wording import listed
+from logctl.admin.wording import listed, listed_plain
 from logctl.client.admin.group_kinds import IDLE_STATES, SHARE
 from logctl.client.names import or_near, refuse_patterns
 from logctl.client.positions import TopicPartition
@@ -104,20 +104,12 @@ def _arguments(group: str, kind: str | None, offsets: Mapping[TopicPartition, in
 def moves_text(current: Mapping[TopicPartition, int], offsets: Mapping[TopicPartition, int]) -> str:
     """'orders-0 5 -> 0 (-5), orders-1 no offset -> 0', the first few of them."""
     parts = []
-    for at, offset in list(offsets.items())[:_NAMED]:
+    for at, offset in offsets.items():
         if at in current:
             parts.append(f"{key(at)} {current[at]} -> {offset} ({offset - current[at]:+})")
         else:
             parts.append(f"{key(at)} no offset -> {offset}")
-    return ", ".join(parts) + _more(len(offsets))
-
-
-def _more(count: int) -> str:
-    return f" and {count - _NAMED} more" if count > _NAMED else ""
-
-
-def _names(places: Sequence[TopicPartition]) -> str:
-    return ", ".join(map(key, places[:_NAMED])) + _more(len(places))
+    return listed_plain(parts, _NAMED)
 
 
 # -- copying -----------------------------------------------------------------------------------------------------------
@@ -235,8 +227,9 @@ class DeleteOffsets(NamedTuple):
             "group.set_offsets", f"restore the deleted offsets of group {self.group}",
             _arguments(self.group, kind, {at: current[at] for at in gone}), Risk.DISRUPTIVE,
         )  # fmt: skip
+        partitions = listed_plain(map(key, gone), _NAMED)
         step = Step(
-            "group.set_offsets", f"delete the committed offsets of group {self.group} in {_names(gone)}",
+            "group.set_offsets", f"delete the committed offsets of group {self.group} in {partitions}",
             _arguments(self.group, kind, dict.fromkeys(gone)), Risk.DESTRUCTIVE, (resource,),
             None if kind == SHARE else undo,
         )  # fmt: skip

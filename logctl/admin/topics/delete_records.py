@@ -23,6 +23,7 @@ from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, Sn
 from logctl.admin.topics.partition_files import read_partition_file, whole_number
 from logctl.admin.topics.partitions import parse_place, place_text
 from logctl.admin.topics.tier_status import remote_parts
+from logctl.admin.wording import counted, listed_plain
 from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.admin.partitions import delete_records, no_leader
 from logctl.client.deadline import Deadline
@@ -147,12 +148,8 @@ def _step(topic: str, cuts: Mapping[TopicPartition, tuple[int, Mapping[str, Any]
     records = sum(offset - state["start"] for offset, state in mine.values())
     sizes = [_share(offset, state) for offset, state in mine.values()]
     about = "" if None in sizes else f", about {sum(filter(None, sizes)):,} bytes"
-    where = ", ".join(
-        f"partition {number} before offset {offset}" for (_, number), (offset, _) in list(mine.items())[:_NAMED_AT_MOST]
-    )
-    more = "" if len(mine) <= _NAMED_AT_MOST else f" and {len(mine) - _NAMED_AT_MOST} more"
-    noun = "record" if records == 1 else "records"
-    sentence = f"delete {records:,} {noun} of topic {topic}{about}: {where}{more}"
+    ends = (f"partition {number} before offset {offset}" for (_, number), (offset, _) in mine.items())
+    sentence = f"delete {counted(records, 'record')} of topic {topic}{about}: {listed_plain(ends, _NAMED_AT_MOST)}"
     arguments: TrimArguments = {"cuts": [[name, number, offset] for (name, number), (offset, _) in mine.items()]}
     return Step("log.trim", sentence, arguments, Risk.DESTRUCTIVE, tuple(map(_log, mine)))
 

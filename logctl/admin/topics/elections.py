@@ -27,6 +27,7 @@ from logctl.admin.changes.snapshot import (
 from logctl.admin.contexts.session import Session
 from logctl.admin.topics.partition_files import read_partition_file
 from logctl.admin.topics.partitions import parse_place, place_text
+from logctl.admin.wording import listed_plain
 from logctl.client.admin.partitions import elect_leaders
 from logctl.client.names import unknown_topics
 from logctl.client.positions import TopicPartition
@@ -158,11 +159,8 @@ def _resource(place: TopicPartition) -> Resource:
 
 
 def _listed(places: list[TopicPartition]) -> str:
-    names = ", ".join(place_text(place) for place in places[:_NAMED_AT_MOST])
-    if len(places) == 1:
-        return f"partition {names}"
-    more = "" if len(places) <= _NAMED_AT_MOST else f" and {len(places) - _NAMED_AT_MOST} more"
-    return f"{len(places)} partitions: {names}{more}"
+    names = listed_plain(map(place_text, places), _NAMED_AT_MOST)
+    return f"partition {names}" if len(places) == 1 else f"{len(places)} partitions: {names}"
 
 
 def _of_topic(topic: Topic, numbers: tuple[int, ...] | None) -> dict[TopicPartition, Partition]:

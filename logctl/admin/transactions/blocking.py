@@ -15,7 +15,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.listings.units import duration_text
 from logctl.admin.transactions.producers import holds, transactions_of
-from logctl.admin.wording import counted
+from logctl.admin.wording import counted, listed
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
 from logctl.client.admin.partition_offsets import Wanted, edges
 from logctl.client.admin.transactions import ProducerState, TransactionDescription, ids_may_be_hidden, producers_of
@@ -82,10 +82,9 @@ class BlockingTransaction(NamedTuple):
         read = [partition for partition in self.partitions if partition.records]
         if not read:
             return "a consumer group's offset commit waits for the transaction to end"
-        names = ", ".join(partition.name for partition in read[:_SHOWN])
-        more = f" and {len(read) - _SHOWN:,} more" if len(read) > _SHOWN else ""
+        names = listed((partition.name for partition in read), _SHOWN)
         records = sum(partition.records for partition in read)
-        return f"read_committed consumers cannot read {counted(records, 'record')} in {names}{more}"
+        return f"read_committed consumers cannot read {counted(records, 'record')} in {names}"
 
     @property
     def sentence(self) -> str:
