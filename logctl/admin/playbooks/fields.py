@@ -74,6 +74,14 @@ class PlaybookField:
     def refuse(self, sentence: str, hint: str = MANUAL) -> NoReturn:
         raise UsageError(f"{self.where}: {sentence}", hint)
 
+    @contextmanager
+    def locating_errors(self) -> Iterator[None]:
+        """Add the field's position to a UsageError that is raised inside."""
+        try:
+            yield
+        except UsageError as error:
+            self.refuse(error.message, error.hint)
+
     def table(self, known: Sequence[str] = (), what: str = "it") -> dict[str, PlaybookField]:
         """Its fields by name. `known`: those that there are, where that is fixed. Raises UsageError for another one,
         and for one that is given twice."""
@@ -113,10 +121,8 @@ class PlaybookField:
 
     def duration_s(self) -> float:
         text = self.text()
-        try:
+        with self.locating_errors():
             return parse_duration_s(text)
-        except UsageError as error:
-            self.refuse(error.message, error.hint)
 
     def value(self) -> Any:
         """Text, number, truth, null, or lists and tables of these."""

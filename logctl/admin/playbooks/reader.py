@@ -195,10 +195,8 @@ class _Reader:
 
     def change(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> StepKind:
         noun, _, verb = given.text().partition(" ")
-        try:
+        with given.locating_errors():
             change = find(noun, verb.strip())
-        except UsageError as error:
-            given.refuse(error.message, error.hint)
         table = fields["with"].table() if "with" in fields else {}
         arguments: dict[str, Any] = {}
         for name, field in table.items():
@@ -213,10 +211,8 @@ class _Reader:
                     f"`{change.name}` needs the argument `{one.name}`: {one.about.help}",
                     f"`logctl {change.name} --help` lists the arguments",
                 )
-        try:
+        with given.locating_errors():
             change.refuse_empty(arguments)
-        except UsageError as error:
-            given.refuse(error.message, error.hint)
         return ChangeStep(noun, change.verb, arguments)
 
     def check(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> StepKind:
@@ -323,10 +319,8 @@ def _parameter(name: str, given: PlaybookField, before: list[str]) -> PlaybookPa
 
 
 def _converted(parameter: PlaybookParameter, field: PlaybookField) -> Any:
-    try:
+    with field.locating_errors():
         return converted(parameter, field.value())
-    except UsageError as error:
-        field.refuse(error.message, error.hint)
 
 
 def arguments_by_name(change: RegisteredChange) -> dict[str, ChangeArgument]:
@@ -369,10 +363,8 @@ def _value(field: PlaybookField, scope: _Scope) -> Any:
 
 def _text(field: PlaybookField, scope: _Scope) -> Template | str:
     text = field.text()
-    try:
+    with field.locating_errors():
         found = template(text, field.where)
-    except UsageError as error:
-        field.refuse(error.message, error.hint)
     for piece in found.pieces if isinstance(found, Template) else ():
         if isinstance(piece, Expression):
             _check_names(piece, field, scope)
@@ -391,19 +383,15 @@ def _query(name: str, field: PlaybookField, scope: _Scope) -> RowsQuery:
         hint = f"rename the variable: the name `{ROWS}` is reserved for the result of the step's `{name}` query"
         field.refuse(f"the playbook variable `{ROWS}` is already defined", hint)
     text = _text(field, scope)
-    try:
+    with field.locating_errors():
         query: RowsQuery = load(QUERY_FIELDS[name].read)(text)
-    except UsageError as error:
-        field.refuse(error.message, error.hint)
     return query
 
 
 def _condition(field: PlaybookField, scope: _Scope) -> Expression:
     text = field.text()
-    try:
+    with field.locating_errors():
         found = expression(text, field.where)
-    except UsageError as error:
-        field.refuse(error.message, error.hint)
     _check_names(found, field, scope)
     return found
 
