@@ -17,6 +17,8 @@ from logctl.admin.configs.losses import deleted_bytes
 from logctl.admin.listings.units import size_text
 from logctl.admin.topics.tier_status import PartitionTier, TopicTier, is_true, remote_parts, tier_status
 from logctl.admin.wording import counted, listed
+from logctl.client.admin.configs import topic_configs
+from logctl.client.admin.log_dirs import describe_log_dirs
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, list_offsets, ranges
 from logctl.client.routing import Cluster
@@ -168,8 +170,6 @@ def _cuts(
 
 def _sizes(cluster: Cluster, topic: str, deadline: Deadline) -> dict[TopicPartition, int]:
     """Of the largest replica of each partition."""
-    from logctl.client.admin.log_dirs import describe_log_dirs
-
     described = cluster.refresh(deadline, [topic]).topics
     numbers = [entry.partition_index for found in described for entry in found.partitions]
     directories = describe_log_dirs(cluster, deadline, topics={topic: numbers})
@@ -190,8 +190,6 @@ def _segment_bytes(cluster: Cluster, topic: str, deadline: Deadline) -> int:
 
 
 def _setting(cluster: Cluster, topic: str, name: str, deadline: Deadline) -> str | None:
-    from logctl.client.admin.configs import topic_configs
-
     described, _ = topic_configs(cluster, [topic], deadline, [name])
     return next((entry.value for entry in described.get(topic, ()) if entry.name == name), None)
 

@@ -16,6 +16,7 @@ from logctl.admin.access.users import (
 )
 from logctl.common.files.input_clock import waiting_for_input
 from logctl.common.files.sizes import SETTINGS_MAX_BYTES
+from logctl.common.files.text import read_text
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -46,8 +47,6 @@ class UserRequest(NamedTuple):
         return (CreateUser if self.is_new else AlterUser)(self.name, credential)
 
     def _found(self, session: Session) -> Secret | str:
-        from logctl.common.files.text import read_text
-
         if self.password == ASK:
             return typed_password(session.front_end.ask_new(f"password of user {self.name}"))
         if self.password == STDIN and sys.stdin.isatty():

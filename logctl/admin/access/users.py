@@ -22,7 +22,7 @@ from logctl.client.names import near_names
 from logctl.client.routing import Cluster
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.security.node_principal import NODE_USER
-from logctl.security.secret_sources import is_reference
+from logctl.security.secret_sources import is_reference, resolve
 from logctl.security.secrets import Secret as Secret
 
 EVERY: Final = Resource("user", "*")
@@ -337,8 +337,6 @@ def _password(arguments: PasswordSource) -> Secret:
             f"{purpose} is not in the plan: plans never store secrets",
             "create the plan again with --password env:NAME or --password file:PATH",
         )
-    from logctl.security.secret_sources import resolve
-
     found = resolve(arguments["password_from"], purpose, _nobody_to_ask)
     if not found:
         source = arguments["password_from"]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from pathlib import PurePath
 from typing import Final
 
 from logctl.admin.causes.evidence import (
@@ -74,8 +75,6 @@ def certificate_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator
 
 def _tls_dir(evidence: Evidence) -> str:
     """The certificates of local nodes lie beside their log directories."""
-    from pathlib import PurePath
-
     return next((str(PurePath(node.log_dir).with_name("tls")) for node in evidence.local.values()), "DIR")
 
 

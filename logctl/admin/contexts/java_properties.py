@@ -17,6 +17,7 @@ from logctl.security.sasl import jaas
 from logctl.security.sasl.client import Login
 from logctl.security.sasl.oauth import ENDPOINT
 from logctl.security.secret_sources import Ask
+from logctl.security.tls import identity_pem, trusted_pem
 
 if TYPE_CHECKING:
     from logctl.security.tls import TlsSettings
@@ -45,8 +46,6 @@ def java_properties(target: ClusterTarget, found: ConnectionSettings, ask: Ask) 
 
 
 def _tls(settings: TlsSettings) -> dict[str, str]:
-    from logctl.security.tls import identity_pem, trusted_pem
-
     if not settings.check_certificate:
         raise UsageError(
             "enable.ssl.certificate.verification=false cannot apply to Java clients, which always check certificates",

@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.contexts.property_names import ALIASES, KNOWN_ELSEWHERE, USED, is_known, is_secret, near
 from logctl.common.errors import UsageError
+from logctl.common.files.properties import read, trimmed
 from logctl.security import secret_sources
 from logctl.security.secret_sources import Ask, expanded, is_reference, resolve
 from logctl.security.secrets import HIDDEN, Secret, looks_secret
@@ -126,8 +127,6 @@ def _check_flag(name: str) -> None:
 
 def from_file(path: str) -> tuple[list[Given], list[str]]:
     """Of a .properties file, with warnings. Raises UsageError naming file and line of what cannot be read."""
-    from logctl.common.files.properties import read
-
     pairs = read(path)
     given = [Given(name, value, f"{path}, line {line}", is_from_file=True) for name, value, line in pairs]
     warnings = unknown_names(given) if given else [f"{path} contains no properties"]
@@ -146,8 +145,6 @@ def _is_open(path: str) -> bool:
 
 def from_mapping(values: Mapping[str, str], origin: str) -> tuple[list[Given], list[str]]:
     """Of a context, with warnings."""
-    from logctl.common.files.properties import trimmed
-
     given = [Given(name, trimmed(value), origin) for name, value in values.items()]
     return given, unknown_names(given)
 

@@ -6,6 +6,7 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
+from logctl.admin.changes.snapshot import observe
 from logctl.admin.groups.chosen import ChosenGroups
 from logctl.admin.groups.groups import group_names
 from logctl.admin.groups.members import wait_until_empty
@@ -109,7 +110,6 @@ def topics_of(
 
 def positions_text(reset: ResetGroups, session: Session) -> str:
     """Where each group would be, moved or not, as the CSV that --from-file reads."""
-    from logctl.admin.changes.snapshot import observe
     from logctl.admin.groups.reset_files import write_positions
 
     reset.check()

@@ -48,7 +48,7 @@ from logctl.admin.nodes.shared_settings import DifferingSetting, differing_setti
 from logctl.admin.topics.tier_status import TopicTier, tiered_topics
 from logctl.admin.transactions.blocking import BlockingTransaction, blocking_transactions
 from logctl.client.admin.cluster import fenced_brokers, probe_brokers
-from logctl.client.admin.configs import Entity, describe_each
+from logctl.client.admin.configs import Entity, describe_each, topic_configs
 from logctl.client.admin.coordinator_faults import (
     OFFSETS_TOPIC,
     TRANSACTIONS_TOPIC,
@@ -229,8 +229,6 @@ def _still_holds(part: str, earlier: ClusterView, view: ClusterView) -> bool:
 
 def _with_min_isr(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
     """Only of topics that lack a replica: of the others none can be below what it must have."""
-    from logctl.client.admin.configs import topic_configs
-
     names = [
         name
         for name, topic in view.topics.items()

@@ -20,6 +20,7 @@ from logctl.local.secured_folder import admin_properties, is_secured, secured_se
 from logctl.local.start_flags import StartFlags, given_settings
 from logctl.local.start_options import load
 from logctl.local.start_plan import FOREGROUND_TIMEOUT_S, ReadyNodes
+from logctl.tier.names import URL_SETTING
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation
@@ -142,7 +143,6 @@ def _close_outer_folders(folder: Path, flags: StartFlags, reporter: Reporter) ->
     if not admin_properties(folder).exists():
         return
     from logctl.common.private_folders import close_if_unused
-    from logctl.tier.names import URL_SETTING
     from logctl.tier.store_url import parse_url
 
     stored, given = load(folder), {entry.name: entry.text for entry in given_settings(flags.settings)}

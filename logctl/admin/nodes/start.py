@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import os
 import signal
+import socket
 import threading
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
@@ -132,8 +133,6 @@ def _state(node: LocalNode) -> str:
 
 
 def _listens(node: LocalNode) -> bool:
-    import socket
-
     for address in node.addresses:
         host, _, port = address.rpartition(":")
         with suppress(OSError), socket.create_connection((host.strip("[]"), int(port)), 1.0):

@@ -52,6 +52,7 @@ from logctl.admin.playbooks.parameters import TYPES, converted
 from logctl.admin.playbooks.retries import read_retries
 from logctl.admin.plugins import load
 from logctl.common.errors import UsageError
+from logctl.common.files.text import read_text
 
 _NAME: Final = re.compile(r"[a-z][a-z0-9-]*")
 _VARIABLE: Final = re.compile(r"[a-z][a-z0-9_]*")
@@ -90,15 +91,11 @@ def read_playbook(text: str, source: str) -> Playbook:
 
 def source_lines(path: str) -> list[str]:
     """The lines of a playbook's file. Raises UsageError."""
-    from logctl.common.files.text import read_text
-
     return read_text(path).splitlines()
 
 
 def read_file(path: Path) -> Playbook:
     """Raises UsageError for a file that cannot be read, and InvalidPlaybook."""
-    from logctl.common.files.text import read_text
-
     return read_playbook(read_text(str(path)), str(path))
 
 

@@ -32,6 +32,7 @@ from logctl.admin.changes.risk import Risk
 from logctl.admin.changes.undo import TakeBack
 from logctl.admin.contexts.services import overriding_urls
 from logctl.admin.contexts.session import Session
+from logctl.admin.nodes.checks import find as findings
 from logctl.admin.playbooks.expressions import shown
 from logctl.admin.playbooks.group_lock import held_by_group, owner_name
 from logctl.admin.playbooks.model import (
@@ -64,6 +65,7 @@ from logctl.admin.playbooks.runs import (
     RunJournal,
     outcome_of_rollback,
     plans_of,
+    read_runs,
     taken_up,
 )
 from logctl.admin.playbooks.variables import PlaybookVariables, item_name
@@ -244,8 +246,6 @@ class PlaybookRun:
 
     def _whole_record(self) -> PlaybookRecord:
         """The run as the journal has it now."""
-        from logctl.admin.playbooks.runs import read_runs
-
         record = read_runs(self._journal).find(self._writes.run_id)
         record.steps.update(self._step_records)
         return record
@@ -350,8 +350,6 @@ class PlaybookRun:
         """Wait until the checks that the step names find nothing; before the first change that is not waited for."""
         if not gate_of(step, has_started=key in self._step_records and self._step_records[key].started):
             return
-        from logctl.admin.nodes.checks import find as findings
-
         patience = self._now(_GATE_PATIENCE_S).deadline
         backoff = Backoff()
         while found := findings(self._session.cluster, step.gate, self._now().deadline):

@@ -5,6 +5,7 @@ Bytes are offered as text only if the text gives the same bytes again; everythin
 
 from __future__ import annotations
 
+import json
 import re
 from functools import lru_cache
 from typing import Final
@@ -96,8 +97,6 @@ def _structure(gaps: list[str]) -> str:
 
 
 def _compact(text: str) -> str:
-    import json
-
     from logctl.common.files.json_text import refuse_constant
 
     try:

@@ -45,10 +45,13 @@ from logctl.admin.remote.node_settings import (
 from logctl.admin.remote.site_security import SiteSecurity
 from logctl.admin.remote.survey import MachineSurvey, SiteSurvey, refuse_other_service, survey
 from logctl.common.errors import LogctlError, UsageError
+from logctl.common.files.properties import parse_settings
 from logctl.common.files.sizes import SETTINGS_MAX_BYTES
+from logctl.common.files.text import read_text
 from logctl.common.shorthands import with_synonyms
 from logctl.local.secured_folder import ADMIN
 from logctl.security.node_principal import NODE_PRINCIPAL
+from logctl.wire.primitives import uuid_text
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation
@@ -87,9 +90,6 @@ class InstallRequest(NamedTuple):
         )
 
     def _given(self) -> dict[str, str]:
-        from logctl.common.files.properties import parse_settings
-        from logctl.common.files.text import read_text
-
         text = read_text(self.config, "--config", max_bytes=SETTINGS_MAX_BYTES) if self.config else ""
         settings = {pair.name: pair.value for pair in parse_settings(text, self.config or "")}
         for name, value in settings.items():
@@ -124,8 +124,6 @@ def _refuse_incomplete(chosen: Sequence[RemoteHost], members: Sequence[RemoteHos
             raise UsageError(f"{' and '.join(names)} have the same node_id {host.node_id}", "give each node its own id")
     if context.cluster_id is None:
         import uuid
-
-        from logctl.wire.primitives import uuid_text
 
         raise UsageError(
             f"context {context.name} has no cluster_id, which is needed to format the log directories",
