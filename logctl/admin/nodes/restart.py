@@ -35,7 +35,7 @@ from logctl.local import local_nodes, node_identity, start_options
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
 
-RESTARTED: Final = {"restarted": True, BY_STEP: True}
+_RESTARTED: Final = {"restarted": True, BY_STEP: True}
 
 
 class RestartArguments(RollingArguments):
@@ -88,18 +88,7 @@ class RestartNodes(NamedTuple):
     def plan(self, snapshot: Snapshot) -> Plan:
         ids = ", ".join(str(node.node_id) for node in self.nodes)
         title = f"restart node{'s' if len(self.nodes) > 1 else ''} {ids}"
-        changes = tuple(Change(_restart(node), {"restarted": False}, RESTARTED) for node in self.nodes)
-        resources = tuple(change.resource for change in changes)
-        steps = tuple(map(self._step, self.nodes))
-        return Plan(
-            title,
-            changes,
-            steps,
-            (),
-            self.warnings(snapshot),
-            snapshot.cluster_id,
-            SnapshotRequest(resources=resources),
-        )
+        return restart_plan(title, tuple(map(self._step, self.nodes)), self.warnings(snapshot), snapshot.cluster_id)
 
     def arguments(self, node: LocalNode) -> RestartArguments:
         """What `LocalNodeService` and `roll_node` need."""
@@ -112,6 +101,13 @@ class RestartNodes(NamedTuple):
         arguments: RestartArguments = {**self.arguments(node), "since_ms": node.started_ms}
         sentence = f"restart {self.facts.name(node.node_id)}, and wait until its replicas are in sync"
         return Step("restart.node", sentence, arguments, Risk.DISRUPTIVE, (_restart(node),))
+
+
+def restart_plan(title: str, steps: tuple[Step, ...], warnings: tuple[str, ...], cluster_id: str | None) -> Plan:
+    """Return the plan of steps that each restart one node."""
+    resources = tuple(step.about[0] for step in steps)
+    changes = tuple(Change(resource, {"restarted": False}, _RESTARTED) for resource in resources)
+    return Plan(title, changes, steps, (), warnings, cluster_id, SnapshotRequest(resources=resources))
 
 
 def _restart(node: LocalNode) -> Resource:

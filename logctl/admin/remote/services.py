@@ -11,10 +11,10 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.changes.events import Outcomes, RunningAction
-from logctl.admin.changes.operation import Change, Plan, Risk, Step
+from logctl.admin.changes.operation import Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.inventory import RemoteHost, inventory, select
-from logctl.admin.nodes.restart import RESTARTED, rolled
+from logctl.admin.nodes.restart import restart_plan, rolled
 from logctl.admin.nodes.rolling import NODE_TIMEOUT_S, RollingArguments, RollingFacts, RollingOptions, rolling_facts
 from logctl.admin.remote.identity import verify_identity
 from logctl.admin.remote.machines import last_event, machines_of, observe_each, refuse_failure
@@ -165,18 +165,8 @@ class RestartServices(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         steps = tuple(map(self._step, self.nodes.hosts))
-        resources = tuple(step.about[0] for step in steps)
-        changes = tuple(Change(resource, {"restarted": False}, RESTARTED) for resource in resources)
         title = f"restart {', '.join(host.name for host in self.nodes.hosts)}"
-        return Plan(
-            title,
-            changes,
-            steps,
-            (),
-            self.nodes.warnings(snapshot),
-            snapshot.cluster_id,
-            SnapshotRequest(resources=resources),
-        )
+        return restart_plan(title, steps, self.nodes.warnings(snapshot), snapshot.cluster_id)
 
     def _step(self, host: RemoteHost) -> Step:
         since = self.nodes.runs[host.name]
