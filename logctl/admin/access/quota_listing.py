@@ -39,21 +39,13 @@ class DescribedQuota(TypedDict):
     limits: list[DescribedLimit]
 
 
-def _limit(key: str) -> Any:
+def _column(title: str, key: str) -> Column:
     def cell(quota: Mapping[str, Any]) -> str | None:
         from logctl.admin.access.quotas import limit_text
 
         return limit_text(key, quota["limits"][key]) if key in quota["limits"] else None
 
-    return cell
-
-
-def _value(key: str) -> Any:
-    return lambda quota: quota["limits"].get(key)
-
-
-def _column(title: str, key: str) -> Column:
-    return Column(title, _limit(key), number=True, value=_value(key))
+    return Column(title, cell, number=True, value=lambda quota: quota["limits"].get(key))
 
 
 LISTED = Listing(

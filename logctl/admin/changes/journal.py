@@ -211,7 +211,7 @@ class Recording(Recorder):
 
     def planned(self) -> None:
         """Written before anything is done. Raises Unwritable, and Declined when the plan runs elsewhere."""
-        whereabouts = _whereabouts(self._circumstances)
+        whereabouts = {**written_by(), **self._circumstances._asdict()}
         try:
             if self._plan is None:
                 assert self.plan_id is not None
@@ -256,10 +256,6 @@ class Recording(Recorder):
 
     def _write(self, event: str, **more: Any) -> None:
         self._journal.append({"id": self.plan_id, "at": entry_time(), "event": event, **more})
-
-
-def _whereabouts(circumstances: Invocation) -> dict[str, Any]:
-    return {**written_by(), **circumstances._asdict()}
 
 
 def written_by() -> dict[str, Any]:

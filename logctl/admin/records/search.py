@@ -16,6 +16,7 @@ from __future__ import annotations
 
 import fnmatch
 import json
+import operator
 import re
 import shlex
 from collections.abc import Callable, Iterable
@@ -159,12 +160,7 @@ def _ordered(sign: str, operand: str) -> Callable[[Any], bool]:
     return holds
 
 
-_COMPARISONS: Final[dict[str, Callable[[float, float], bool]]] = {
-    ">": lambda value, limit: value > limit,
-    "<": lambda value, limit: value < limit,
-    ">=": lambda value, limit: value >= limit,
-    "<=": lambda value, limit: value <= limit,
-}
+_COMPARISONS: Final = {">": operator.gt, "<": operator.lt, ">=": operator.ge, "<=": operator.le}
 
 
 def _number(text: str) -> float | None:
