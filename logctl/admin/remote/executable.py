@@ -13,7 +13,7 @@ import zipfile
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from logctl.common.errors import UsageError
+from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files.sizes import ARTIFACT_MAX_BYTES, read_file
 
 _LIBRARY: Final = re.compile(r"\.cpython-[^/]*\.so$")
@@ -27,6 +27,15 @@ class LogctlExecutable(NamedTuple):
     digest: str
     size: int
     suffix: str
+
+    def check_runs_on(self, machine: str, suffix: str) -> None:
+        """Raises OperationFailed if the machine's Python needs compiled libraries with another suffix."""
+        if self.suffix not in ("", suffix):
+            raise OperationFailed(
+                f"{self.path} cannot run on {machine}: Python there needs extension modules of type "
+                f"{suffix}, but the executable was built with type {self.suffix}",
+                f"build the logctl executable for the platform and the Python minor version of machine {machine}",
+            )
 
 
 def executable_at(path: str | None) -> LogctlExecutable:

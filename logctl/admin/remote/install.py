@@ -134,13 +134,7 @@ class InstallNodes(NamedTuple):
     def _machine(self, node: PlannedNode, seen: Mapping[str, Any]) -> tuple[Change, Step]:
         """Raises OperationFailed for a machine that cannot run the executable."""
         host, machine = node.host, node.machine
-        built_for = self.executable.suffix
-        if built_for not in ("", seen["suffix"]):
-            raise OperationFailed(
-                f"{self.executable.path} cannot run on {host.name}: Python there needs extension modules of type "
-                f"{seen['suffix']}, but the executable was built with type {built_for}",
-                f"build the logctl executable for the platform and the Python minor version of machine {host.name}",
-            )
+        self.executable.check_runs_on(host.name, seen["suffix"])
         settings, unit = _settings_file(node), self._unit_file(node, seen["python"])
         after = {"executable": self.executable.digest, "service": "active"}
         for key, file, text in (("settings", settings, machine.settings_text), ("unit", unit, machine.unit_text)):

@@ -162,12 +162,7 @@ class ProgramChoice(NamedTuple):
         digest, flags = installed.program
         if self.executable is not None:
             digest = self.executable.digest
-            if self.executable.suffix not in ("", installed.suffix):
-                raise OperationFailed(
-                    f"{self.executable.path} cannot run on {host.name}: Python there needs extension modules of type "
-                    f"{installed.suffix}, but the executable was built with type {self.executable.suffix}",
-                    f"build the logctl executable for the platform and the Python minor version of machine {host.name}",
-                )
+            self.executable.check_runs_on(host.name, installed.suffix)
         if self.engine not in (None, flags.engine):
             flags = EngineFlags("apache", None, True) if self.engine == "apache" else EngineFlags()
             if flags.engine == "apache" and self.kafka_home is None:
