@@ -23,10 +23,10 @@ from logctl.admin.nodes.cluster_listing import (
     QuorumItem,
     api_item,
     capability_item,
-    ids_text,
     info_node,
     quorum_item,
 )
+from logctl.admin.nodes.listing import ids_text
 from logctl.client.names import is_internal
 from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable, UsageError
 

@@ -16,7 +16,7 @@ from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import View
-from logctl.admin.nodes.listing import DESCRIBED, LISTED, described, ids, listed
+from logctl.admin.nodes.listing import DESCRIBED, LISTED, described, ids_text, listed
 from logctl.admin.remote.drift_listing import DRIFT
 from logctl.common.errors import OperationFailed
 
@@ -123,7 +123,9 @@ def describe(
     found = list_nodes(session.cluster, session.deadline)
     known = {node.node_id: node for node in found.found}
     missing = {
-        f"node {one}": OperationFailed(f"node {one} is not in the cluster", f"the cluster's nodes are {ids(known)}")
+        f"node {one}": OperationFailed(
+            f"node {one} is not in the cluster", f"the cluster's nodes are {ids_text(known)}"
+        )
         for one in nodes
         if one not in known
     }

@@ -267,10 +267,6 @@ def capability_item(one: Offer) -> CapabilityItem:
     }
 
 
-def ids_text(ids: Any) -> str:
-    return ", ".join(str(one) for one in sorted(ids))
-
-
 class FeatureItem(TypedDict):
     name: str
     lowest: Annotated[int | None, "lowest feature level that all brokers support; null if they share none"]

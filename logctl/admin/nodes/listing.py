@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Annotated, Any, TypedDict
 
 from logctl.admin.listings.cells import address_text
@@ -172,5 +172,5 @@ def _features(item: Mapping[str, Any], end: str) -> str:
     return "".join(f"  {name} {one['lowest']} to {one['highest']}{end}" for name, one in levels)
 
 
-def ids(nodes: Any) -> str:
-    return ", ".join(str(one) for one in sorted(nodes))
+def ids_text(ids: Iterable[int]) -> str:
+    return ", ".join(map(str, sorted(ids)))
