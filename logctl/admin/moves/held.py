@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 from logctl.admin import wording
 from logctl.admin.changes.snapshot import Partition, Snapshot
 from logctl.admin.moves.reassignments import MOVES
-from logctl.admin.topics.partitions import place_text
+from logctl.admin.topics.partitions import place_text, unknown_partition
 from logctl.admin.wording import counted_plain
 from logctl.client.names import unknown_topics
 from logctl.client.positions import TopicPartition
@@ -49,10 +49,7 @@ def chosen_partitions(snapshot: Snapshot, places: Mapping[str, Sequence[int] | N
         count = len(snapshot.topics[name].partitions)
         for number in numbers or range(count):
             if number >= count:
-                raise OperationFailed(
-                    f"topic {name} has no partition {number}",
-                    f"the topic's partition count is {count}; numbering starts at 0",
-                )
+                raise unknown_partition(name, number, count)
             chosen.append(every[name, number])
     return chosen
 

@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypedDict
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.topics.partition_files import read_partition_file, whole_number
-from logctl.admin.topics.partitions import parse_place, place_text
+from logctl.admin.topics.partitions import parse_place, place_text, unknown_partition
 from logctl.admin.topics.tier_status import remote_parts
 from logctl.admin.wording import counted, listed_plain
 from logctl.client.admin.log_dirs import leader_sizes
@@ -222,10 +222,7 @@ def _places(cluster: Cluster, wanted: Wanted, deadline: Deadline) -> list[TopicP
         there = sorted(partition.partition_index for partition in topic.partitions)
         for number in there if numbers is None else numbers:
             if number not in there:
-                raise OperationFailed(
-                    f"topic {name} has no partition {number}",
-                    f"the topic's partition count is {len(there)}; numbering starts at 0",
-                )
+                raise unknown_partition(name, number, len(there))
             places.append((name, number))
     return places
 

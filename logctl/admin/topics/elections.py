@@ -26,7 +26,7 @@ from logctl.admin.changes.snapshot import (
 )
 from logctl.admin.contexts.session import Session
 from logctl.admin.topics.partition_files import read_partition_file
-from logctl.admin.topics.partitions import parse_place, place_text
+from logctl.admin.topics.partitions import parse_place, place_text, unknown_partition
 from logctl.admin.wording import listed_plain
 from logctl.client.admin.partitions import elect_leaders
 from logctl.client.names import unknown_topics
@@ -167,11 +167,7 @@ def _of_topic(topic: Topic, numbers: tuple[int, ...] | None) -> dict[TopicPartit
     there = {one.number: one for one in topic.partitions}
     for number in numbers or ():
         if number not in there:
-            count = len(there)
-            raise OperationFailed(
-                f"topic {topic.name} has no partition {number}",
-                f"the topic's partition count is {count}; numbering starts at 0",
-            )
+            raise unknown_partition(topic.name, number, len(there))
     return {(topic.name, number): there[number] for number in (there if numbers is None else numbers)}
 
 

@@ -161,6 +161,12 @@ def place_text(place: TopicPartition) -> str:
     return f"{place[0]}:{place[1]}"
 
 
+def unknown_partition(topic: str, number: int, count: int) -> OperationFailed:
+    """Return the refusal for a partition number that a topic with `count` partitions does not have."""
+    hint = f"the topic's partition count is {count}; numbering starts at 0"
+    return OperationFailed(f"topic {topic} has no partition {number}", hint)
+
+
 def parse_place(text: str) -> TopicPartition:
     """The partition that `place_text` wrote. Raises UsageError."""
     [(topic, numbers)] = parse_places([text]).items()
