@@ -16,6 +16,7 @@ from typing import Any, Final
 import typer
 from typer.core import TyperGroup
 
+from logctl import __version__
 from logctl.admin.plugins import service_commands
 from logctl.cli.shell.apache_options import translated
 from logctl.cli.shell.exits import Exit, exit_code_for
@@ -177,8 +178,6 @@ def _root(
     version: bool = typer.Option(False, "--version", help="Print the version and exit.", is_eager=True),
 ) -> None:
     if version:
-        from logctl import __version__
-
         print(f"logctl {__version__}")
         raise typer.Exit
 

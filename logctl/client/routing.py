@@ -23,7 +23,7 @@ from logctl.client.deadline import Backoff, Deadline
 from logctl.client.link import Address, NotOffered
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 from logctl.wire import errors
-from logctl.wire.api import API
+from logctl.wire.api import API, BY_NAME
 from logctl.wire.schema import Message
 
 
@@ -230,7 +230,6 @@ class Cluster:
 
     def offers(self, name: str) -> bool:
         """Does the broker of the first connection serve this API? Known once it has answered anything."""
-        from logctl.wire.api import BY_NAME
 
         return self._entrance is not None and BY_NAME[name].key in self.client.versions(self._entrance)
 

@@ -21,6 +21,7 @@ from logctl.common.shorthands import with_synonyms
 from logctl.local.known_folders import remember
 from logctl.local.local_nodes import write_private
 from logctl.local.node_engines import APACHE_FOLDER, APACHE_MEMORY
+from logctl.security.secrets import HIDDEN, looks_secret
 
 FILE: Final = "options.json"
 _FORM: Final = 1
@@ -60,7 +61,6 @@ class StartOptions(NamedTuple):
 
     def shown(self, node_id: int | None = None) -> dict[str, str]:
         """The settings of one node, or of all, for people to read: without passwords and keys."""
-        from logctl.security.secrets import HIDDEN, looks_secret
 
         texts = self.settings if node_id is None else self.of(node_id)
         return {name: HIDDEN if looks_secret(name) else text for name, text in texts.items()}

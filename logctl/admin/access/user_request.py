@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from logctl.admin.access.users import (
     DEFAULT_ITERATIONS,
@@ -14,13 +14,11 @@ from logctl.admin.access.users import (
     refuse_unreadable,
     typed_password,
 )
+from logctl.admin.contexts.session import Session
 from logctl.common.files.input_clock import waiting_for_input
 from logctl.common.files.sizes import SETTINGS_MAX_BYTES
 from logctl.common.files.text import read_text
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
-    from logctl.security.secrets import Secret
+from logctl.security.secrets import Secret
 
 ASK = "prompt:"
 STDIN = "-"

@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from logctl.admin.causes.backlogs import BacklogReader
 from logctl.admin.causes.brokers import down_brokers
@@ -16,6 +16,7 @@ from logctl.admin.causes.model import Cause
 from logctl.admin.causes.producer_quota import QuotaReader
 from logctl.admin.causes.retention import read_retention, tiered_sizes, with_timing, with_uploads
 from logctl.admin.causes.volumes import filling_volumes
+from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.checks import CHECKS
 from logctl.admin.nodes.findings import HealthThresholds
 from logctl.admin.nodes.health import ClusterView, log_dir_paths
@@ -28,9 +29,6 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 from logctl.local import known_folders, local_nodes
 from logctl.local.node_faults import faults_of
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 _PATIENCE_S: Final = 10.0
 _LAG_REUSE: Final = 100

@@ -9,6 +9,7 @@ from typing import Final
 
 from logctl.admin.causes.evidence import Evidence, ProducerQuota
 from logctl.admin.causes.model import Cause, cause, change_remedy
+from logctl.admin.changes.journal import Journal
 from logctl.admin.listings.units import rate_text
 from logctl.client.admin.quotas import describe_quotas
 from logctl.client.deadline import Deadline
@@ -44,7 +45,6 @@ def _default_rate(cluster: Cluster, deadline: Deadline) -> float | None:
 
 def _journalled_ms(cluster_id: str | None, rate: float) -> int | None:
     """The time of the last change in this machine's journal that set this rate and nothing else, as the remedy does."""
-    from logctl.admin.changes.journal import Journal
 
     wanted = [{"entity": [{"type": "client-id", "name": None}], "limits": {_LIMIT: rate}}]
     set_ms = None

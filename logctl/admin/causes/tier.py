@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from enum import Enum
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from logctl.admin.causes.evidence import Unexplained, finding_text, severity_of
 from logctl.admin.causes.model import Cause, Kind, Remedy, brokers_text, cause, change_remedy, positional, read_remedy
@@ -16,15 +16,20 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text, size_text
 from logctl.admin.nodes.findings import HealthFinding, Severity, not_permitted
 from logctl.admin.nodes.health import ClusterView, unanswered
-from logctl.admin.topics.tier_status import TierStatus, tier_status, tiered_topics
+from logctl.admin.topics.tier_status import (
+    BrokerTier,
+    PartitionTier,
+    TierProblem,
+    TierStatus,
+    TopicTier,
+    tier_status,
+    tiered_topics,
+)
 from logctl.admin.wording import counted
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError
 from logctl.tier.names import METADATA_TOPIC, URL_SETTING
-
-if TYPE_CHECKING:
-    from logctl.admin.topics.tier_status import BrokerTier, PartitionTier, TierProblem, TopicTier
 
 TIER_CHECK: Final = "tier"
 _STALLED_MS: Final = 300_000

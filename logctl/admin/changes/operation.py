@@ -9,15 +9,13 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol, runtime_checkable
+from typing import Any, Final, NamedTuple, Protocol, runtime_checkable
 
 from logctl.admin.changes.risk import Risk
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, State
+from logctl.admin.contexts.session import Session
 from logctl.common.errors import UsageError
 from logctl.security.secrets import concealed
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 __all__ = ["Change", "Operation", "Plan", "Risk", "Step", "Undo", "Unresolved"]
 

@@ -4,16 +4,14 @@ from __future__ import annotations
 
 import fnmatch
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from logctl.admin.configs.changes import ChangeSettings, Edit
 from logctl.admin.configs.input import from_file, refer_secrets
+from logctl.admin.contexts.session import Session
 from logctl.client.admin.configs import ALL_BROKERS, Entity, existing
 from logctl.client.names import is_pattern, refuse_patterns
 from logctl.common.errors import OperationFailed, UsageError
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 _WAYS: Final = (
     "use --topic NAME, --broker ID, --broker-defaults, --group NAME, --client-metrics NAME or --broker-logger ID"

@@ -7,7 +7,7 @@ certificates and keys as PEM text, and the secrets themselves: it belongs in a p
 from __future__ import annotations
 
 import os
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from logctl.admin.contexts.logins import TOKEN_COMMAND, LoginProperties
 from logctl.admin.contexts.properties import MergedProperties, from_file, from_flags
@@ -17,10 +17,7 @@ from logctl.security.sasl import jaas
 from logctl.security.sasl.client import Login
 from logctl.security.sasl.oauth import ENDPOINT
 from logctl.security.secret_sources import Ask
-from logctl.security.tls import identity_pem, trusted_pem
-
-if TYPE_CHECKING:
-    from logctl.security.tls import TlsSettings
+from logctl.security.tls import TlsSettings, identity_pem, trusted_pem
 
 _OAUTH: Final = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLogin"
 _KERBEROS_MODULE: Final = "com.sun.security.auth.module.Krb5LoginModule"

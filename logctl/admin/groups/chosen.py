@@ -4,15 +4,13 @@ from __future__ import annotations
 
 import fnmatch
 from collections.abc import Iterable, Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
+from logctl.admin.contexts.session import Session
 from logctl.admin.groups.groups import GroupSelection, list_groups
 from logctl.admin.groups.operations import DeleteGroups
 from logctl.client.names import is_pattern
 from logctl.common.errors import OperationFailed, UsageError
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 
 class ChosenGroups(NamedTuple):

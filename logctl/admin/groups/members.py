@@ -8,10 +8,11 @@ those of the newer ones (epoch -1; KIP-848, KIP-932, KIP-1071).
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypedDict
+from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
+from logctl.admin.contexts.session import Session
 from logctl.admin.groups.groups import unknown_group
 from logctl.client.admin.group_kinds import Member
 from logctl.client.admin.groups import describe, remove_member
@@ -19,9 +20,6 @@ from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import OperationFailed, UsageError
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 WAIT_AT_MOST_S: Final = 300.0
 _LOOK_EVERY_S: Final = 0.5

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import time
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from logctl.admin.changes.snapshot import observe
+from logctl.admin.contexts.session import Session
 from logctl.admin.groups.chosen import ChosenGroups
 from logctl.admin.groups.groups import group_names
 from logctl.admin.groups.members import wait_until_empty
@@ -23,9 +24,6 @@ from logctl.admin.groups.reset import (
 from logctl.client.positions import TopicPartition, parse_time_ms
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import UsageError
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 
 class ResetRequest(NamedTuple):

@@ -9,7 +9,6 @@ from __future__ import annotations
 import types
 from collections.abc import Collection
 from typing import (
-    TYPE_CHECKING,
     Annotated,
     Any,
     Final,
@@ -21,8 +20,7 @@ from typing import (
     is_typeddict,
 )
 
-if TYPE_CHECKING:
-    from logctl.admin.listings.listing import Listing
+from logctl.admin.listings.listing import Listing
 
 DIALECT: Final = "https://json-schema.org/draft/2020-12/schema"
 _PLAIN: Final = {str: "string", int: "integer", float: "number", bool: "boolean", type(None): "null"}

@@ -7,15 +7,13 @@ the cluster the earlier plan is outdated, and the command makes a new plan.
 from __future__ import annotations
 
 from hashlib import sha256
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from logctl.admin.changes.history import INTERRUPTED, UNKNOWN, JournalledPlan
 from logctl.admin.changes.operation import Operation, Plan, Unresolved
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe
+from logctl.admin.contexts.session import Session
 from logctl.admin.moves.journalled import reassignments_of
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 
 class ContinuableMoves(NamedTuple):

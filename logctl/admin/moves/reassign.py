@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from logctl.admin.changes.operation import Plan, joined_plans
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
+from logctl.admin.contexts.session import Session
 from logctl.admin.moves.facts import WRITE_RATES, facts_of
 from logctl.admin.moves.goals import MoveGoal, unevenness_warnings
 from logctl.admin.moves.held import chosen_partitions, refuse_unknown
@@ -19,9 +20,6 @@ from logctl.admin.moves.report import report_of
 from logctl.admin.moves.schedule import MoveSchedule, resources_for, schedule
 from logctl.client.positions import by_topic
 from logctl.common.errors import OperationFailed, UsageError
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 
 class Reassign(NamedTuple):

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from logctl.admin.changes.operation import Operation, Plan, joined_plans
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.configs.changes import ChangeSettings
+from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import rate_text
 from logctl.admin.moves.leftovers import (
     CLAIMS,
@@ -21,9 +22,6 @@ from logctl.admin.topics.changes import CombinedOperation
 from logctl.client.admin.configs import ALL_BROKERS, Entity
 from logctl.client.admin.partitions import under_way
 from logctl.common.errors import OperationFailed
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 _TITLE = "remove the replication throttles"
 

@@ -5,17 +5,15 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
+from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.decommission import Decommission, LocalNodeFolder
 from logctl.client.admin.log_dirs import describe_log_dirs
 from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable, UsageError
 from logctl.common.node_description import LocalNode
 from logctl.local import known_folders, local_nodes
 from logctl.local.local_cluster import load_layout
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 EMPTIED: Final = "emptied"
 """The state of a node whose log directory is missing or empty."""

@@ -9,13 +9,14 @@ from __future__ import annotations
 
 from collections.abc import Generator
 from pathlib import Path
-from typing import TYPE_CHECKING, Final, NamedTuple, NotRequired
+from typing import Final, NamedTuple, NotRequired
 
 from logctl.admin.changes.cluster_lock import only_restart_on
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, RunningAction
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import BY_STEP, ObservedStates, Resource, Snapshot, SnapshotRequest
+from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.local_node import local_nodes_of
 from logctl.admin.nodes.rolling import (
     NodeService,
@@ -31,9 +32,6 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import Declined, OperationFailed, UsageError
 from logctl.common.node_description import LocalNode
 from logctl.local import local_nodes, node_identity, start_options
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 _RESTARTED: Final = {"restarted": True, BY_STEP: True}
 

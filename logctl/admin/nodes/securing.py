@@ -18,13 +18,14 @@ from __future__ import annotations
 import shlex
 from collections.abc import Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING, Final, NamedTuple, TypedDict
+from typing import Final, NamedTuple, TypedDict
 
 from logctl.admin.access.secured_folder import make_files
 from logctl.admin.access.users import Credential, set_password
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest
+from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.restart import RestartNodes, RestartRequest
 from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.admin.users import list_users
@@ -34,9 +35,6 @@ from logctl.common.errors import Declined, OperationFailed, UsageError
 from logctl.local import start_options
 from logctl.local.secured_folder import ADMIN, admin_properties, is_secured, secured_settings
 from logctl.security.first_users import from_properties
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 _STAGES: Final = ("off", "allow", "prefer", "require")
 _MEANINGS: Final = {

@@ -14,11 +14,12 @@ import threading
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypedDict
+from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.events import Outcomes, Progressed, RunningAction
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
+from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.local_node import EMPTIED, emptied_nodes, local_nodes_of
 from logctl.admin.nodes.local_start import start_folder
 from logctl.client.deadline import Backoff, Deadline
@@ -30,9 +31,6 @@ from logctl.local.local_cluster import load_layout
 from logctl.local.node_faults import FREE_SPACE_HINT, full_volume
 from logctl.local.reporter import Reporter
 from logctl.local.start_flags import StartFlags
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 _KIND: Final = "process"
 _RUNNING: Final = {"state": "running"}

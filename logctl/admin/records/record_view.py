@@ -4,16 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from logctl.admin.contexts.service_kinds import KINDS, AmbiguousService, LocalServiceDown
 from logctl.admin.contexts.services import find_service
+from logctl.admin.contexts.session import Session
 from logctl.admin.records.decoding import PayloadDecoder
 from logctl.admin.records.masks import Masked, parse_masks
 from logctl.admin.records.schemas import RecordSchemas
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 
 class RecordView(NamedTuple):

@@ -10,9 +10,10 @@ from __future__ import annotations
 import re
 import shlex
 from collections.abc import Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from logctl.admin.contexts.inventory import RemoteHost, hosts_of, select
+from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import View
 from logctl.admin.remote.drift_listing import DRIFT, MachineDifference
 from logctl.admin.remote.file_edits import masked, setting_lines, unit_entries
@@ -29,9 +30,6 @@ from logctl.admin.remote.node_settings import (
     roles_in,
 )
 from logctl.admin.remote.survey import MachineSurvey, survey
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 _FROM_CLUSTER: Final = (STATIC_VOTERS, BOOTSTRAP_SERVERS, *REPLICATION)
 _UNORDERED: Final = ("process.roles", "listeners", "advertised.listeners", "listener.security.protocol.map")

@@ -6,12 +6,14 @@ import os
 import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
+from logctl.admin.changes.operation import Operation
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe
 from logctl.admin.contexts.contexts import Context, command_config_of
 from logctl.admin.contexts.inventory import RemoteHost, hosts_of, select
 from logctl.admin.contexts.inventory_fields import refuse_secret
+from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.voters import tolerance
 from logctl.admin.remote.executable import executable_at
 from logctl.admin.remote.formatting import formatting_of, with_loss
@@ -52,10 +54,6 @@ from logctl.common.shorthands import with_synonyms
 from logctl.local.secured_folder import ADMIN
 from logctl.security.node_principal import NODE_PRINCIPAL
 from logctl.wire.primitives import uuid_text
-
-if TYPE_CHECKING:
-    from logctl.admin.changes.operation import Operation
-    from logctl.admin.contexts.session import Session
 
 _VOTE_CHECK_S: Final = 3.0
 

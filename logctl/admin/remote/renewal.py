@@ -16,12 +16,13 @@ from __future__ import annotations
 import json
 import os
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypedDict
+from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.events import Outcomes
-from logctl.admin.changes.operation import Change, Plan, Risk, Step, joined_plans
+from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, joined_plans
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.inventory import RemoteHost, hosts_of, select
+from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.rolling import RollingOptions
 from logctl.admin.remote.file_edits import unit_entries
 from logctl.admin.remote.install_request import inventory_context
@@ -34,10 +35,6 @@ from logctl.admin.remote.site_security import SiteSecurity
 from logctl.admin.remote.survey import MachineSurvey, refuse_other_service, survey, survey_of
 from logctl.client.deadline import Backoff, Deadline
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable, UsageError
-
-if TYPE_CHECKING:
-    from logctl.admin.changes.operation import Operation
-    from logctl.admin.contexts.session import Session
 
 _KIND: Final = "certificate"
 _QUERY_S: Final = 60.0

@@ -8,12 +8,13 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from logctl.admin.changes.events import Outcomes, RunningAction
 from logctl.admin.changes.operation import Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.inventory import RemoteHost, inventory, select
+from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.restart import restart_plan, rolled
 from logctl.admin.nodes.rolling import NODE_TIMEOUT_S, RollingArguments, RollingFacts, RollingOptions, rolling_facts
 from logctl.admin.remote.identity import verify_identity
@@ -21,9 +22,6 @@ from logctl.admin.remote.machines import last_event, machines_of, observe_each, 
 from logctl.admin.remote.nodes import RemoteNodes
 from logctl.client.deadline import Deadline
 from logctl.common.errors import OperationFailed, UsageError
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 _KIND: Final = "service"
 

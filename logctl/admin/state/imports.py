@@ -2,19 +2,17 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from logctl.admin.access.acls import Grant
 from logctl.admin.access.quotas import ImportQuotas
 from logctl.admin.access.users import refuse_unreadable
+from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import load
 from logctl.admin.state.files import SECTIONS, load_state, read_acls, read_quotas
 from logctl.admin.state.plan import ApplyState, KindPlan, ServiceOperations
 from logctl.admin.topics.service_topics import local_service_topics
 from logctl.common.errors import UsageError
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 
 class ImportAclFile(NamedTuple):

@@ -17,7 +17,7 @@ from __future__ import annotations
 import fnmatch
 import re
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import SnapshotRequest, observe_topics
 from logctl.admin.groups.groups import GroupSelection, meant
@@ -27,12 +27,10 @@ from logctl.admin.streams.ownership import GroupEvidence, Ownership, TopicOwner,
 from logctl.client.admin.group_kinds import CLASSIC, STREAMS, Group
 from logctl.client.admin.groups import GroupOverview, describe
 from logctl.client.coordinators import Coordinators
+from logctl.client.deadline import Deadline
 from logctl.client.names import is_pattern, legal, near_names
+from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
-
-if TYPE_CHECKING:
-    from logctl.client.deadline import Deadline
-    from logctl.client.routing import Cluster
 
 _STREAM_TIME: Final = re.compile(r"(?:A[Qg]AA|A[fv]//)[A-Za-z0-9+/]{8,}=*")
 """Base64 of the version 1 or 2, a time or -1 as an int64, and the data of processors."""

@@ -3,20 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from logctl.admin.groups.groups import GroupSelection
 from logctl.admin.groups.lag import lag_of_groups
 from logctl.admin.streams.applications import StreamsApplication, find_applications, hidden_topics, role_in
 from logctl.admin.streams.instances import StreamsInstance, instances_of
+from logctl.admin.streams.listing import ApplicationInstance, ApplicationTopic, DescribedApplication
 from logctl.admin.topics.sizes import topic_sizes
 from logctl.admin.topics.topics import TopicSelection
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
-
-if TYPE_CHECKING:
-    from logctl.admin.streams.listing import ApplicationInstance, ApplicationTopic, DescribedApplication
-    from logctl.client.deadline import Deadline
-    from logctl.client.routing import Cluster
 
 
 class DescribedApplications(NamedTuple):

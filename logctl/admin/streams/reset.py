@@ -15,21 +15,19 @@ from __future__ import annotations
 
 import fnmatch
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, State
+from logctl.admin.contexts.session import Session
 from logctl.admin.groups.operations import group_resource, is_live, moves_text, moving, positions, state_of_group
 from logctl.admin.groups.reset import ResetGroups, ResetScope, ResetTarget, ResetTo, prepare, with_removal
 from logctl.admin.groups.reset_request import read_offsets_file
 from logctl.admin.streams.applications import StreamsApplication, find_applications, hidden_topics
 from logctl.admin.topics.changes import DeleteTopics
 from logctl.client.names import check_name, is_pattern
+from logctl.client.positions import TopicPartition
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, UsageError
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
-    from logctl.client.positions import TopicPartition
 
 _NAMED: Final = 5
 

@@ -7,23 +7,19 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING
 
 from logctl.admin.tier import store_contents as contents
 from logctl.client.batch_reader import Batches, BatchReader
 from logctl.client.consumer import ConsumeOptions
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 from logctl.client.span_reader import PartitionUnreadable
 from logctl.tier import objects
 from logctl.tier.other_records import differ
-from logctl.tier.store import ObjectDamaged
+from logctl.tier.segment import RemotePartition, RemoteSegment
+from logctl.tier.store import ObjectDamaged, ObjectStore
 from logctl.wire import records
 from logctl.wire.errors import WireError
-
-if TYPE_CHECKING:
-    from logctl.client.deadline import Deadline
-    from logctl.client.routing import Cluster
-    from logctl.tier.segment import RemotePartition, RemoteSegment
-    from logctl.tier.store import ObjectStore
 
 History = Sequence["RemoteSegment"]
 """The segments of one log, oldest first."""

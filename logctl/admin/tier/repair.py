@@ -8,11 +8,12 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypedDict
+from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.events import ExplainedOutcomes, Progressed, RunningAction
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, SnapshotRequest, observe_topics
+from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
 from logctl.admin.tier.store_access import open_named_store, reported_url
 from logctl.admin.tier.verify import TierVerifier
@@ -25,11 +26,8 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed, PartialFailure
 from logctl.tier.location import url_of
 from logctl.tier.segment import RemotePartition, RemoteSegment
+from logctl.tier.store import ObjectStore
 from logctl.wire.primitives import uuid_from_text, uuid_text
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
-    from logctl.tier.store import ObjectStore
 
 _RESOURCE: Final = Resource("objects", "in remote storage")
 _LINES_SHOWN: Final = 20

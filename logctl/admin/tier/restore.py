@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import BY_STEP, Resource, Snapshot, SnapshotRequest, observe
+from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
 from logctl.admin.tier.histories import histories_text
 from logctl.admin.tier.restore_batches import RestoredBatches
@@ -22,11 +23,8 @@ from logctl.client.positions import ranges
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.tier.location import url_of
 from logctl.tier.objects import topic_folder, topic_of_folder
+from logctl.tier.store import ObjectStore
 from logctl.wire.primitives import uuid_text
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
-    from logctl.tier.store import ObjectStore
 
 _USUAL_BATCH_BYTES: Final = 1_048_588
 _REQUEST_BYTES: Final = 100 << 20

@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from contextlib import nullcontext
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic
+from logctl.admin.contexts.session import ClusterTarget, Session
 from logctl.admin.topics.changes import CreateTopic
 from logctl.admin.topics.partitions import Moves, replication_factor
 from logctl.admin.topics.tier_status import COPY_DISABLE
@@ -18,9 +19,6 @@ from logctl.client.deadline import Deadline
 from logctl.client.names import unknown_topics
 from logctl.client.routing import Cluster
 from logctl.common.errors import UsageError
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import ClusterTarget, Session
 
 _NOT_COPIED: Final = {
     **dict.fromkeys(OF_A_MOVE, "is a temporary reassignment throttle"),

@@ -12,11 +12,12 @@ changes settings for a while (`cleaner_settings.py`).
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypedDict
+from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.events import Event, ExplainedOutcomes, Outcomes, Progressed, RunningAction
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
+from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
 from logctl.admin.topics.cleaner_settings import (
     BY_SETTINGS,
@@ -43,9 +44,6 @@ from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, refusal, refusal_in
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 HELD_BY: Final = ("", "active segment", "last stable offset", "min.compaction.lag.ms")
 _RELEASED_BY: Final = {

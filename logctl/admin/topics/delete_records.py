@@ -16,10 +16,11 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterable, Mapping
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypedDict
+from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
+from logctl.admin.contexts.session import Session
 from logctl.admin.topics.partition_files import read_partition_file, whole_number
 from logctl.admin.topics.partitions import parse_place, place_text, unknown_partition
 from logctl.admin.topics.tier_status import remote_parts
@@ -44,9 +45,6 @@ from logctl.common.durations import span_ms
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
 from logctl.wire.special_timestamps import EARLIEST, LATEST
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 Wanted = Mapping[str, tuple[int, ...] | None]
 """Topics and their partitions, None for all of them."""

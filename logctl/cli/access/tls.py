@@ -7,7 +7,15 @@ from typing import Annotated
 
 import typer
 
-from logctl.admin.access.certificates import LISTED
+from logctl.admin.access.certificates import (
+    LISTED,
+    WantedCertificate,
+    expiry_warnings,
+    issued_in,
+    listed,
+    make,
+    wanted_nodes,
+)
 from logctl.admin.listings.listing import View
 from logctl.cli.shell.command import add_group, local_listing
 from logctl.cli.shell.output import note, warn
@@ -62,7 +70,6 @@ def init_command(
       logctl tls init --node kafka1.example,10.0.0.1 --node kafka2.example --client ann
       logctl tls init --replace --dir secured/tls
     """
-    from logctl.admin.access.certificates import WantedCertificate, expiry_warnings, issued_in, make, wanted_nodes
 
     place = (folder or local_nodes.data_home() / "tls").absolute()
     wanted = [*wanted_nodes(nodes or ()), *(WantedCertificate(name) for name in clients or ())]
@@ -101,6 +108,5 @@ def list_command(
     Example:
       logctl tls list /etc/logctl/tls
     """
-    from logctl.admin.access.certificates import listed
 
     return LISTED.view(listed(paths or [local_nodes.data_home() / "tls"]))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Sequence
 from itertools import groupby
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from logctl.admin.access.acl_rules import (
     CLUSTER_NAME,
@@ -16,14 +16,12 @@ from logctl.admin.access.acl_rules import (
     rules_for,
     word_from,
 )
+from logctl.admin.contexts.session import Session
 from logctl.cli.apache.failures import ScriptFailure, java_class, log_failure, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import carry_out, connected
 from logctl.cli.shell.prompts import ask_line
 from logctl.common.errors import LogctlError
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 PURPOSE = "This tool helps to manage acls on kafka."
 OPTIONS = """

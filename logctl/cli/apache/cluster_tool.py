@@ -3,15 +3,12 @@
 from __future__ import annotations
 
 import sys
-from typing import TYPE_CHECKING
 
+from logctl.admin.contexts.session import Session
 from logctl.cli.apache.failures import ScriptFailure, java_class, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import change, connected
 from logctl.common.errors import LogctlError
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 PURPOSE = "usage: kafka-cluster {cluster-id,unregister,list-endpoints} --bootstrap-server HOST:PORT ..."
 OPTIONS = """

@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
+from logctl.admin.contexts.session import Session
 from logctl.cli.apache.failures import ScriptFailure, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import carry_out, connected
 from logctl.common.errors import LogctlError
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 PURPOSE = """This tool manages feature flags in Kafka.
 usage: kafka-features --bootstrap-server HOST:PORT {describe,upgrade,downgrade,disable,version-mapping} ..."""

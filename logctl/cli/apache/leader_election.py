@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from logctl.admin.contexts.session import Session
 from logctl.cli.apache.failures import ScriptFailure
 from logctl.cli.apache.options import GivenOptions
 from logctl.cli.apache.session import carry_out, connected, partition_exists
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 PURPOSE = (
     "This tool attempts to elect a new leader for a set of topic partitions. The type of elections supported are "

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
+from logctl.admin.contexts.session import Session
 from logctl.admin.moves.limits import GATES, pace_of
 from logctl.admin.moves.reassignments import TargetReplicas, held
 from logctl.cli.apache import replica_directories
@@ -15,13 +16,9 @@ from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import carry_out, connected
 from logctl.client.admin.log_dirs import describe_log_dirs
 from logctl.client.admin.partitions import under_way
-from logctl.client.positions import by_topic
+from logctl.client.positions import TopicPartition, by_topic
 from logctl.common.errors import LogctlError, UsageError
 from logctl.common.files.json_text import parse
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
-    from logctl.client.positions import TopicPartition
 
 PURPOSE = "This tool helps to move topic partitions between replicas."
 OPTIONS = """
@@ -308,7 +305,6 @@ def _cancel(session: Session, given: GivenOptions) -> None:
     active = [one.place for one in targets if one.place in moving]
     if active:
         from logctl.admin.moves.cancel import CancelMoves
-        from logctl.admin.moves.limits import GATES
 
         carry_out(session, CancelMoves(by_topic(active), GATES, keeps_throttles=True), "logctl reassign cancel")
         print(f"Successfully cancelled partition reassignment{'s' * (len(active) > 1)} for: {_joined(active)}")

@@ -3,20 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
 
+from logctl.admin.contexts.session import Session
 from logctl.admin.moves.limits import GATES
 from logctl.admin.moves.log_dir_moves import MoveBetweenLogDirs
+from logctl.admin.moves.reassignments import TargetReplicas
 from logctl.admin.moves.replica_paths import CancelLogDirMoves, ReplicaPath, replica_paths
 from logctl.admin.moves.throttles import LOG_DIR_RATE
 from logctl.cli.apache.failures import ScriptFailure
 from logctl.cli.apache.session import carry_out, change
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import by_topic
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
-    from logctl.admin.moves.reassignments import TargetReplicas
 
 
 def throttle(session: Session, targets: Sequence[TargetReplicas], bytes_per_s: int) -> None:

@@ -4,15 +4,13 @@ from __future__ import annotations
 
 import time
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
+from logctl.admin.contexts.session import Session
 from logctl.cli.apache.failures import ScriptFailure, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import change, connected, partition_exists
 from logctl.cli.apache.tables import print_tabbed
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 PURPOSE = """This tool is used to analyze the transactional state of producers in the cluster.
 usage: kafka-transactions.sh --bootstrap-server HOST:PORT

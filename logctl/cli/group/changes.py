@@ -6,6 +6,8 @@ from typing import TYPE_CHECKING, Annotated, Any, NamedTuple, NoReturn, cast
 
 import typer
 
+from logctl.admin.changes.registry import find
+from logctl.cli.shell import output
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
@@ -31,7 +33,6 @@ def reset_flags(
     """Write the offsets instead of setting them. --reset-offsets is how Apache's tool names the verb."""
     if not (export or to_file is not None):
         return arguments
-    from logctl.admin.changes.registry import find
 
     return ExportOffsets(cast("ResetRequest", find("group", "reset").operation(arguments)), to_file)
 
@@ -57,7 +58,6 @@ class ExportOffsets(NamedTuple):
 
     def resolve(self, session: Session) -> NoReturn:
         from logctl.admin.groups.reset_request import positions_text
-        from logctl.cli.shell import output
 
         text = positions_text(self.request.resolve(session), session)
         if self.path is None:

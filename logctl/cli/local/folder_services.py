@@ -8,6 +8,7 @@ is killed.
 from __future__ import annotations
 
 import os
+import signal
 import subprocess
 import sys
 import time
@@ -288,7 +289,6 @@ def _stop_started(folder: Path, earlier: Collection[int]) -> None:
 @contextmanager
 def _stopped_at_exit(folder: Path) -> Iterator[set[int]]:
     """Yields the processes of the folder that ran before; only these outlive the block."""
-    import signal
 
     earlier = _processes(folder)
     command = [sys.executable, "-P", "-m", "logctl.cli.local.folder_services", str(folder), *map(str, earlier)]

@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from logctl.admin.changes.registry import find
 from logctl.admin.nodes.local_start import start_folder
 from logctl.cli.local.terminal import TERMINAL, carry_out_change
+from logctl.cli.shell.command import StartingOptions
 from logctl.common.durations import parse_timeout_s
 from logctl.common.errors import UsageError
 from logctl.local import known_folders, local_nodes
+from logctl.local.local_cluster import load_layout
 from logctl.local.start_flags import StartFlags
-
-if TYPE_CHECKING:
-    from logctl.cli.shell.command import StartingOptions
 
 _CLUSTER_FLAGS: Final = frozenset(("bootstrap", "context", "command_config", "properties"))
 
@@ -39,7 +39,6 @@ def start_local(options: StartingOptions, node_ids: Sequence[int], data: Path | 
 
 def _default_folder(node_ids: Sequence[int]) -> Path | None:
     """The default data folder, if it holds one of the nodes, also with an emptied directory."""
-    from logctl.local.local_cluster import load_layout
 
     folder = local_nodes.data_home().absolute()
     layout = load_layout(folder)
@@ -50,7 +49,6 @@ def _default_folder(node_ids: Sequence[int]) -> Path | None:
 def _start_as_change(
     options: StartingOptions, node_ids: Sequence[int], folder: Path | None, names_cluster: bool
 ) -> int:
-    from logctl.admin.changes.registry import find
     from logctl.admin.contexts.session import ClusterTarget
     from logctl.cli.shell.change import carry_out_file, change
     from logctl.cli.shell.session import connected

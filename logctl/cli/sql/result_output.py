@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable, Sequence
 from json.encoder import encode_basestring
 from math import isfinite
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from logctl.admin.listings.columns import Column
 from logctl.admin.listings.text import neutral, neutral_json
@@ -23,9 +23,7 @@ from logctl.services.sql.admin.result_values import (
     unique_names,
     value_text,
 )
-
-if TYPE_CHECKING:
-    from logctl.services.sql.model.continuous.plan import SqlColumn
+from logctl.services.sql.model.continuous.plan import SqlColumn
 
 Rows = Sequence[Sequence[Any]]
 

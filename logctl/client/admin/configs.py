@@ -12,6 +12,7 @@ from typing import Any, Final, NamedTuple
 from logctl.client.capabilities import need
 from logctl.client.connections import Gathered
 from logctl.client.deadline import Deadline
+from logctl.client.link import NotOffered
 from logctl.client.names import unknown_topics
 from logctl.client.routing import Cluster, item_codes, refusal, refusal_in
 from logctl.common.amounts import in_unit_of
@@ -308,7 +309,6 @@ def existing(cluster: Cluster, kind: str, deadline: Deadline) -> list[Entity]:
 
 def _configured(cluster: Cluster, kind: str, deadline: Deadline) -> list[str]:
     from logctl.client.coordinators import newest
-    from logctl.client.link import NotOffered
     from logctl.wire.messages.list_config_resources import ListConfigResourcesRequest
 
     need(cluster, "ListConfigResources", deadline)

@@ -9,14 +9,17 @@ from typing import Final
 
 from logctl.common.errors import UsageError
 from logctl.common.ports import distinct_ports, free_port, refuse_taken
+from logctl.engine.broker.metadata.voter_records import KRAFT_VERSION, NEWEST_KRAFT_VERSION
 from logctl.engine.config.config_file import ConfigFileEntry, read_config
 from logctl.engine.config.settings import Settings
+from logctl.engine.controller.versions import SUPPORTED_FEATURES
 from logctl.local import local_nodes, node_identity
 from logctl.local.local_cluster import ClusterLayout, LayoutMember
 from logctl.local.node_identity import CONTROLLER, INTER_BROKER
 from logctl.security.exposure import protocols_of
 from logctl.security.node_principal import NODE_PRINCIPAL, NODE_RULE, NODE_USER
 from logctl.security.sasl.jaas import PLAIN_MODULE
+from logctl.wire.primitives import uuid_text
 
 MOST: Final = 9
 _INNER_ABOVE: Final = 10_000
@@ -43,7 +46,6 @@ def new_layout(folder: Path, count: int, port: int, cluster_id: str | None = Non
         )
     from logctl.engine.node import new_cluster_id, new_uuid
     from logctl.engine.storage.meta_properties import fresh_id
-    from logctl.wire.primitives import uuid_text
 
     members, ports = [], _client_ports(count, port)
     choose = distinct_ports(ports)
@@ -217,7 +219,5 @@ def checked_entries(settings: Mapping[str, str], place: str) -> list[ConfigFileE
 
 def supported_features() -> dict[str, tuple[int, int]]:
     """Return the lowest and the highest level of each feature that a node supports."""
-    from logctl.engine.broker.metadata.voter_records import KRAFT_VERSION, NEWEST_KRAFT_VERSION
-    from logctl.engine.controller.versions import SUPPORTED_FEATURES
 
     return {**SUPPORTED_FEATURES, KRAFT_VERSION: (0, NEWEST_KRAFT_VERSION)}

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Final, cast
 
+from logctl.admin.listings.units import UNKNOWN
 from logctl.tui.control.actions import NOTHING, ONE, Action, Dashboard
 from logctl.tui.data.collect import Item
 from logctl.tui.views import TABS
@@ -108,7 +109,6 @@ def _tab(number: int) -> Action:
 
 
 def _details(dashboard: Dashboard, items: Sequence[Item]) -> None:
-    from logctl.admin.listings.units import UNKNOWN
 
     def lines(value: Any, indent: str = "") -> list[str]:
         if isinstance(value, dict):

@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Generator
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from logctl.admin.changes.events import Event, PlanBegun
 from logctl.admin.changes.guard import GuardVerdict, Ruling
 from logctl.admin.changes.history import DONE
+from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text
 from logctl.admin.playbooks import runs
-from logctl.admin.playbooks.model import only_reads
+from logctl.admin.playbooks.model import Playbook, only_reads
 from logctl.admin.playbooks.planning import NOTHING, SKIPPED, TOLD, PlannedStep, PlaybookPlanner, refuse_other_context
 from logctl.admin.playbooks.remote_access import machines
 from logctl.admin.playbooks.run import (
@@ -28,10 +29,6 @@ from logctl.admin.remote.events import RemoteOutput
 from logctl.admin.runner import Answer, ruling
 from logctl.common.errors import OperationFailed
 from logctl.tui.control.checklist import Checklist, ChecklistRun, ChecklistStep, StepState
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
-    from logctl.admin.playbooks.model import Playbook
 
 _STATES: Final = {
     runs.BEGUN: StepState.RUNNING,

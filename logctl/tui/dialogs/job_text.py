@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from logctl.admin.changes.guard import GuardVerdict
 from logctl.admin.changes.preview import Preview, step_parts
 from logctl.admin.changes.risk import Risk
+from logctl.admin.listings.columns import Column
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import duration_text
 from logctl.tui.control.checklist import Checklist, StepState
@@ -17,9 +18,6 @@ from logctl.tui.control.error_hints import hint_of
 from logctl.tui.control.jobs import Job, JobState
 from logctl.tui.widgets.columns import ACCENT, ALERT, GOOD, MUTED, STRONG, WARNING, aligned
 from logctl.tui.widgets.styled import Line, Span, bar
-
-if TYPE_CHECKING:
-    from logctl.admin.listings.columns import Column
 
 _RISK_ROLES: Final = {Risk.SAFE: GOOD, Risk.DISRUPTIVE: WARNING, Risk.DESTRUCTIVE: ALERT}
 _DIFF_ROLES: Final = {"+": GOOD, "-": ALERT, "~": WARNING}

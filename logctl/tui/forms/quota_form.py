@@ -3,20 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from logctl.admin.access.quotas import LIMITS, Subject, in_order, limit_text, list_quotas
 from logctl.admin.changes.arguments import named_values
+from logctl.admin.changes.operation import Plan
+from logctl.admin.contexts.session import Session
 from logctl.tui.forms.fields import FieldKind, FieldProblem, FieldValues, FormField, text_or_none, texts_of
 from logctl.tui.forms.form import HandMadeForm
 from logctl.tui.forms.names import DEFAULT_ENTITY
 from logctl.tui.forms.tasks import Arguments, FormRequest, change_request
 from logctl.tui.widgets.columns import ACCENT, MUTED
 from logctl.tui.widgets.styled import Line
-
-if TYPE_CHECKING:
-    from logctl.admin.changes.operation import Plan
-    from logctl.admin.contexts.session import Session
 
 _CONNECTIONS: Final = "connection_creation_rate"
 LIMIT_LABELS: Final = {

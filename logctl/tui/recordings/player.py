@@ -9,17 +9,15 @@ import time
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
+from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import time_text
 from logctl.common.errors import OperationFailed
 from logctl.tui.data.collect import Collector, Item, PolledSource, Reading, ReadItems
 from logctl.tui.data.sources import HEALTH
 from logctl.tui.data.trends import SPAN_S, TREND_FIELDS
 from logctl.tui.recordings.recording import ClusterRecording, RecordedReading, RecordedSource
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 _OF_PARTITIONS: Final = "partitions "
 """The partitions of a topic or of a broker are among all partitions."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from itertools import islice
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from textual import events
 from textual.app import ComposeResult
@@ -15,14 +15,12 @@ from logctl.admin.records.decoding import PayloadDecoder
 from logctl.admin.records.json_layout import OPENING, is_json, json_lines, paths_of
 from logctl.admin.records.record_fields import parse_field
 from logctl.common.errors import UsageError
+from logctl.tui.data.collect import Item
 from logctl.tui.dialogs.dialog import Dialog
 from logctl.tui.records.record_rows import cell_text
 from logctl.tui.records.workbench_keys import WorkbenchKeys
 from logctl.tui.widgets.columns import ALERT
 from logctl.tui.widgets.styled import KEY, Line, content
-
-if TYPE_CHECKING:
-    from logctl.tui.data.collect import Item
 
 _LINES_READ: Final = 300
 _READ_BYTES: Final = 64 << 10

@@ -4,13 +4,11 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Iterable
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from logctl.admin.records.browse import BrowsedRecord
 from logctl.admin.records.text import as_json
 from logctl.common.errors import UsageError
-
-if TYPE_CHECKING:
-    from logctl.admin.records.browse import BrowsedRecord
 
 COPIED_BYTES_MAX: Final = 1 << 20
 """Terminals take no more from a program for the clipboard."""

@@ -2,18 +2,16 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from logctl.admin.listings.units import iso_time, size_text
 from logctl.admin.records.json_layout import OPENING, json_lines
+from logctl.tui.data.collect import Item
 from logctl.tui.records.json_colours import by_member, flowing
 from logctl.tui.records.record_rows import DETAIL_LENGTH
 from logctl.tui.view import Detail
 from logctl.tui.widgets.columns import MUTED
 from logctl.tui.widgets.styled import Line, cut, labelled, wrapped
-
-if TYPE_CHECKING:
-    from logctl.tui.data.collect import Item
 
 _INDENTED_FROM_CELLS: Final = 110
 _INDENTED_LINES_MAX: Final = 10

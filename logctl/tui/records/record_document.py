@@ -11,20 +11,18 @@ from array import array
 from bisect import bisect_right
 from collections.abc import Callable, Iterator, Mapping, Sequence, Set
 from itertools import accumulate, islice
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from rich.cells import chop_cells
 
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import UNKNOWN, iso_time, size_text
+from logctl.admin.records.browse import Record
 from logctl.admin.records.decoding import AUTO, DecodedPayload, PayloadDecoder
 from logctl.admin.records.json_layout import CLOSING, OPENING, is_json, json_lines
 from logctl.tui.records.json_colours import line_spans
 from logctl.tui.widgets.columns import MUTED
 from logctl.tui.widgets.styled import Span
-
-if TYPE_CHECKING:
-    from logctl.admin.records.browse import Record
 
 _JSON_BYTES_MAX: Final = 8 << 20
 _JSON_LINES_MAX: Final = 1_100_000

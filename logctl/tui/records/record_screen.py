@@ -6,7 +6,7 @@ import sys
 import threading
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from textual import events
 from textual.app import ComposeResult
@@ -15,6 +15,7 @@ from textual.message import Message
 from textual.widgets import Input, Static
 
 from logctl.admin.listings.units import size_text
+from logctl.admin.records.browse import BrowsedRecord
 from logctl.admin.records.decoding import AUTO, PAYLOAD_FORMS, PayloadDecoder
 from logctl.common.errors import Cancelled, LogctlError
 from logctl.tui.dialogs.dialog import Dialog
@@ -24,9 +25,6 @@ from logctl.tui.records.record_document import RecordDocument, Rows, message_doc
 from logctl.tui.records.workbench_keys import WorkbenchKeys
 from logctl.tui.widgets.columns import ALERT, GOOD, MUTED
 from logctl.tui.widgets.styled import KEY, REVERSED, Line, content, key_hints
-
-if TYPE_CHECKING:
-    from logctl.admin.records.browse import BrowsedRecord
 
 _QUICK_BYTES_MAX: Final = 64 << 10
 _WAITING_CELLS: Final = 30

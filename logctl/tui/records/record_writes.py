@@ -3,21 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Generator, Sequence
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from logctl.admin.changes.events import Event, Verified
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import Resource
+from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
 from logctl.admin.records.browse import Record
 from logctl.admin.records.decoding import PayloadDecoder
 from logctl.admin.records.single_write import check_target, write_record
 from logctl.admin.runner import Answer, ChangeRun, refuse
+from logctl.tui.records.record_address import RecordAddress
 from logctl.tui.records.record_rows import cell_text, headers_cell
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
-    from logctl.tui.records.record_address import RecordAddress
 
 _PREVIEW_LENGTH: Final = 200
 _TOMBSTONE: Final = "the value is null: in a compacted topic this tombstone deletes the key"

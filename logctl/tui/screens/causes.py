@@ -3,20 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from logctl.admin.listings.text import neutral
 from logctl.tui.control.actions import ONE, Action, Dashboard
 from logctl.tui.data.cluster_state import shown_causes
 from logctl.tui.data.collect import Item, PolledSource
 from logctl.tui.data.sources import HEALTH
+from logctl.tui.data.store import ReadingStore
 from logctl.tui.view import Detail, ResourceView
 from logctl.tui.widgets.columns import ALERT, GOOD, MUTED, STRONG, WARNING, TableColumn
 from logctl.tui.widgets.header import seconds_text
 from logctl.tui.widgets.styled import KEY, Line, wrapped
-
-if TYPE_CHECKING:
-    from logctl.tui.data.store import ReadingStore
 
 REMEDY_KEYS: Final = ("enter", "f", "F")
 _MARKS: Final = {"critical": ("●", ALERT), "warning": ("▲", WARNING), "info": ("○", MUTED), "good": ("●", GOOD)}

@@ -3,20 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from logctl.admin.topics.logdir_listing import LISTED
 from logctl.common.errors import UsageError
 from logctl.tui.control.actions import ONE, Action, Dashboard
 from logctl.tui.data.collect import Item
 from logctl.tui.data.sources import read_source
+from logctl.tui.data.store import ReadingStore
 from logctl.tui.read_view import ReadView
 from logctl.tui.screens.partitions import OF_BROKER
 from logctl.tui.view import Detail
 from logctl.tui.widgets.columns import ALERT, ESSENTIAL, WARNING, TableColumn, all_listed
-
-if TYPE_CHECKING:
-    from logctl.tui.data.store import ReadingStore
 
 
 def _partitions(dashboard: Dashboard, items: Sequence[Item]) -> None:

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from logctl.admin.contexts.session import Session
 from logctl.admin.listings.columns import DETAIL
 from logctl.admin.listings.units import duration_text, rate_text, size_text
 from logctl.admin.moves.move_listing import LISTED
@@ -16,9 +17,6 @@ from logctl.tui.screens.jobs import JOB_PAGES
 from logctl.tui.view import Page, ResourceView
 from logctl.tui.widgets.columns import ACCENT, ALERT, MUTED, STRONG, WARNING, TableColumn, all_listed
 from logctl.tui.widgets.styled import Line, bar, bar_spans, bar_text
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 _BAR_CELLS: Final = 10
 _TOTAL_BAR_CELLS: Final = 24

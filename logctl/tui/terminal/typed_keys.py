@@ -11,14 +11,12 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from textual import events
+from textual.app import App
 from textual.message import Message
 from textual.widgets import Input
-
-if TYPE_CHECKING:
-    from textual.app import App
 
 _ROUNDS: Final = 4
 """A key in a field, what the field makes of it, the view or dialog that this opens, and the focus there."""

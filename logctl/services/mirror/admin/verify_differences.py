@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from hashlib import blake2b
 from itertools import islice
-from typing import TYPE_CHECKING, Final, Literal, NamedTuple
+from typing import Final, Literal, NamedTuple
 
-if TYPE_CHECKING:
-    from logctl.services.mirror.admin.verify_logs import ComparedLog
-    from logctl.wire.records import Record
+from logctl.services.mirror.admin.verify_logs import ComparedLog
+from logctl.wire.records import Record
 
 DifferenceKind = Literal[
     "missing", "extra", "doubled", "changed", "reordered", "offset_map", "key_missing", "key_extra"

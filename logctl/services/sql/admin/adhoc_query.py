@@ -14,10 +14,11 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import duckdb
 
+from logctl.admin.contexts.session import Session
 from logctl.client.read_errors import OffsetsGone
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.services.sql.admin.adhoc_reads import AdhocReads
@@ -31,9 +32,6 @@ from logctl.services.sql.model.adhoc.topic_fields import RECORD_COLUMNS, TopicFi
 from logctl.services.sql.model.continuous.plan import SqlColumn, SqlRelation
 from logctl.services.sql.model.database import open_database, quote_name, quote_text
 from logctl.services.sql.model.duckdb_faults import DuckDbFault
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
 
 DeclaredRelations = Callable[[str], SqlRelation | None]
 

@@ -7,10 +7,11 @@ import os
 from collections.abc import Iterator, Mapping
 from contextlib import closing
 from functools import cached_property
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import numpy as np
 
+from logctl.admin.contexts.session import Session
 from logctl.client.chunk_reader import ChunkReader
 from logctl.client.deadline import Deadline
 from logctl.client.names import check_name, near_names, unknown_topics
@@ -21,13 +22,10 @@ from logctl.common.errors import Cancelled, OperationFailed
 from logctl.services.sql.admin.answer import SqlOptions
 from logctl.services.sql.admin.masking import chunk_masker
 from logctl.services.sql.model.adhoc.pushdown import ReadBounds
+from logctl.services.sql.model.schemas import MaskedSchemas, SqlSchemas
 from logctl.wire import errors
 from logctl.wire.record_chunk import BinaryColumn, RecordChunk
 from logctl.wire.special_timestamps import LATEST
-
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
-    from logctl.services.sql.model.schemas import MaskedSchemas, SqlSchemas
 
 TopicSpans = Mapping[TopicPartition, Range]
 

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, DeadlineExceeded, OperationFailed
+from logctl.services.sql.admin.definition_store import read_definitions
 from logctl.services.sql.admin.flink_gateway import LEAST_STATEMENT_S, FlinkSession, gateway_of
 from logctl.services.sql.model.continuous.plan import QueryPlan
 from logctl.services.sql.model.definitions import QUERY_PREFIX, QueryDefinition, plan_of
@@ -190,7 +191,6 @@ def stop_query(session: Session, query: QueryDefinition) -> None:
 
 def _abort_orphaned_transactions(cluster: Cluster, deadline: Deadline) -> None:
     """Those of terminated queries whose job was lost with its JVM, as before `query restart`."""
-    from logctl.services.sql.admin.definition_store import read_definitions
 
     if left_open := _transactional_ids(cluster, ("Ongoing",), deadline):
         definitions = read_definitions(cluster, deadline)

@@ -6,10 +6,9 @@ import json
 from collections import deque
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
-if TYPE_CHECKING:
-    import duckdb
+import duckdb
 
 # Precedes every ROWTIME.
 NO_TIME: Final = -1

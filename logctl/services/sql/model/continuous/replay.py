@@ -13,13 +13,12 @@ differ, and a fingerprint covers them:
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
+
+import duckdb
 
 from logctl.services.sql.model.continuous.event_time import NO_TIME, EventTime
 from logctl.services.sql.model.continuous.plan import QueryPlan, SqlRelation
-
-if TYPE_CHECKING:
-    import duckdb
 
 _MODULUS: Final = 1 << 62
 

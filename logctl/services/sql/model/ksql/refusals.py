@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import difflib
 from collections.abc import Iterable
-from typing import TYPE_CHECKING, Final
+from typing import Final
+
+from sqlglot import exp
 
 from logctl.common.errors import UsageError
 from logctl.services.sql.model.ksql.statements import TextPosition
-
-if TYPE_CHECKING:
-    from sqlglot import exp
 
 ADHOC_HINT: Final = (
     "To use SQL that a continuous query does not support, write the query's result to a table, "
