@@ -33,8 +33,8 @@ from logctl.wire.messages.describe_configs import (  # noqa: E402
     DescribeConfigsResult,
 )
 from logctl.wire.messages.describe_topic_partitions import (  # noqa: E402
+    Cursor,
     DescribeTopicPartitionsResponse,
-    DescribeTopicPartitionsResponseCursor,
     DescribeTopicPartitionsResponsePartition,
     DescribeTopicPartitionsResponseTopic,
 )
@@ -71,7 +71,7 @@ class Large(ScriptedCluster):
         wanted = [topic.name for topic in request.topics] or self.names
         start = bisect_left(wanted, request.cursor.topic_name) if request.cursor else 0
         end = start + PAGE // len(self.topics[wanted[0]])
-        after = DescribeTopicPartitionsResponseCursor(wanted[end], 0) if end < len(wanted) else None
+        after = Cursor(wanted[end], 0) if end < len(wanted) else None
         page = [self._told(name) for name in wanted[start:end]]
         return DescribeTopicPartitionsResponse(topics=page, next_cursor=after)
 

@@ -10,14 +10,10 @@ from support.fakes.in_memory_broker import batch
 from logctl.engine.simulation.session import SimulatedSession
 from logctl.engine.simulation.single_node import SingleNodeSimulation
 from logctl.wire import errors
-from logctl.wire.messages.alter_client_quotas import (
-    AlterClientQuotasRequest,
-    AlterClientQuotasRequestEntityData,
-    AlterClientQuotasRequestEntryData,
-    OpData,
-)
+from logctl.wire.messages.alter_client_quotas import AlterClientQuotasRequest, AlterClientQuotasRequestEntryData, OpData
 from logctl.wire.messages.create_topics import CreatableTopic, CreateTopicsRequest
 from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
+from logctl.wire.stored.client_quota_record import EntityData
 
 LIMIT = 100_000
 WINDOWS_S = 2 * 11
@@ -37,7 +33,7 @@ class GreedyProducer:
 
     def _limit(self, answer: Any) -> None:
         assert answer.topics[0].error_code == errors.NONE
-        entity = [AlterClientQuotasRequestEntityData("client-id", "greedy")]
+        entity = [EntityData("client-id", "greedy")]
         entry = AlterClientQuotasRequestEntryData(entity, [OpData("producer_byte_rate", LIMIT)])
         self._session.ask(AlterClientQuotasRequest(entries=[entry], validate_only=False), 1, self._produce)
 

@@ -49,9 +49,10 @@ def alter_quota(
 ) -> LogctlError | None:
     """Set limits, or remove them with None. Returns the refusal, which calls the entity `name`."""
     from logctl.wire.messages import alter_client_quotas as wire
+    from logctl.wire.stored.client_quota_record import EntityData
 
     need(cluster, "AlterClientQuotas", deadline)
-    parts = [wire.AlterClientQuotasRequestEntityData(*part) for part in entity]
+    parts = [EntityData(*part) for part in entity]
     ops = [wire.OpData(key, value or 0.0, value is None) for key, value in limits.items()]
     request = wire.AlterClientQuotasRequest([wire.AlterClientQuotasRequestEntryData(parts, ops)], validate_only)
     for result in cluster.ask(request, deadline, item_codes("entries")).entries:

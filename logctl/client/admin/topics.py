@@ -145,4 +145,4 @@ def describe_topic_partitions(cluster: Cluster, names: Iterable[str], deadline: 
         yield page
         if cursor is None:
             return
-        request.cursor = wire.DescribeTopicPartitionsRequestCursor(cursor.topic_name, cursor.partition_index)
+        request.cursor = cursor

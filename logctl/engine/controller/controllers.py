@@ -10,7 +10,7 @@ from logctl.wire.messages.controller_registration import (
     ControllerRegistrationResponse,
 )
 from logctl.wire.messages.unregister_controller import UnregisterControllerRequest, UnregisterControllerResponse
-from logctl.wire.stored import register_controller_record as stored
+from logctl.wire.stored.register_controller_record import RegisterControllerRecord
 from logctl.wire.stored.unregister_controller_record import UnregisterControllerRecord
 
 _SINCE_LEVEL = 15
@@ -23,17 +23,12 @@ def register_controller(
     """Write down what a controller says of itself. Raises WireError where the metadata.version has no record for it."""
     if controller.image.metadata_version < _SINCE_LEVEL:
         raise WireError(errors.UNSUPPORTED_VERSION, "Registering controllers needs metadata.version 3.7-IV0 or later")
-    record = stored.RegisterControllerRecord(
+    record = RegisterControllerRecord(
         controller_id=request.controller_id,
         incarnation_id=request.incarnation_id,
         zk_migration_ready=request.zk_migration_ready,
-        end_points=[
-            stored.ControllerEndpoint(one.name, one.host, one.port, one.security_protocol) for one in request.listeners
-        ],
-        features=[
-            stored.ControllerFeature(one.name, one.min_supported_version, one.max_supported_version)
-            for one in request.features
-        ],
+        end_points=request.listeners,
+        features=request.features,
     )
     return Decision([record], ControllerRegistrationResponse(error_message=None))
 

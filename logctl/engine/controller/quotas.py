@@ -21,7 +21,6 @@ from logctl.wire.messages.alter_client_quotas import (
     AlterClientQuotasRequest,
     AlterClientQuotasRequestEntryData,
     AlterClientQuotasResponse,
-    AlterClientQuotasResponseEntityData,
     AlterClientQuotasResponseEntryData,
 )
 from logctl.wire.stored.client_quota_record import ClientQuotaRecord, EntityData
@@ -76,7 +75,7 @@ def response_to(outcomes: Iterable[tuple[QuotaEntity, WireError | None]]) -> Alt
             AlterClientQuotasResponseEntryData(
                 errors.NONE if error is None else error.code,
                 None if error is None else error.message,
-                [AlterClientQuotasResponseEntityData(kind, name) for kind, name in entity],
+                [EntityData(kind, name) for kind, name in entity],
             )
             for entity, error in outcomes
         ]

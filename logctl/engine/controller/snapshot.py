@@ -14,13 +14,14 @@ from logctl.engine.controller.image import (
     PartitionRegistration,
     TopicImage,
 )
+from logctl.wire.messages.broker_registration import Feature, Listener
 from logctl.wire.stored.access_control_entry_record import AccessControlEntryRecord
 from logctl.wire.stored.client_quota_record import ClientQuotaRecord, EntityData
 from logctl.wire.stored.config_record import ConfigRecord
 from logctl.wire.stored.feature_level_record import FeatureLevelRecord
 from logctl.wire.stored.partition_record import PartitionRecord
 from logctl.wire.stored.producer_ids_record import ProducerIdsRecord
-from logctl.wire.stored.register_broker_record import BrokerEndpoint, BrokerFeature, RegisterBrokerRecord
+from logctl.wire.stored.register_broker_record import RegisterBrokerRecord
 from logctl.wire.stored.topic_record import TopicRecord
 
 
@@ -66,8 +67,8 @@ def broker_record(broker: BrokerRegistration) -> RegisterBrokerRecord:
         broker_id=broker.broker_id,
         incarnation_id=broker.incarnation_id,
         broker_epoch=broker.epoch,
-        end_points=[BrokerEndpoint(*endpoint) for endpoint in broker.endpoints],
-        features=[BrokerFeature(name, *levels) for name, levels in sorted(broker.features.items())],
+        end_points=[Listener(*endpoint) for endpoint in broker.endpoints],
+        features=[Feature(name, *levels) for name, levels in sorted(broker.features.items())],
         rack=broker.rack,
         fenced=broker.fenced,
         in_controlled_shutdown=broker.in_controlled_shutdown,

@@ -3,11 +3,7 @@
 from __future__ import annotations
 
 from logctl.wire.schema import BOOL, FLOAT64, INT16, INT32, STRING, Message, Struct, array, field
-
-
-class AlterClientQuotasRequestEntityData(Struct):
-    entity_type: str = field(STRING, "0+")  # "user", "client-id" or "ip"
-    entity_name: str | None = field(STRING, "0+", nullable="0+")  # its name; null for the default
+from logctl.wire.stored.client_quota_record import EntityData
 
 
 class OpData(Struct):
@@ -18,7 +14,7 @@ class OpData(Struct):
 
 class AlterClientQuotasRequestEntryData(Struct):
     # parts that together name the entity, e.g. user and client-id
-    entity: list[AlterClientQuotasRequestEntityData] = field(array(AlterClientQuotasRequestEntityData), "0+")
+    entity: list[EntityData] = field(array(EntityData), "0+")
     ops: list[OpData] = field(array(OpData), "0+")  # changes to the entity
 
 
@@ -28,17 +24,12 @@ class AlterClientQuotasRequest(Message, api_key=49, versions="0-1", flexible="1+
     validate_only: bool = field(BOOL, "0+")  # check and answer, but change nothing
 
 
-class AlterClientQuotasResponseEntityData(Struct):
-    entity_type: str = field(STRING, "0+")  # "user", "client-id" or "ip"
-    entity_name: str | None = field(STRING, "0+", nullable="0+")  # its name; null for the default
-
-
 class AlterClientQuotasResponseEntryData(Struct):
     error_code: int = field(INT16, "0+")  # 0, or what went wrong
     # in words; null when nothing went wrong or nothing is to be added
     error_message: str | None = field(STRING, "0+", nullable="0+")
     # parts that together name the entity, e.g. user and client-id
-    entity: list[AlterClientQuotasResponseEntityData] = field(array(AlterClientQuotasResponseEntityData), "0+")
+    entity: list[EntityData] = field(array(EntityData), "0+")
 
 
 class AlterClientQuotasResponse(Message, api_key=49, versions="0-1", flexible="1+"):

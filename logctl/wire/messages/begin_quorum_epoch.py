@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from logctl.wire.messages.vote import NodeEndpoint
 from logctl.wire.schema import INT16, INT32, STRING, UINT16, UUID, Message, Struct, array, field
 
 
@@ -34,27 +35,21 @@ class BeginQuorumEpochRequest(Message, api_key=53, versions="0-1", flexible="1+"
     leader_endpoints: list[LeaderEndpoint] = field(array(LeaderEndpoint), "1+")  # where the leader can be reached
 
 
-class BeginQuorumEpochResponsePartitionData(Struct):
+class QuorumEpochResponsePartitionData(Struct):
     partition_index: int = field(INT32, "0+")  # partition number
     error_code: int = field(INT16, "0+")  # 0, or what went wrong
     leader_id: int = field(INT32, "0+")  # leader that the receiver knows; -1 none
     leader_epoch: int = field(INT32, "0+")  # its term
 
 
-class BeginQuorumEpochResponseTopicData(Struct):
+class QuorumEpochResponseTopicData(Struct):
     topic_name: str = field(STRING, "0+")  # topic
     # by partition
-    partitions: list[BeginQuorumEpochResponsePartitionData] = field(array(BeginQuorumEpochResponsePartitionData), "0+")
-
-
-class NodeEndpoint(Struct):
-    node_id: int = field(INT32, "1+")  # node
-    host: str = field(STRING, "1+")  # host name or address
-    port: int = field(UINT16, "1+")  # TCP port
+    partitions: list[QuorumEpochResponsePartitionData] = field(array(QuorumEpochResponsePartitionData), "0+")
 
 
 class BeginQuorumEpochResponse(Message, api_key=53, versions="0-1", flexible="1+"):
     error_code: int = field(INT16, "0+")  # 0, or what went wrong
-    topics: list[BeginQuorumEpochResponseTopicData] = field(array(BeginQuorumEpochResponseTopicData), "0+")  # by topic
+    topics: list[QuorumEpochResponseTopicData] = field(array(QuorumEpochResponseTopicData), "0+")  # by topic
     # addresses of the leaders named above
     node_endpoints: list[NodeEndpoint] = field(array(NodeEndpoint), "1+", tagged="1+", tag=0)

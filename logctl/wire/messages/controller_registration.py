@@ -2,20 +2,8 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT16, INT32, STRING, UINT16, UUID, Message, Struct, array, field
-
-
-class Listener(Struct):
-    name: str = field(STRING, "0+")  # listener
-    host: str = field(STRING, "0+")  # host name or address
-    port: int = field(UINT16, "0+")  # TCP port
-    security_protocol: int = field(INT16, "0+")  # 0 PLAINTEXT, 1 SSL, 2 SASL_PLAINTEXT, 3 SASL_SSL
-
-
-class Feature(Struct):
-    name: str = field(STRING, "0+")  # feature
-    min_supported_version: int = field(INT16, "0+")  # lowest level supported
-    max_supported_version: int = field(INT16, "0+")  # highest level supported
+from logctl.wire.messages.broker_registration import Feature, Listener
+from logctl.wire.schema import BOOL, INT16, INT32, STRING, UUID, Message, array, field
 
 
 class ControllerRegistrationRequest(Message, api_key=70, versions="0", flexible="0+"):

@@ -29,10 +29,10 @@ class PartitionResult(Struct):
     error_message: str | None = field(STRING, "0+", nullable="0+", default=None)
 
 
-class DeleteStateResult(Struct):
+class StateResult(Struct):
     topic_id: bytes = field(UUID, "0+")  # topic, by identifier
     partitions: list[PartitionResult] = field(array(PartitionResult), "0+")  # by partition
 
 
 class DeleteShareGroupStateResponse(Message, api_key=86, versions="0", flexible="0+"):
-    results: list[DeleteStateResult] = field(array(DeleteStateResult), "0+")  # by topic
+    results: list[StateResult] = field(array(StateResult), "0+")  # by topic

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from logctl.wire.schema import BOOL, FLOAT64, INT8, INT16, INT32, STRING, Message, Struct, array, field
+from logctl.wire.stored.client_quota_record import EntityData
 
 
 class ComponentData(Struct):
@@ -14,11 +15,6 @@ class ComponentData(Struct):
 class DescribeClientQuotasRequest(Message, api_key=48, versions="0-1", flexible="1+"):
     components: list[ComponentData] = field(array(ComponentData), "0+")  # filters, all of which must match
     strict: bool = field(BOOL, "0+")  # leave out entities with parts that no filter names
-
-
-class EntityData(Struct):
-    entity_type: str = field(STRING, "0+")  # "user", "client-id" or "ip"
-    entity_name: str | None = field(STRING, "0+", nullable="0+")  # its name; null for the default
 
 
 class ValueData(Struct):

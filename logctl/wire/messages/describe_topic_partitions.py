@@ -12,7 +12,7 @@ class TopicRequest(Struct):
     name: str = field(STRING, "0+")  # topic wanted
 
 
-class DescribeTopicPartitionsRequestCursor(Struct):
+class Cursor(Struct):
     topic_name: str = field(STRING, "0+")  # first topic of the page
     partition_index: int = field(INT32, "0+")  # first partition of the page
 
@@ -21,9 +21,7 @@ class DescribeTopicPartitionsRequest(Message, api_key=75, versions="0", flexible
     topics: list[TopicRequest] = field(array(TopicRequest), "0+")  # topics wanted; empty for all
     response_partition_limit: int = field(INT32, "0+", default=2000)  # partitions per page
     # where to go on; null from the beginning
-    cursor: DescribeTopicPartitionsRequestCursor | None = field(
-        DescribeTopicPartitionsRequestCursor, "0+", nullable="0+", default=None
-    )
+    cursor: Cursor | None = field(Cursor, "0+", nullable="0+", default=None)
 
 
 class DescribeTopicPartitionsResponsePartition(Struct):
@@ -53,16 +51,9 @@ class DescribeTopicPartitionsResponseTopic(Struct):
     topic_authorized_operations: int = field(INT32, "0+", default=-2147483648)
 
 
-class DescribeTopicPartitionsResponseCursor(Struct):
-    topic_name: str = field(STRING, "0+")  # first topic of the next page
-    partition_index: int = field(INT32, "0+")  # first partition of the next page
-
-
 class DescribeTopicPartitionsResponse(Message, api_key=75, versions="0", flexible="0+"):
     throttle_time_ms: int = field(INT32, "0+")  # how long the quota delayed, or is to delay, this client
     # by topic
     topics: list[DescribeTopicPartitionsResponseTopic] = field(array(DescribeTopicPartitionsResponseTopic), "0+")
     # where the next page begins; null at the end
-    next_cursor: DescribeTopicPartitionsResponseCursor | None = field(
-        DescribeTopicPartitionsResponseCursor, "0+", nullable="0+", default=None
-    )
+    next_cursor: Cursor | None = field(Cursor, "0+", nullable="0+", default=None)

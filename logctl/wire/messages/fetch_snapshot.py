@@ -7,13 +7,13 @@ Asked of the quorum's leader by controllers and brokers whose place in the metad
 
 from __future__ import annotations
 
+from logctl.wire.messages.vote import NodeEndpoint
 from logctl.wire.schema import (
     INT16,
     INT32,
     INT64,
     RECORDS,
     STRING,
-    UINT16,
     UUID,
     Message,
     Records,
@@ -23,7 +23,7 @@ from logctl.wire.schema import (
 )
 
 
-class FetchSnapshotRequestSnapshotId(Struct):
+class SnapshotId(Struct):
     end_offset: int = field(INT64, "0+")  # offset the snapshot reaches, exclusive
     epoch: int = field(INT32, "0+")  # epoch of the last record in it
 
@@ -32,7 +32,7 @@ class FetchSnapshotRequestPartitionSnapshot(Struct):
     partition: int = field(INT32, "0+")  # partition number
     # leader epoch the sender believes in, checked to fence stale metadata; -1 skips the check
     current_leader_epoch: int = field(INT32, "0+")
-    snapshot_id: FetchSnapshotRequestSnapshotId = field(FetchSnapshotRequestSnapshotId, "0+")  # which snapshot
+    snapshot_id: SnapshotId = field(SnapshotId, "0+")  # which snapshot
     position: int = field(INT64, "0+")  # byte to begin at
     # log directory of the sender's replica (KIP-853)
     replica_directory_id: bytes = field(UUID, "1+", tagged="1+", tag=0)
@@ -52,11 +52,6 @@ class FetchSnapshotRequest(Message, api_key=59, versions="0-1", flexible="0+"):
     topics: list[FetchSnapshotRequestTopicSnapshot] = field(array(FetchSnapshotRequestTopicSnapshot), "0+")  # by topic
 
 
-class FetchSnapshotResponseSnapshotId(Struct):
-    end_offset: int = field(INT64, "0+")  # offset the snapshot reaches, exclusive
-    epoch: int = field(INT32, "0+")  # epoch of the last record in it
-
-
 class LeaderIdAndEpoch(Struct):
     leader_id: int = field(INT32, "0+")  # broker that leads the partition; -1 unknown
     leader_epoch: int = field(INT32, "0+")  # epoch of that leader; -1 unknown
@@ -65,7 +60,7 @@ class LeaderIdAndEpoch(Struct):
 class FetchSnapshotResponsePartitionSnapshot(Struct):
     index: int = field(INT32, "0+")  # partition number
     error_code: int = field(INT16, "0+")  # 0, or what went wrong
-    snapshot_id: FetchSnapshotResponseSnapshotId = field(FetchSnapshotResponseSnapshotId, "0+")  # which snapshot
+    snapshot_id: SnapshotId = field(SnapshotId, "0+")  # which snapshot
     # current leader, when the broker asked is not
     current_leader: LeaderIdAndEpoch = field(LeaderIdAndEpoch, "0+", tagged="0+", tag=0)
     size: int = field(INT64, "0+")  # bytes of the whole snapshot
@@ -79,12 +74,6 @@ class FetchSnapshotResponseTopicSnapshot(Struct):
     partitions: list[FetchSnapshotResponsePartitionSnapshot] = field(
         array(FetchSnapshotResponsePartitionSnapshot), "0+"
     )
-
-
-class NodeEndpoint(Struct):
-    node_id: int = field(INT32, "1+")  # node
-    host: str = field(STRING, "1+")  # host name or address
-    port: int = field(UINT16, "1+")  # TCP port
 
 
 class FetchSnapshotResponse(Message, api_key=59, versions="0-1", flexible="0+"):

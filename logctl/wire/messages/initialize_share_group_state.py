@@ -5,7 +5,8 @@ Sent by the group coordinator to the share coordinator.
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT16, INT32, INT64, STRING, UUID, Message, Struct, array, field
+from logctl.wire.messages.delete_share_group_state import StateResult
+from logctl.wire.schema import INT32, INT64, STRING, UUID, Message, Struct, array, field
 
 
 class PartitionData(Struct):
@@ -24,17 +25,5 @@ class InitializeShareGroupStateRequest(Message, api_key=83, versions="0", flexib
     topics: list[InitializeStateData] = field(array(InitializeStateData), "0+")  # by topic
 
 
-class PartitionResult(Struct):
-    partition: int = field(INT32, "0+")  # partition number
-    error_code: int = field(INT16, "0+")  # 0, or what went wrong
-    # in words; null when nothing went wrong or nothing is to be added
-    error_message: str | None = field(STRING, "0+", nullable="0+", default=None)
-
-
-class InitializeStateResult(Struct):
-    topic_id: bytes = field(UUID, "0+")  # topic, by identifier
-    partitions: list[PartitionResult] = field(array(PartitionResult), "0+")  # by partition
-
-
 class InitializeShareGroupStateResponse(Message, api_key=83, versions="0", flexible="0+"):
-    results: list[InitializeStateResult] = field(array(InitializeStateResult), "0+")  # by topic
+    results: list[StateResult] = field(array(StateResult), "0+")  # by topic

@@ -7,22 +7,13 @@ Asked by the group coordinator of the share coordinator.
 
 from __future__ import annotations
 
+from logctl.wire.messages.read_share_group_state import ReadStateData
 from logctl.wire.schema import INT16, INT32, INT64, STRING, UUID, Message, Struct, array, field
-
-
-class PartitionData(Struct):
-    partition: int = field(INT32, "0+")  # partition number
-    leader_epoch: int = field(INT32, "0+")  # leader epoch the sender knows
-
-
-class ReadStateSummaryData(Struct):
-    topic_id: bytes = field(UUID, "0+")  # topic, by identifier
-    partitions: list[PartitionData] = field(array(PartitionData), "0+")  # by partition
 
 
 class ReadShareGroupStateSummaryRequest(Message, api_key=87, versions="0-1", flexible="0+"):
     group_id: str = field(STRING, "0+")  # group
-    topics: list[ReadStateSummaryData] = field(array(ReadStateSummaryData), "0+")  # by topic
+    topics: list[ReadStateData] = field(array(ReadStateData), "0+")  # by topic
 
 
 class PartitionResult(Struct):

@@ -8,6 +8,7 @@ A record handed out is locked for the member until it accepts, releases or rejec
 
 from __future__ import annotations
 
+from logctl.wire.messages.share_acknowledge import AcknowledgementBatch, LeaderIdAndEpoch, NodeEndpoint
 from logctl.wire.schema import (
     BOOL,
     INT8,
@@ -23,13 +24,6 @@ from logctl.wire.schema import (
     array,
     field,
 )
-
-
-class AcknowledgementBatch(Struct):
-    first_offset: int = field(INT64, "0+")  # first record of the range
-    last_offset: int = field(INT64, "0+")  # last record of the range, inclusive
-    # one for the whole range or one per record: 0 gap, 1 accept, 2 release, 3 reject, 4 renew
-    acknowledge_types: list[int] = field(array(INT8), "0+")
 
 
 class FetchPartition(Struct):
@@ -65,11 +59,6 @@ class ShareFetchRequest(Message, api_key=78, versions="1-2", flexible="0+"):
     forgotten_topics_data: list[ForgottenTopic] = field(array(ForgottenTopic), "0+")
 
 
-class LeaderIdAndEpoch(Struct):
-    leader_id: int = field(INT32, "0+")  # broker that leads the partition; -1 unknown
-    leader_epoch: int = field(INT32, "0+")  # epoch of that leader; -1 unknown
-
-
 class AcquiredRecords(Struct):
     first_offset: int = field(INT64, "0+")  # first record of the range
     last_offset: int = field(INT64, "0+")  # last record of the range, inclusive
@@ -91,14 +80,6 @@ class PartitionData(Struct):
 class ShareFetchableTopicResponse(Struct):
     topic_id: bytes = field(UUID, "0+")  # topic, by identifier
     partitions: list[PartitionData] = field(array(PartitionData), "0+")  # by partition
-
-
-class NodeEndpoint(Struct):
-    node_id: int = field(INT32, "0+")  # node
-    host: str = field(STRING, "0+")  # host name or address
-    port: int = field(INT32, "0+")  # TCP port
-    # rack of the broker; null when none is configured
-    rack: str | None = field(STRING, "0+", nullable="0+", default=None)
 
 
 class ShareFetchResponse(Message, api_key=78, versions="1-2", flexible="0+"):

@@ -5,22 +5,13 @@ Asked by admin tools of the groups' coordinator. First stable version is 1.
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT16, INT32, STRING, UUID, Message, Struct, array, field
+from logctl.wire.messages.consumer_group_describe import Assignment
+from logctl.wire.schema import BOOL, INT16, INT32, STRING, Message, Struct, array, field
 
 
 class ShareGroupDescribeRequest(Message, api_key=77, versions="1", flexible="0+"):
     group_ids: list[str] = field(array(STRING), "0+")  # groups wanted
     include_authorized_operations: bool = field(BOOL, "0+")  # also say which operations the caller may do
-
-
-class TopicPartitions(Struct):
-    topic_id: bytes = field(UUID, "0+")  # topic, by identifier
-    topic_name: str = field(STRING, "0+")  # topic
-    partitions: list[int] = field(array(INT32), "0+")  # partition numbers
-
-
-class Assignment(Struct):
-    topic_partitions: list[TopicPartitions] = field(array(TopicPartitions), "0+")  # by topic
 
 
 class Member(Struct):

@@ -7,25 +7,14 @@ Asked by admin tools of the groups' coordinator.
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT8, INT16, INT32, INT64, STRING, UINT16, Message, Struct, array, field
+from logctl.wire.messages.streams_group_heartbeat import Endpoint, KeyValue, TaskIds, TaskOffset, TopicInfo
+from logctl.wire.schema import BOOL, INT8, INT16, INT32, STRING, Message, Struct, array, field
 
 
 class StreamsGroupDescribeRequest(Message, api_key=89, versions="0-1", flexible="0+"):
     group_ids: list[str] = field(array(STRING), "0+")  # groups wanted
     include_authorized_operations: bool = field(BOOL, "0+")  # also say which operations the caller may do
     include_topology_description: bool = field(BOOL, "1+")  # also send the description of the topology
-
-
-class KeyValue(Struct):
-    key: str = field(STRING, "0+")  # label or configuration key
-    value: str = field(STRING, "0+")  # its value
-
-
-class TopicInfo(Struct):
-    name: str = field(STRING, "0+")  # internal topic
-    partitions: int = field(INT32, "0+")  # how many; 0 was left to the coordinator
-    replication_factor: int = field(INT16, "0+")  # how many replicas; 0 for the broker's default
-    topic_configs: list[KeyValue] = field(array(KeyValue), "0+")  # settings it is created with
 
 
 class Subtopology(Struct):
@@ -41,22 +30,6 @@ class Topology(Struct):
     epoch: int = field(INT32, "0+")  # raised when the application's topology changes
     # its connected parts; null while it is not valid yet
     subtopologies: list[Subtopology] | None = field(array(Subtopology), "0+", nullable="0+", default=None)
-
-
-class Endpoint(Struct):
-    host: str = field(STRING, "0+")  # host name or address
-    port: int = field(UINT16, "0+")  # TCP port
-
-
-class TaskOffset(Struct):
-    subtopology_id: str = field(STRING, "0+")  # subtopology, connected part of the application's processing graph
-    partition: int = field(INT32, "0+")  # partition number
-    offset: int = field(INT64, "0+")  # place reached in the task's changelogs, summed up
-
-
-class TaskIds(Struct):
-    subtopology_id: str = field(STRING, "0+")  # subtopology, connected part of the application's processing graph
-    partitions: list[int] = field(array(INT32), "0+")  # partition numbers, one task each
 
 
 class Assignment(Struct):

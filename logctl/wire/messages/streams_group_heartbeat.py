@@ -46,12 +46,12 @@ class Topology(Struct):
     subtopologies: list[Subtopology] = field(array(Subtopology), "0+")  # its connected parts
 
 
-class StreamsGroupHeartbeatRequestTaskIds(Struct):
+class TaskIds(Struct):
     subtopology_id: str = field(STRING, "0+")  # subtopology, connected part of the application's processing graph
     partitions: list[int] = field(array(INT32), "0+")  # partition numbers, one task each
 
 
-class StreamsGroupHeartbeatRequestEndpoint(Struct):
+class Endpoint(Struct):
     host: str = field(STRING, "0+")  # host name or address
     port: int = field(UINT16, "0+")  # TCP port
 
@@ -75,23 +75,15 @@ class StreamsGroupHeartbeatRequest(Message, api_key=88, versions="0-1", flexible
     # what the application computes; when joining, else null
     topology: Topology | None = field(Topology, "0+", nullable="0+", default=None)
     # tasks processed here now; null unchanged
-    active_tasks: list[StreamsGroupHeartbeatRequestTaskIds] | None = field(
-        array(StreamsGroupHeartbeatRequestTaskIds), "0+", nullable="0+", default=None
-    )
+    active_tasks: list[TaskIds] | None = field(array(TaskIds), "0+", nullable="0+", default=None)
     # tasks kept warm here now; null unchanged
-    standby_tasks: list[StreamsGroupHeartbeatRequestTaskIds] | None = field(
-        array(StreamsGroupHeartbeatRequestTaskIds), "0+", nullable="0+", default=None
-    )
+    standby_tasks: list[TaskIds] | None = field(array(TaskIds), "0+", nullable="0+", default=None)
     # tasks being restored here now; null unchanged
-    warmup_tasks: list[StreamsGroupHeartbeatRequestTaskIds] | None = field(
-        array(StreamsGroupHeartbeatRequestTaskIds), "0+", nullable="0+", default=None
-    )
+    warmup_tasks: list[TaskIds] | None = field(array(TaskIds), "0+", nullable="0+", default=None)
     # process that the client lives in; null unchanged
     process_id: str | None = field(STRING, "0+", nullable="0+", default=None)
     # where the process answers interactive queries; null unchanged or none
-    user_endpoint: StreamsGroupHeartbeatRequestEndpoint | None = field(
-        StreamsGroupHeartbeatRequestEndpoint, "0+", nullable="0+", default=None
-    )
+    user_endpoint: Endpoint | None = field(Endpoint, "0+", nullable="0+", default=None)
     # labels for rack-aware standby placement; null unchanged
     client_tags: list[KeyValue] | None = field(array(KeyValue), "0+", nullable="0+", default=None)
     # how far warm-up tasks have got; null unchanged
@@ -106,16 +98,6 @@ class Status(Struct):
     status_detail: str = field(STRING, "0+")  # in words
 
 
-class StreamsGroupHeartbeatResponseTaskIds(Struct):
-    subtopology_id: str = field(STRING, "0+")  # subtopology, connected part of the application's processing graph
-    partitions: list[int] = field(array(INT32), "0+")  # partition numbers, one task each
-
-
-class StreamsGroupHeartbeatResponseEndpoint(Struct):
-    host: str = field(STRING, "0+")  # host name or address
-    port: int = field(UINT16, "0+")  # TCP port
-
-
 class TopicPartition(Struct):
     topic: str = field(STRING, "0+")  # topic
     partitions: list[int] = field(array(INT32), "0+")  # partition numbers
@@ -123,7 +105,7 @@ class TopicPartition(Struct):
 
 class EndpointToPartitions(Struct):
     # where a process answers interactive queries
-    user_endpoint: StreamsGroupHeartbeatResponseEndpoint = field(StreamsGroupHeartbeatResponseEndpoint, "0+")
+    user_endpoint: Endpoint = field(Endpoint, "0+")
     # partitions whose state is processed there
     active_partitions: list[TopicPartition] = field(array(TopicPartition), "0+")
     # partitions whose state is kept warm there
@@ -145,17 +127,11 @@ class StreamsGroupHeartbeatResponse(Message, api_key=88, versions="0-1", flexibl
     acceptable_recovery_lag: int = field(INT64, "1+", default=-1)
     status: list[Status] | None = field(array(Status), "0+", nullable="0+")  # what stands in the way; null unchanged
     # tasks to process; null unchanged
-    active_tasks: list[StreamsGroupHeartbeatResponseTaskIds] | None = field(
-        array(StreamsGroupHeartbeatResponseTaskIds), "0+", nullable="0+", default=None
-    )
+    active_tasks: list[TaskIds] | None = field(array(TaskIds), "0+", nullable="0+", default=None)
     # tasks to keep warm; null unchanged
-    standby_tasks: list[StreamsGroupHeartbeatResponseTaskIds] | None = field(
-        array(StreamsGroupHeartbeatResponseTaskIds), "0+", nullable="0+", default=None
-    )
+    standby_tasks: list[TaskIds] | None = field(array(TaskIds), "0+", nullable="0+", default=None)
     # tasks to restore; null unchanged
-    warmup_tasks: list[StreamsGroupHeartbeatResponseTaskIds] | None = field(
-        array(StreamsGroupHeartbeatResponseTaskIds), "0+", nullable="0+", default=None
-    )
+    warmup_tasks: list[TaskIds] | None = field(array(TaskIds), "0+", nullable="0+", default=None)
     # the coordinator requests a StreamsGroupTopologyDescriptionUpdate
     topology_description_required: bool = field(BOOL, "1+")
     endpoint_information_epoch: int = field(INT32, "0+")  # epoch of the endpoint table

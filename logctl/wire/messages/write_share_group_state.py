@@ -7,14 +7,9 @@ Sent by partition leaders to the share coordinator.
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT8, INT16, INT32, INT64, STRING, UUID, Message, Struct, array, field
-
-
-class StateBatch(Struct):
-    first_offset: int = field(INT64, "0+")  # first record of the range
-    last_offset: int = field(INT64, "0+")  # last record of the range, inclusive
-    delivery_state: int = field(INT8, "0+")  # 0 available, 2 acknowledged, 4 archived
-    delivery_count: int = field(INT16, "0+")  # how often these records were handed out
+from logctl.wire.messages.delete_share_group_state import StateResult
+from logctl.wire.messages.read_share_group_state import StateBatch
+from logctl.wire.schema import INT32, INT64, STRING, UUID, Message, Struct, array, field
 
 
 class PartitionData(Struct):
@@ -37,17 +32,5 @@ class WriteShareGroupStateRequest(Message, api_key=85, versions="0-1", flexible=
     topics: list[WriteStateData] = field(array(WriteStateData), "0+")  # by topic
 
 
-class PartitionResult(Struct):
-    partition: int = field(INT32, "0+")  # partition number
-    error_code: int = field(INT16, "0+")  # 0, or what went wrong
-    # in words; null when nothing went wrong or nothing is to be added
-    error_message: str | None = field(STRING, "0+", nullable="0+", default=None)
-
-
-class WriteStateResult(Struct):
-    topic_id: bytes = field(UUID, "0+")  # topic, by identifier
-    partitions: list[PartitionResult] = field(array(PartitionResult), "0+")  # by partition
-
-
 class WriteShareGroupStateResponse(Message, api_key=85, versions="0-1", flexible="0+"):
-    results: list[WriteStateResult] = field(array(WriteStateResult), "0+")  # by topic
+    results: list[StateResult] = field(array(StateResult), "0+")  # by topic

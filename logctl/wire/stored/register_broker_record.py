@@ -8,20 +8,8 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT16, INT32, INT64, STRING, UINT16, UUID, Message, Struct, array, field
-
-
-class BrokerEndpoint(Struct):
-    name: str = field(STRING, "0+")  # listener
-    host: str = field(STRING, "0+")  # host name or address
-    port: int = field(UINT16, "0+")  # TCP port
-    security_protocol: int = field(INT16, "0+")  # 0 PLAINTEXT, 1 SSL, 2 SASL_PLAINTEXT, 3 SASL_SSL
-
-
-class BrokerFeature(Struct):
-    name: str = field(STRING, "0+")  # feature
-    min_supported_version: int = field(INT16, "0+")  # lowest level supported
-    max_supported_version: int = field(INT16, "0+")  # highest level supported
+from logctl.wire.messages.broker_registration import Feature, Listener
+from logctl.wire.schema import BOOL, INT32, INT64, STRING, UUID, Message, array, field
 
 
 class RegisterBrokerRecord(Message, api_key=0, versions="0-4", flexible="0+"):
@@ -30,8 +18,8 @@ class RegisterBrokerRecord(Message, api_key=0, versions="0-4", flexible="0+"):
     incarnation_id: bytes = field(UUID, "0+")  # fresh identifier of each start of the process
     # broker's epoch, given by the controller at registration; fences earlier lives of the process
     broker_epoch: int = field(INT64, "0+")
-    end_points: list[BrokerEndpoint] = field(array(BrokerEndpoint), "0+")  # where it can be reached
-    features: list[BrokerFeature] = field(array(BrokerFeature), "0+")  # what it can run at
+    end_points: list[Listener] = field(array(Listener), "0+")  # where it can be reached
+    features: list[Feature] = field(array(Feature), "0+")  # what it can run at
     rack: str | None = field(STRING, "0+", nullable="0+")  # rack of the broker; null when none is configured
     fenced: bool = field(BOOL, "0+", default=True)  # it may not serve yet
     in_controlled_shutdown: bool = field(BOOL, "1+")  # it is shutting down

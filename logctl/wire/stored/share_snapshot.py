@@ -2,20 +2,14 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT8, INT16, INT32, INT64, STRING, UUID, Message, Struct, array, field
+from logctl.wire.messages.read_share_group_state import StateBatch
+from logctl.wire.schema import INT32, INT64, STRING, UUID, Message, array, field
 
 
 class ShareSnapshotKey(Message, api_key=0, versions="0"):
     group_id: str = field(STRING, "0")  # group
     topic_id: bytes = field(UUID, "0")  # topic, by identifier
     partition: int = field(INT32, "0")  # partition number
-
-
-class StateBatch(Struct):
-    first_offset: int = field(INT64, "0+")  # first record of the range
-    last_offset: int = field(INT64, "0+")  # last record of the range, inclusive
-    delivery_state: int = field(INT8, "0+")  # 0 available, 2 acknowledged, 4 archived
-    delivery_count: int = field(INT16, "0+")  # how often these records were handed out
 
 
 class ShareSnapshotValue(Message, api_key=0, versions="0", flexible="0+"):

@@ -2,22 +2,13 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT32, STRING, UINT16, Message, Struct, array, field
+from logctl.wire.messages.streams_group_heartbeat import Endpoint, KeyValue
+from logctl.wire.schema import INT32, STRING, Message, array, field
 
 
 class StreamsGroupMemberMetadataKey(Message, api_key=19, versions="0"):
     group_id: str = field(STRING, "0")  # group
     member_id: str = field(STRING, "0")  # member's id within the group
-
-
-class Endpoint(Struct):
-    host: str = field(STRING, "0+")  # host name or address
-    port: int = field(UINT16, "0+")  # TCP port
-
-
-class KeyValue(Struct):
-    key: str = field(STRING, "0+")  # label
-    value: str = field(STRING, "0+")  # its value
 
 
 class StreamsGroupMemberMetadataValue(Message, api_key=19, versions="0", flexible="0+"):

@@ -2,16 +2,12 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT32, INT64, STRING, Message, Struct, array, field
+from logctl.wire.messages.streams_group_heartbeat import KeyValue
+from logctl.wire.schema import INT32, INT64, STRING, Message, array, field
 
 
 class StreamsGroupMetadataKey(Message, api_key=17, versions="0"):
     group_id: str = field(STRING, "0")  # group
-
-
-class LastAssignmentConfig(Struct):
-    key: str = field(STRING, "0+")  # configuration key
-    value: str = field(STRING, "0+")  # its value
 
 
 class StreamsGroupMetadataValue(Message, api_key=17, versions="0", flexible="0+"):
@@ -20,9 +16,7 @@ class StreamsGroupMetadataValue(Message, api_key=17, versions="0", flexible="0+"
     # topology whose topics were found to be in order; -1 none
     validated_topology_epoch: int = field(INT32, "0+", tagged="0+", tag=0, default=-1)
     # settings the last assignment was made with
-    last_assignment_configs: list[LastAssignmentConfig] | None = field(
-        array(LastAssignmentConfig), "0+", nullable="0+", tagged="0+", tag=1
-    )
+    last_assignment_configs: list[KeyValue] | None = field(array(KeyValue), "0+", nullable="0+", tagged="0+", tag=1)
     # topology whose description the plug-in of the broker holds; -1 none, -2 unknown
     stored_description_topology_epoch: int = field(INT32, "0+", tagged="0+", tag=2, default=-1)
     # topology whose description it has refused for good; -1 none

@@ -2,17 +2,13 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import INT32, STRING, Message, Struct, array, field
+from logctl.wire.messages.streams_group_heartbeat import TaskIds
+from logctl.wire.schema import STRING, Message, array, field
 
 
 class StreamsGroupTargetAssignmentMemberKey(Message, api_key=21, versions="0"):
     group_id: str = field(STRING, "0")  # group
     member_id: str = field(STRING, "0")  # member's id within the group
-
-
-class TaskIds(Struct):
-    subtopology_id: str = field(STRING, "0+")  # subtopology, connected part of the application's processing graph
-    partitions: list[int] = field(array(INT32), "0+")  # partition numbers, one task each
 
 
 class StreamsGroupTargetAssignmentMemberValue(Message, api_key=21, versions="0", flexible="0+"):

@@ -11,12 +11,8 @@ from support.clusters.engines import started
 
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
-from logctl.wire.messages.alter_client_quotas import (
-    AlterClientQuotasRequest,
-    AlterClientQuotasRequestEntityData,
-    AlterClientQuotasRequestEntryData,
-    OpData,
-)
+from logctl.wire.messages.alter_client_quotas import AlterClientQuotasRequest, AlterClientQuotasRequestEntryData, OpData
+from logctl.wire.stored.client_quota_record import EntityData
 
 LIMIT = 200_000
 WINDOW_S = 5
@@ -48,7 +44,7 @@ class ThrottledProducer:
 
 
 def set_limit(address: str, client_id: str) -> None:
-    entity = [AlterClientQuotasRequestEntityData("client-id", client_id)]
+    entity = [EntityData("client-id", client_id)]
     entry = AlterClientQuotasRequestEntryData(entity, [OpData("producer_byte_rate", LIMIT)])
     with Client(parse_addresses(address)) as client:
         request = AlterClientQuotasRequest(entries=[entry], validate_only=False)

@@ -9,12 +9,7 @@ import pytest
 from support.fakes.scripted import ScriptedCluster
 
 from logctl.wire.messages.describe_acls import AclDescription, DescribeAclsResource, DescribeAclsResponse
-from logctl.wire.messages.describe_client_quotas import (
-    DescribeClientQuotasResponse,
-    EntityData,
-    EntryData,
-    ValueData,
-)
+from logctl.wire.messages.describe_client_quotas import DescribeClientQuotasResponse, EntryData, ValueData
 from logctl.wire.messages.describe_configs import DescribeConfigsResponse, DescribeConfigsResult
 from logctl.wire.messages.describe_log_dirs import (
     DescribeLogDirsPartition,
@@ -29,6 +24,7 @@ from logctl.wire.messages.describe_user_scram_credentials import (
 )
 from logctl.wire.messages.list_groups import ListedGroup, ListGroupsResponse
 from logctl.wire.messages.list_transactions import ListTransactionsResponse, TransactionState
+from logctl.wire.stored.client_quota_record import EntityData
 
 NAMES = [
     "clear\x1b[2J\x1b]0;owned\x07",

@@ -19,10 +19,10 @@ from logctl.wire.messages.describe_client_quotas import (
     ComponentData,
     DescribeClientQuotasRequest,
     DescribeClientQuotasResponse,
-    EntityData,
     EntryData,
     ValueData,
 )
+from logctl.wire.stored.client_quota_record import EntityData
 
 if TYPE_CHECKING:
     from logctl.engine.broker.broker import Broker

@@ -16,9 +16,9 @@ from logctl.security.acl import AclOperation, AclResource
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 from logctl.wire.messages.describe_topic_partitions import (
+    Cursor,
     DescribeTopicPartitionsRequest,
     DescribeTopicPartitionsResponse,
-    DescribeTopicPartitionsResponseCursor,
     DescribeTopicPartitionsResponsePartition,
     DescribeTopicPartitionsResponseTopic,
 )
@@ -47,7 +47,7 @@ def _page(broker: Broker, request: Asked, start: tuple[str, int], limit: int) ->
     left = limit
     for name in _names(broker, request, start[0]):
         if left <= 0:
-            response.next_cursor = DescribeTopicPartitionsResponseCursor(name, 0)
+            response.next_cursor = Cursor(name, 0)
             break
         topic = broker.metadata.image.topics.get(name)
         if topic is None or not broker.shows(request, AclResource.TOPIC, name):
@@ -58,7 +58,7 @@ def _page(broker: Broker, request: Asked, start: tuple[str, int], limit: int) ->
         left -= len(response.topics[-1].partitions)
         if first + len(response.topics[-1].partitions) < len(topic.partitions):
             reached = first + len(response.topics[-1].partitions)
-            response.next_cursor = DescribeTopicPartitionsResponseCursor(name, reached)
+            response.next_cursor = Cursor(name, reached)
             break
     return response
 

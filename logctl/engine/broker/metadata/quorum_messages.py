@@ -40,37 +40,29 @@ def vote_response(
 
 
 def begin_response(code: int, leadership: tuple[int, int] | None = None, at: VoterEndpoint | None = None) -> Message:
-    """Without `leadership` the code is about the whole request."""
-    from logctl.wire.messages.begin_quorum_epoch import (
-        BeginQuorumEpochResponse,
-        BeginQuorumEpochResponsePartitionData,
-        BeginQuorumEpochResponseTopicData,
-        NodeEndpoint,
-    )
+    from logctl.wire.messages.begin_quorum_epoch import BeginQuorumEpochResponse
 
-    if leadership is None:
-        return BeginQuorumEpochResponse(error_code=code)
-    partition = BeginQuorumEpochResponsePartitionData(0, code, *leadership)
-    endpoints = [NodeEndpoint(leadership[0], at.host, at.port)] if at is not None else []
-    topics = [BeginQuorumEpochResponseTopicData(TOPIC, [partition])]
-    return BeginQuorumEpochResponse(topics=topics, node_endpoints=endpoints)
+    return _epoch_response(BeginQuorumEpochResponse, code, leadership, at)
 
 
 def end_response(code: int, leadership: tuple[int, int] | None = None, at: VoterEndpoint | None = None) -> Message:
+    from logctl.wire.messages.end_quorum_epoch import EndQuorumEpochResponse
+
+    return _epoch_response(EndQuorumEpochResponse, code, leadership, at)
+
+
+def _epoch_response(
+    response: type[Message], code: int, leadership: tuple[int, int] | None, at: VoterEndpoint | None
+) -> Message:
     """Without `leadership` the code is about the whole request."""
-    from logctl.wire.messages.end_quorum_epoch import (
-        EndQuorumEpochResponse,
-        EndQuorumEpochResponsePartitionData,
-        EndQuorumEpochResponseTopicData,
-        NodeEndpoint,
-    )
+    from logctl.wire.messages.begin_quorum_epoch import QuorumEpochResponsePartitionData, QuorumEpochResponseTopicData
+    from logctl.wire.messages.vote import NodeEndpoint
 
     if leadership is None:
-        return EndQuorumEpochResponse(error_code=code)
-    partition = EndQuorumEpochResponsePartitionData(0, code, *leadership)
+        return response(error_code=code)
+    partition = QuorumEpochResponsePartitionData(0, code, *leadership)
     endpoints = [NodeEndpoint(leadership[0], at.host, at.port)] if at is not None else []
-    topics = [EndQuorumEpochResponseTopicData(TOPIC, [partition])]
-    return EndQuorumEpochResponse(topics=topics, node_endpoints=endpoints)
+    return response(topics=[QuorumEpochResponseTopicData(TOPIC, [partition])], node_endpoints=endpoints)
 
 
 def snapshot_response(
@@ -83,8 +75,8 @@ def snapshot_response(
     from logctl.wire.messages.fetch_snapshot import (
         FetchSnapshotResponse,
         FetchSnapshotResponsePartitionSnapshot,
-        FetchSnapshotResponseSnapshotId,
         FetchSnapshotResponseTopicSnapshot,
+        SnapshotId,
     )
 
     if wanted is None:
@@ -93,7 +85,7 @@ def snapshot_response(
     partition = FetchSnapshotResponsePartitionSnapshot(
         index=0,
         error_code=code,
-        snapshot_id=FetchSnapshotResponseSnapshotId(wanted.end_offset, wanted.epoch),
+        snapshot_id=SnapshotId(wanted.end_offset, wanted.epoch),
         size=piece.size,
         position=position,
         unaligned_records=piece.data,
@@ -154,11 +146,11 @@ def end_request(
     directory_of: Callable[[int], bytes] = lambda node_id: ANY_DIRECTORY,
     own: tuple[VoterEndpoint, ...] = (),
 ) -> Message:
+    from logctl.wire.messages.begin_quorum_epoch import LeaderEndpoint
     from logctl.wire.messages.end_quorum_epoch import (
         EndQuorumEpochRequest,
         EndQuorumEpochRequestPartitionData,
         EndQuorumEpochRequestTopicData,
-        LeaderEndpoint,
         ReplicaInfo,
     )
 
@@ -249,14 +241,14 @@ def snapshot_request(cluster_id: str, node_id: int, snapshot: OffsetAndEpoch, ep
     from logctl.wire.messages.fetch_snapshot import (
         FetchSnapshotRequest,
         FetchSnapshotRequestPartitionSnapshot,
-        FetchSnapshotRequestSnapshotId,
         FetchSnapshotRequestTopicSnapshot,
+        SnapshotId,
     )
 
     asked = FetchSnapshotRequestPartitionSnapshot(
         partition=0,
         current_leader_epoch=epoch,
-        snapshot_id=FetchSnapshotRequestSnapshotId(snapshot.end_offset, snapshot.epoch),
+        snapshot_id=SnapshotId(snapshot.end_offset, snapshot.epoch),
         position=position,
     )
     return FetchSnapshotRequest(

@@ -124,7 +124,8 @@ class VoterRegistration:
         )
 
     def _register(self) -> Message | None:
-        from logctl.wire.messages.controller_registration import ControllerRegistrationRequest, Feature, Listener
+        from logctl.wire.messages.broker_registration import Feature, Listener
+        from logctl.wire.messages.controller_registration import ControllerRegistrationRequest
 
         image, own = self._metadata.image, self._own()
         known = image.controllers.get(own.node_id)

@@ -42,8 +42,8 @@ from logctl.wire.messages.describe_log_dirs import (
     DescribeLogDirsTopic,
 )
 from logctl.wire.messages.describe_topic_partitions import (
+    Cursor,
     DescribeTopicPartitionsResponse,
-    DescribeTopicPartitionsResponseCursor,
     DescribeTopicPartitionsResponsePartition,
     DescribeTopicPartitionsResponseTopic,
 )
@@ -336,7 +336,7 @@ def test_a_topic_that_spans_pages_is_complete_and_pages_come_one_by_one() -> Non
             )
             for name in dict.fromkeys(topic for topic, _ in page)
         ]
-        following = DescribeTopicPartitionsResponseCursor(*after[0]) if after else None
+        following = Cursor(*after[0]) if after else None
         return DescribeTopicPartitionsResponse(topics=topics, next_cursor=following)
 
     with ScriptedCluster(1, topics={"a": [1] * 3, "b": [1] * 2}) as scripted, connected(scripted) as cluster:

@@ -11,12 +11,7 @@ from support.fakes.configs import create
 from support.generators.logs import numbered
 
 from logctl.wire import errors
-from logctl.wire.messages.alter_client_quotas import (
-    AlterClientQuotasRequest,
-    AlterClientQuotasRequestEntityData,
-    AlterClientQuotasRequestEntryData,
-    OpData,
-)
+from logctl.wire.messages.alter_client_quotas import AlterClientQuotasRequest, AlterClientQuotasRequestEntryData, OpData
 from logctl.wire.messages.alter_user_scram_credentials import (
     AlterUserScramCredentialsRequest,
     ScramCredentialDeletion,
@@ -38,6 +33,7 @@ from logctl.wire.messages.elect_leaders import ElectLeadersRequest, TopicPartiti
 from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
 from logctl.wire.messages.unregister_broker import UnregisterBrokerRequest
 from logctl.wire.messages.update_features import FeatureUpdateKey, UpdateFeaturesRequest
+from logctl.wire.stored.client_quota_record import EntityData
 
 
 @pytest.fixture
@@ -136,7 +132,7 @@ def test_a_filter_of_quotas_is_checked(node: Assembled, filters: list[ComponentD
 def set_quotas(node: Assembled, *entities: dict[str, str | None]) -> list[int]:
     entries = [
         AlterClientQuotasRequestEntryData(
-            [AlterClientQuotasRequestEntityData(*part) for part in entity.items()],
+            [EntityData(*part) for part in entity.items()],
             [OpData("request_percentage", 50.0, remove=False)],
         )
         for entity in entities

@@ -10,11 +10,7 @@ from support.fakes.assembled import NODE, Assembled
 
 from logctl.wire import errors
 from logctl.wire.messages.create_topics import CreatableTopic, CreateTopicsRequest
-from logctl.wire.messages.describe_topic_partitions import (
-    DescribeTopicPartitionsRequest,
-    DescribeTopicPartitionsRequestCursor,
-    TopicRequest,
-)
+from logctl.wire.messages.describe_topic_partitions import Cursor, DescribeTopicPartitionsRequest, TopicRequest
 
 
 @pytest.fixture
@@ -27,7 +23,7 @@ def node(tmp_path: Path) -> Assembled:
 
 
 def page(node: Assembled, *names: str, limit: int = 2000, start: tuple[str, int] | None = None) -> Any:
-    cursor = DescribeTopicPartitionsRequestCursor(*start) if start else None
+    cursor = Cursor(*start) if start else None
     request = DescribeTopicPartitionsRequest([TopicRequest(name) for name in names], limit, cursor)
     return node.ask(request, 0)
 

@@ -15,8 +15,7 @@ from logctl.wire import errors
 from logctl.wire.api import API
 from logctl.wire.errors import WireError
 from logctl.wire.messages.api_versions import ApiVersionsRequest
-from logctl.wire.messages.describe_topic_partitions import DescribeTopicPartitionsRequest
-from logctl.wire.messages.describe_topic_partitions import DescribeTopicPartitionsRequestCursor as Cursor
+from logctl.wire.messages.describe_topic_partitions import Cursor, DescribeTopicPartitionsRequest
 from logctl.wire.messages.get_telemetry_subscriptions import GetTelemetrySubscriptionsRequest
 from logctl.wire.messages.init_producer_id import InitProducerIdRequest
 

@@ -13,6 +13,7 @@ from logctl.engine.controller.replay import InconsistentRecord, apply
 from logctl.engine.controller.snapshot import image_records
 from logctl.engine.controller.topics import delete_topics
 from logctl.engine.controller.versions import NEWEST_METADATA_LEVEL, level_name, record_version
+from logctl.wire.messages.broker_registration import Listener
 from logctl.wire.messages.delete_topics import DeleteTopicsRequest
 from logctl.wire.stored.abort_transaction_record import AbortTransactionRecord
 from logctl.wire.stored.access_control_entry_record import AccessControlEntryRecord
@@ -28,7 +29,7 @@ from logctl.wire.stored.fence_broker_record import FenceBrokerRecord
 from logctl.wire.stored.no_op_record import NoOpRecord
 from logctl.wire.stored.partition_change_record import PartitionChangeRecord
 from logctl.wire.stored.producer_ids_record import ProducerIdsRecord
-from logctl.wire.stored.register_controller_record import ControllerEndpoint, RegisterControllerRecord
+from logctl.wire.stored.register_controller_record import RegisterControllerRecord
 from logctl.wire.stored.remove_access_control_entry_record import RemoveAccessControlEntryRecord
 from logctl.wire.stored.remove_delegation_token_record import RemoveDelegationTokenRecord
 from logctl.wire.stored.remove_topic_record import RemoveTopicRecord
@@ -48,7 +49,7 @@ def full_cluster() -> Cluster:
         [
             ConfigRecord(resource_type=ResourceType.BROKER, resource_name="", name="min.insync.replicas", value="1"),
             ProducerIdsRecord(broker_id=1, broker_epoch=1, next_producer_id=3000),
-            RegisterControllerRecord(controller_id=1, end_points=[ControllerEndpoint("CONTROLLER", "h", 1, 0)]),
+            RegisterControllerRecord(controller_id=1, end_points=[Listener("CONTROLLER", "h", 1, 0)]),
             ClientQuotaRecord(entity=quota, key="producer_byte_rate", value=1024.0),
             UserScramCredentialRecord(
                 name="ann", mechanism=1, salt=memoryview(b"salt"), stored_key=b"k", server_key=b"s", iterations=4096

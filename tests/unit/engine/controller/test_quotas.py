@@ -9,12 +9,8 @@ from support.fakes.controller import Cluster
 
 from logctl.engine.controller.quotas import alter_client_quotas
 from logctl.wire import errors
-from logctl.wire.messages.alter_client_quotas import (
-    AlterClientQuotasRequest,
-    AlterClientQuotasRequestEntityData,
-    AlterClientQuotasRequestEntryData,
-    OpData,
-)
+from logctl.wire.messages.alter_client_quotas import AlterClientQuotasRequest, AlterClientQuotasRequestEntryData, OpData
+from logctl.wire.stored.client_quota_record import EntityData
 
 ANN = {"user": "ann"}
 RATE = "producer_byte_rate"
@@ -24,7 +20,7 @@ def entry(entity: dict[str, str | None] | list[tuple[str, str | None]], **limits
     """Limits that are None are removed."""
     parts = entity.items() if isinstance(entity, dict) else entity
     return AlterClientQuotasRequestEntryData(
-        [AlterClientQuotasRequestEntityData(kind, name) for kind, name in parts],
+        [EntityData(kind, name) for kind, name in parts],
         [OpData(key, value or 0.0, value is None) for key, value in limits.items()],
     )
 
