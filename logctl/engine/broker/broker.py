@@ -144,7 +144,7 @@ class Broker:
             leader=lambda: self.metadata.leader_id,
             clock=self.metadata.clock,
             reply=self.reply,
-            refuse=self._refuse,
+            refuse=self.refuse,
             keeps_principal=lambda: self.authorization.is_enabled or self.client_quotas.mutations is not None,
         )
         self.components.add(self._forwarding, exchanges=True)
@@ -230,7 +230,8 @@ class Broker:
     def _belongs_elsewhere(self, request: Request[Any]) -> bool:
         return request.api_key in FORWARDED and not self.metadata.is_leader and not request.peer.at_controller
 
-    def _refuse(self, request: Request[Any], error: WireError) -> None:
+    def refuse(self, request: Request[Any], error: WireError) -> None:
+        """Respond to a parked request with the refusal of its API."""
         answer = dispatch.route(request.api_key).refused(request, error)
         if answer is not None:
             self.reply(request, answer)

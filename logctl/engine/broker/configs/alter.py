@@ -35,7 +35,6 @@ def handle(broker: Broker, request: Request[AlterRequest], now_ms: int) -> Answe
         broker,
         request,
         lambda controller: alter_configs(controller, accepted),
-        refused=refused,
         complete=lambda response: response.responses.extend(rejected.responses),
     )
 

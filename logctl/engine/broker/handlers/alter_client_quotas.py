@@ -24,9 +24,7 @@ VERSIONS = (0, 1)
 
 
 def handle(broker: Broker, request: Request[AlterClientQuotasRequest], now_ms: int) -> Answer:
-    return answer_decided(
-        broker, request, lambda controller: alter_client_quotas(controller, request.body), refused=refused
-    )
+    return answer_decided(broker, request, lambda controller: alter_client_quotas(controller, request.body))
 
 
 def refused(request: Request[AlterClientQuotasRequest], error: WireError) -> AlterClientQuotasResponse:

@@ -11,7 +11,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from logctl.engine.broker.controller_requests import answer_decided
-from logctl.engine.broker.dispatch import refused
 from logctl.engine.broker.request import Answer, Request
 from logctl.engine.controller.isr import alter_partition
 from logctl.wire.messages.alter_partition import AlterPartitionRequest
@@ -25,5 +24,5 @@ VERSIONS = (2, 3)
 
 def handle(broker: Broker, request: Request[AlterPartitionRequest], now_ms: int) -> Answer:
     return answer_decided(
-        broker, request, lambda controller: alter_partition(controller, request.body, request.version), refused=refused
+        broker, request, lambda controller: alter_partition(controller, request.body, request.version)
     )

@@ -13,10 +13,8 @@ from typing import TYPE_CHECKING
 from logctl.engine.broker.controller_requests import answer_decided
 from logctl.engine.broker.request import Answer, Request
 from logctl.engine.controller.reassignments import alter_reassignments
-from logctl.wire.errors import WireError
 from logctl.wire.messages.alter_partition_reassignments import (
     AlterPartitionReassignmentsRequest,
-    AlterPartitionReassignmentsResponse,
 )
 
 if TYPE_CHECKING:
@@ -27,12 +25,4 @@ VERSIONS = (0, 1)
 
 
 def handle(broker: Broker, request: Request[AlterPartitionReassignmentsRequest], now_ms: int) -> Answer:
-    return answer_decided(
-        broker, request, lambda controller: alter_reassignments(controller, request.body), refused=refused
-    )
-
-
-def refused(
-    request: Request[AlterPartitionReassignmentsRequest], error: WireError
-) -> AlterPartitionReassignmentsResponse:
-    return AlterPartitionReassignmentsResponse(error_code=error.code, error_message=error.message)
+    return answer_decided(broker, request, lambda controller: alter_reassignments(controller, request.body))

@@ -26,10 +26,7 @@ VERSIONS = (0, 0)
 
 def handle(broker: Broker, request: Request[AlterUserScramCredentialsRequest], now_ms: int) -> Answer:
     return answer_decided(
-        broker,
-        request,
-        lambda controller: scram_credentials.alter_scram_credentials(controller, request.body),
-        refused=refused,
+        broker, request, lambda controller: scram_credentials.alter_scram_credentials(controller, request.body)
     )
 
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from logctl.engine.broker.controller_requests import answer_decided
-from logctl.engine.broker.dispatch import refused
 from logctl.engine.broker.request import Answer, Request
 from logctl.engine.controller.directories import assign_replicas
 from logctl.wire.messages.assign_replicas_to_dirs import AssignReplicasToDirsRequest
@@ -21,6 +20,4 @@ VERSIONS = (0, 0)
 
 
 def handle(broker: Broker, request: Request[AssignReplicasToDirsRequest], now_ms: int) -> Answer:
-    return answer_decided(
-        broker, request, lambda controller: assign_replicas(controller, request.body), refused=refused
-    )
+    return answer_decided(broker, request, lambda controller: assign_replicas(controller, request.body))

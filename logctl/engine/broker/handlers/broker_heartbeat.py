@@ -14,7 +14,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from logctl.engine.broker.controller_requests import answer_decided
-from logctl.engine.broker.dispatch import refused
 from logctl.engine.broker.metadata.broker_lifecycle import BUSY_NOTICE_EPOCH
 from logctl.engine.broker.request import Answer, Request
 from logctl.engine.controller.heartbeats import heartbeat
@@ -33,4 +32,4 @@ def handle(broker: Broker, request: Request[BrokerHeartbeatRequest], now_ms: int
         broker.controller_tasks.heartbeat_arrived(request.body.broker_id, now_ms)
     elif request.body.broker_epoch == BUSY_NOTICE_EPOCH:
         broker.controller_tasks.punctuality.note_late(now_ms)
-    return answer_decided(broker, request, lambda controller: heartbeat(controller, request.body), refused=refused)
+    return answer_decided(broker, request, lambda controller: heartbeat(controller, request.body))

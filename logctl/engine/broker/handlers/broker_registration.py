@@ -13,7 +13,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from logctl.engine.broker.controller_requests import answer_decided
-from logctl.engine.broker.dispatch import refused
 from logctl.engine.broker.request import Answer, Request
 from logctl.engine.controller.brokers import register_broker
 from logctl.wire.messages.broker_registration import BrokerRegistrationRequest
@@ -29,8 +28,5 @@ def handle(broker: Broker, request: Request[BrokerRegistrationRequest], now_ms: 
     own = request.body.broker_id == broker.node_id
     heard_of = not own and broker.controller_tasks.is_id_in_use(request.body, now_ms)
     return answer_decided(
-        broker,
-        request,
-        lambda controller: register_broker(controller, request.body, heard_of=heard_of),
-        refused=refused,
+        broker, request, lambda controller: register_broker(controller, request.body, heard_of=heard_of)
     )

@@ -9,7 +9,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from logctl.engine.broker.controller_requests import answer_decided
-from logctl.engine.broker.dispatch import refused
 from logctl.engine.broker.request import Answer, Request
 from logctl.engine.controller.controllers import register_controller
 from logctl.wire.messages.controller_registration import ControllerRegistrationRequest
@@ -22,6 +21,4 @@ VERSIONS = (0, 0)
 
 
 def handle(broker: Broker, request: Request[ControllerRegistrationRequest], now_ms: int) -> Answer:
-    return answer_decided(
-        broker, request, lambda controller: register_controller(controller, request.body), refused=refused
-    )
+    return answer_decided(broker, request, lambda controller: register_controller(controller, request.body))

@@ -25,7 +25,7 @@ VERSIONS = (1, 3)
 
 def handle(broker: Broker, request: Request[CreateAclsRequest], now_ms: int) -> Answer:
     check_enabled(broker)
-    return answer_decided(broker, request, lambda controller: create_acls(controller, request.body), refused=refused)
+    return answer_decided(broker, request, lambda controller: create_acls(controller, request.body))
 
 
 def refused(request: Request[CreateAclsRequest], error: WireError) -> CreateAclsResponse:

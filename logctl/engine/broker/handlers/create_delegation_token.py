@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING
 
 from logctl.engine.broker.authorization import token_requester
 from logctl.engine.broker.controller_requests import answer_decided
-from logctl.engine.broker.dispatch import refused
 from logctl.engine.broker.request import Answer, Request
 from logctl.engine.controller.delegation_tokens import create_token
 from logctl.security.acl import AclOperation, AclResource
@@ -31,6 +30,4 @@ def handle(broker: Broker, request: Request[CreateDelegationTokenRequest], now_m
     owner = f"{body.owner_principal_type}:{body.owner_principal_name}" if body.owner_principal_name else requester
     if owner != requester and not broker.may(request, AclOperation.CREATE_TOKENS, AclResource.USER, owner):
         raise WireError(errors.DELEGATION_TOKEN_AUTHORIZATION_FAILED)
-    return answer_decided(
-        broker, request, lambda controller: create_token(controller, body, owner, requester), refused=refused
-    )
+    return answer_decided(broker, request, lambda controller: create_token(controller, body, owner, requester))

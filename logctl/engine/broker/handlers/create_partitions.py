@@ -44,7 +44,7 @@ def handle(broker: Broker, request: Request[CreatePartitionsRequest], now_ms: in
     def decide(controller: Controller) -> Decision[CreatePartitionsResponse]:
         return create_partitions(broker.client_quotas.counting(controller, request), wanted)
 
-    return answer_decided(broker, request, decide, refused=refused, complete=complete)
+    return answer_decided(broker, request, decide, complete=complete)
 
 
 def _refusal(name: str, code: int, message: str | None = None) -> CreatePartitionsTopicResult:

@@ -11,7 +11,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from logctl.engine.broker.request import PARKED, Answer, Request
+from logctl.engine.broker.controller_requests import answer_decided
+from logctl.engine.broker.request import Answer, Request
 from logctl.engine.controller.decision import Controller
 from logctl.engine.controller.topics import create_topics
 from logctl.security.acl import AclOperation, AclResource
@@ -33,20 +34,14 @@ def handle(broker: Broker, request: Request[CreateTopicsRequest], now_ms: int) -
     allowed = [topic for topic in body.topics if topic.name not in forbidden]
     wanted = CreateTopicsRequest(topics=allowed, timeout_ms=body.timeout_ms, validate_only=body.validate_only)
 
-    def decided(decision: Any) -> None:
-        response: CreateTopicsResponse = decision.response
+    def complete(response: CreateTopicsResponse) -> None:
         _hide_configs(broker, request, response)
         response.topics += [_refusal(name, errors.TOPIC_AUTHORIZATION_FAILED) for name in forbidden]
-        broker.reply(request, response)
-
-    def failed(error: WireError) -> None:
-        broker.reply(request, refused(request, error))
 
     def decide(controller: Controller) -> Any:
         return create_topics(broker.client_quotas.counting(controller, request), wanted)
 
-    broker.metadata.decide(decide, decided, failed)
-    return PARKED
+    return answer_decided(broker, request, decide, complete=complete)
 
 
 def _hide_configs(broker: Broker, request: Request[Any], response: CreateTopicsResponse) -> None:

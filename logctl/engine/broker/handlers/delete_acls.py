@@ -24,7 +24,7 @@ VERSIONS = (1, 3)
 
 def handle(broker: Broker, request: Request[DeleteAclsRequest], now_ms: int) -> Answer:
     check_enabled(broker)
-    return answer_decided(broker, request, lambda controller: delete_acls(controller, request.body), refused=refused)
+    return answer_decided(broker, request, lambda controller: delete_acls(controller, request.body))
 
 
 def refused(request: Request[DeleteAclsRequest], error: WireError) -> DeleteAclsResponse:

@@ -9,7 +9,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from logctl.engine.broker.request import PARKED, Answer, Request
+from logctl.engine.broker.controller_requests import answer_decided
+from logctl.engine.broker.request import Answer, Request
 from logctl.engine.controller.decision import Controller
 from logctl.engine.controller.topics import delete_topics
 from logctl.security.acl import AclOperation, AclResource
@@ -43,19 +44,10 @@ def handle(broker: Broker, request: Request[DeleteTopicsRequest], now_ms: int) -
         return DeleteTopicsResponse(responses=forbidden)
     wanted = DeleteTopicsRequest(topics=allowed, timeout_ms=request.body.timeout_ms)
 
-    def decided(decision: Any) -> None:
-        response: DeleteTopicsResponse = decision.response
-        response.responses += forbidden
-        broker.reply(request, response)
-
-    def failed(error: WireError) -> None:
-        broker.reply(request, refused(request, error))
-
     def decide(controller: Controller) -> Any:
         return delete_topics(broker.client_quotas.counting(controller, request), wanted)
 
-    broker.metadata.decide(decide, decided, failed)
-    return PARKED
+    return answer_decided(broker, request, decide, complete=lambda response: response.responses.extend(forbidden))
 
 
 def _wanted(body: DeleteTopicsRequest) -> list[DeleteTopicState]:

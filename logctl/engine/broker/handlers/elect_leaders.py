@@ -23,9 +23,7 @@ VERSIONS = (0, 2)
 
 
 def handle(broker: Broker, request: Request[ElectLeadersRequest], now_ms: int) -> Answer:
-    return answer_decided(
-        broker, request, lambda controller: elections.elect_leaders(controller, request.body), refused=refused
-    )
+    return answer_decided(broker, request, lambda controller: elections.elect_leaders(controller, request.body))
 
 
 def refused(request: Request[ElectLeadersRequest], error: WireError) -> ElectLeadersResponse:

@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING
 
 from logctl.engine.broker.authorization import token_requester
 from logctl.engine.broker.controller_requests import answer_decided
-from logctl.engine.broker.dispatch import refused
 from logctl.engine.broker.request import Answer, Request
 from logctl.engine.controller.delegation_tokens import expire_token
 from logctl.wire.messages.expire_delegation_token import ExpireDelegationTokenRequest
@@ -22,6 +21,4 @@ VERSIONS = (1, 2)
 
 def handle(broker: Broker, request: Request[ExpireDelegationTokenRequest], now_ms: int) -> Answer:
     requester = token_requester(request.peer, broker.metadata.rules.tokens)
-    return answer_decided(
-        broker, request, lambda controller: expire_token(controller, request.body, requester), refused=refused
-    )
+    return answer_decided(broker, request, lambda controller: expire_token(controller, request.body, requester))

@@ -13,10 +13,8 @@ from typing import TYPE_CHECKING
 from logctl.engine.broker.controller_requests import answer_decided
 from logctl.engine.broker.request import Answer, Request
 from logctl.engine.controller.reassignments import list_reassignments
-from logctl.wire.errors import WireError
 from logctl.wire.messages.list_partition_reassignments import (
     ListPartitionReassignmentsRequest,
-    ListPartitionReassignmentsResponse,
 )
 
 if TYPE_CHECKING:
@@ -27,12 +25,4 @@ VERSIONS = (0, 0)
 
 
 def handle(broker: Broker, request: Request[ListPartitionReassignmentsRequest], now_ms: int) -> Answer:
-    return answer_decided(
-        broker, request, lambda controller: list_reassignments(controller, request.body), refused=refused
-    )
-
-
-def refused(
-    request: Request[ListPartitionReassignmentsRequest], error: WireError
-) -> ListPartitionReassignmentsResponse:
-    return ListPartitionReassignmentsResponse(error_code=error.code, error_message=error.message)
+    return answer_decided(broker, request, lambda controller: list_reassignments(controller, request.body))

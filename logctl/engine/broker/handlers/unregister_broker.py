@@ -11,8 +11,7 @@ from typing import TYPE_CHECKING
 from logctl.engine.broker.controller_requests import answer_decided
 from logctl.engine.broker.request import Answer, Request
 from logctl.engine.controller.brokers import unregister_broker
-from logctl.wire.errors import WireError
-from logctl.wire.messages.unregister_broker import UnregisterBrokerRequest, UnregisterBrokerResponse
+from logctl.wire.messages.unregister_broker import UnregisterBrokerRequest
 
 if TYPE_CHECKING:
     from logctl.engine.broker.broker import Broker
@@ -22,10 +21,4 @@ VERSIONS = (0, 0)
 
 
 def handle(broker: Broker, request: Request[UnregisterBrokerRequest], now_ms: int) -> Answer:
-    return answer_decided(
-        broker, request, lambda controller: unregister_broker(controller, request.body), refused=refused
-    )
-
-
-def refused(request: Request[UnregisterBrokerRequest], error: WireError) -> UnregisterBrokerResponse:
-    return UnregisterBrokerResponse(error_code=error.code, error_message=error.message)
+    return answer_decided(broker, request, lambda controller: unregister_broker(controller, request.body))

@@ -11,8 +11,7 @@ from typing import TYPE_CHECKING
 from logctl.engine.broker.controller_requests import answer_decided
 from logctl.engine.broker.request import Answer, Request
 from logctl.engine.controller.controllers import unregister_controller
-from logctl.wire.errors import WireError
-from logctl.wire.messages.unregister_controller import UnregisterControllerRequest, UnregisterControllerResponse
+from logctl.wire.messages.unregister_controller import UnregisterControllerRequest
 
 if TYPE_CHECKING:
     from logctl.engine.broker.broker import Broker
@@ -24,9 +23,5 @@ VERSIONS = (0, 0)
 def handle(broker: Broker, request: Request[UnregisterControllerRequest], now_ms: int) -> Answer:
     leader_id = broker.metadata.leader_id
     return answer_decided(
-        broker, request, lambda controller: unregister_controller(controller, request.body, leader_id), refused=refused
+        broker, request, lambda controller: unregister_controller(controller, request.body, leader_id)
     )
-
-
-def refused(request: Request[UnregisterControllerRequest], error: WireError) -> UnregisterControllerResponse:
-    return UnregisterControllerResponse(error_code=error.code, error_message=error.message)

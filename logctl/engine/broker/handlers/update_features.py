@@ -19,11 +19,7 @@ from logctl.engine.broker.request import Answer, Request
 from logctl.engine.controller.features import update_features
 from logctl.wire import errors
 from logctl.wire.errors import WireError
-from logctl.wire.messages.update_features import (
-    UpdatableFeatureResult,
-    UpdateFeaturesRequest,
-    UpdateFeaturesResponse,
-)
+from logctl.wire.messages.update_features import UpdatableFeatureResult, UpdateFeaturesRequest, UpdateFeaturesResponse
 from logctl.wire.schema import Message
 
 if TYPE_CHECKING:
@@ -36,9 +32,7 @@ VERSIONS = (0, 2)
 def handle(broker: Broker, request: Request[UpdateFeaturesRequest], now_ms: int) -> Answer:
     if any(update.feature == KRAFT_VERSION for update in request.body.feature_updates):
         return _raise_kraft_version(broker, request)
-    return answer_decided(
-        broker, request, lambda controller: update_features(controller, request.body), refused=refused
-    )
+    return answer_decided(broker, request, lambda controller: update_features(controller, request.body))
 
 
 def _raise_kraft_version(broker: Broker, request: Request[UpdateFeaturesRequest]) -> Answer:
@@ -59,7 +53,3 @@ def _raise_kraft_version(broker: Broker, request: Request[UpdateFeaturesRequest]
         lambda changes, done: changes.raise_version(level, validate_only=body.validate_only, done=done),
         granted,
     )
-
-
-def refused(request: Request[UpdateFeaturesRequest], error: WireError) -> UpdateFeaturesResponse:
-    return UpdateFeaturesResponse(error_code=error.code, error_message=error.message)

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
-from logctl.engine.broker.dispatch import route
 from logctl.engine.broker.request import PARKED, Answer, Request
 from logctl.wire import errors
 from logctl.wire.api import API
@@ -33,11 +32,9 @@ def answer_change(
 
     def done(refusal: WireError | None) -> None:
         if refusal is None:
-            answer: Message | None = granted() if granted is not None else _granted(request)
+            broker.reply(request, granted() if granted is not None else _granted(request))
         else:
-            answer = route(request.api_key).refused(request, refusal)
-        if answer is not None:
-            broker.reply(request, answer)
+            broker.refuse(request, refusal)
 
     change(broker.voter_changes, done)
     return PARKED
