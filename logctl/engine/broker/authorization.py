@@ -31,6 +31,13 @@ if TYPE_CHECKING:
     from logctl.wire.access_control import AccessControlEntry
 
 ANONYMOUS: Final = "User:ANONYMOUS"
+FORBIDDEN: Final = {
+    AclResource.TOPIC: errors.TOPIC_AUTHORIZATION_FAILED,
+    AclResource.GROUP: errors.GROUP_AUTHORIZATION_FAILED,
+    AclResource.CLUSTER: errors.CLUSTER_AUTHORIZATION_FAILED,
+    AclResource.TRANSACTIONAL_ID: errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+}
+"""The error code for a denied operation, by resource type."""
 _AT_CONTROLLER: Final = {1: AclOperation.CLUSTER_ACTION, 60: AclOperation.ALTER}
 """The rights on the cluster that Fetch and DescribeCluster need at a controller listener."""
 _NOT_LOADED: Final = AuthorizationResult(False, "until the ACLs are loaded, only super.users are allowed")

@@ -13,7 +13,7 @@ from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Protocol
 
 from logctl.engine.broker import dispatch
-from logctl.engine.broker.authorization import Authorization
+from logctl.engine.broker.authorization import FORBIDDEN, Authorization
 from logctl.engine.broker.component import ComponentList
 from logctl.engine.broker.configs.described import BrokerSettingDescription
 from logctl.engine.broker.groups.coordinator import GroupCoordinator
@@ -279,8 +279,13 @@ class Broker:
         """May the sender of the request do this to the thing called `name`? A refusal is logged."""
         return self.authorization.may(request, operation, resource, name)
 
+    def require(self, request: Request[Any], operation: AclOperation, resource: AclResource, name: str) -> None:
+        """Raise the resource type's authorization error (WireError) unless `may` allows the operation."""
+        if not self.authorization.may(request, operation, resource, name):
+            raise WireError(FORBIDDEN[resource])
+
     def may_with_topic(self, request: Request[Any], operation: AclOperation, name: str) -> bool:
-        """The same for operations that may be allowed on the cluster, for all topics, or on one of them."""
+        """As `may`, for operations that may be allowed on the cluster, for all topics, or on one of them."""
         return self.authorization.may_on_cluster(request, operation) or self.may(
             request, operation, AclResource.TOPIC, name
         )

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.common.errors import UsageError
+from logctl.engine.broker.authorization import FORBIDDEN
 from logctl.engine.broker.controller_requests import answer_decided
 from logctl.engine.broker.request import Answer, Request
 from logctl.engine.controller.configs import AlterRequest, AlterResponse, alter_configs, response_to, wanted_by
@@ -16,10 +17,7 @@ from logctl.wire.errors import WireError
 if TYPE_CHECKING:
     from logctl.engine.broker.broker import Broker
 
-_BY_NAME: Final = {
-    ResourceType.TOPIC: (AclResource.TOPIC, errors.TOPIC_AUTHORIZATION_FAILED),
-    ResourceType.GROUP: (AclResource.GROUP, errors.GROUP_AUTHORIZATION_FAILED),
-}
+_BY_NAME: Final = {ResourceType.TOPIC: AclResource.TOPIC, ResourceType.GROUP: AclResource.GROUP}
 
 
 def handle(broker: Broker, request: Request[AlterRequest], now_ms: int) -> Answer:
@@ -78,10 +76,10 @@ def refused(request: Request[AlterRequest], error: WireError) -> AlterResponse:
 def _refusal(broker: Broker, request: Request[Any], resource_type: int, name: str) -> WireError | None:
     """Why this broker does not send the change to the controller; None when it does. The broker that forwarded a
     request has checked which broker's settings it may change."""
-    resource, forbidden = _BY_NAME.get(resource_type, (AclResource.CLUSTER, errors.CLUSTER_AUTHORIZATION_FAILED))
+    resource = _BY_NAME.get(resource_type, AclResource.CLUSTER)
     asked = CLUSTER_NAME if resource is AclResource.CLUSTER else name
     if not broker.may(request, AclOperation.ALTER_CONFIGS, resource, asked):
-        return WireError(forbidden)
+        return WireError(FORBIDDEN[resource])
     elsewhere = name.isdecimal() and int(name) != broker.node_id and not request.peer.at_controller
     if resource_type == ResourceType.BROKER and elsewhere:
         return _of_another_broker(broker, name)

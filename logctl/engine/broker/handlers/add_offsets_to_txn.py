@@ -15,7 +15,6 @@ from logctl.engine.broker.transactions.transaction import Codes
 from logctl.engine.broker.transactions.verifier import add_or_verify
 from logctl.security.acl import AclOperation, AclResource
 from logctl.wire import errors
-from logctl.wire.errors import WireError
 from logctl.wire.messages.add_offsets_to_txn import AddOffsetsToTxnRequest, AddOffsetsToTxnResponse
 
 if TYPE_CHECKING:
@@ -29,10 +28,8 @@ FIRST_VERSION_WITH_FENCED: Final = 2
 
 def handle(broker: Broker, request: Request[AddOffsetsToTxnRequest], now_ms: int) -> Answer:
     body = request.body
-    if not broker.may(request, AclOperation.WRITE, AclResource.TRANSACTIONAL_ID, body.transactional_id):
-        raise WireError(errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
-    if not broker.may(request, AclOperation.READ, AclResource.GROUP, body.group_id):
-        raise WireError(errors.GROUP_AUTHORIZATION_FAILED)
+    broker.require(request, AclOperation.WRITE, AclResource.TRANSACTIONAL_ID, body.transactional_id)
+    broker.require(request, AclOperation.READ, AclResource.GROUP, body.group_id)
     partition = OFFSETS_TOPIC, broker.groups.partition_of(body.group_id)
 
     def respond(codes: Codes) -> None:

@@ -44,8 +44,7 @@ def handle(broker: Broker, request: Request[AddPartitionsToTxnRequest], now_ms: 
     producer = ProducerIdentity(
         body.v3_and_below_transactional_id, body.v3_and_below_producer_id, body.v3_and_below_producer_epoch
     )
-    if not broker.may(request, AclOperation.WRITE, AclResource.TRANSACTIONAL_ID, producer.transactional_id):
-        raise WireError(errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+    broker.require(request, AclOperation.WRITE, AclResource.TRANSACTIONAL_ID, producer.transactional_id)
 
     def respond(codes: Codes) -> None:
         if request.version < FIRST_VERSION_WITH_FENCED and errors.PRODUCER_FENCED in codes.values():
@@ -61,8 +60,7 @@ def handle(broker: Broker, request: Request[AddPartitionsToTxnRequest], now_ms: 
 
 
 def _from_broker(broker: Broker, request: Request[AddPartitionsToTxnRequest]) -> Answer:
-    if not broker.may(request, AclOperation.CLUSTER_ACTION, AclResource.CLUSTER, CLUSTER_NAME):
-        raise WireError(errors.CLUSTER_AUTHORIZATION_FAILED)
+    broker.require(request, AclOperation.CLUSTER_ACTION, AclResource.CLUSTER, CLUSTER_NAME)
     request.from_node = True
     transactions, response = request.body.transactions, AddPartitionsToTxnResponse()
     if not transactions:

@@ -43,8 +43,7 @@ def _group(
     coordinators: list[CoordinatorPartition[Shard]],
 ) -> DescribedGroup:
     try:
-        if not broker.may(request, AclOperation.DESCRIBE, AclResource.GROUP, group_id):
-            raise WireError(errors.GROUP_AUTHORIZATION_FAILED)
+        broker.require(request, AclOperation.DESCRIBE, AclResource.GROUP, group_id)
         if not group_id:
             raise WireError(errors.INVALID_GROUP_ID)
         coordinator = broker.groups.coordinator(group_id)

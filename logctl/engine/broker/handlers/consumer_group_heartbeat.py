@@ -31,8 +31,7 @@ def handle(broker: Broker, request: Request[ConsumerGroupHeartbeatRequest], now_
             errors.UNSUPPORTED_VERSION,
             "The consumer group protocol is disabled: group.coordinator.rebalance.protocols lacks 'consumer'",
         )
-    if not broker.may(request, AclOperation.READ, AclResource.GROUP, body.group_id):
-        raise WireError(errors.GROUP_AUTHORIZATION_FAILED)
+    broker.require(request, AclOperation.READ, AclResource.GROUP, body.group_id)
     names = body.subscribed_topic_names or ()
     if not all(broker.may(request, AclOperation.DESCRIBE, AclResource.TOPIC, name) for name in names):
         raise WireError(errors.TOPIC_AUTHORIZATION_FAILED)

@@ -141,8 +141,7 @@ def _result(
     cuts: list[Cut],
 ) -> DeleteRecordsPartitionResult:
     try:
-        if not broker.may(request, AclOperation.DELETE, AclResource.TOPIC, topic):
-            raise WireError(errors.TOPIC_AUTHORIZATION_FAILED)
+        broker.require(request, AclOperation.DELETE, AclResource.TOPIC, topic)
         if topic in INTERNAL_TOPICS or topic == METADATA_TOPIC:
             raise WireError(errors.INVALID_TOPIC_EXCEPTION)
         replica = replica_of(broker, topic, asked.partition_index)

@@ -42,8 +42,7 @@ def _group(
     coordinators: list[CoordinatorPartition[Shard]],
 ) -> DescribedGroup:
     try:
-        if not broker.may(request, AclOperation.DESCRIBE, AclResource.GROUP, group_id):
-            raise WireError(errors.GROUP_AUTHORIZATION_FAILED)
+        broker.require(request, AclOperation.DESCRIBE, AclResource.GROUP, group_id)
         coordinator = broker.groups.coordinator(group_id)
         coordinators.append(coordinator)
         group = described(coordinator.shard.groups.get(group_id), group_id)

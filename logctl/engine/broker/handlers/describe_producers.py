@@ -12,7 +12,6 @@ from logctl.engine.broker.partition_lookup import replica_of
 from logctl.engine.broker.request import Request
 from logctl.engine.log.producers import ProducerStateEntry
 from logctl.security.acl import AclOperation, AclResource
-from logctl.wire import errors
 from logctl.wire.errors import WireError
 from logctl.wire.messages.describe_producers import (
     DescribeProducersRequest,
@@ -52,8 +51,7 @@ def _partition(
     broker: Broker, request: Request[DescribeProducersRequest], topic: str, number: int
 ) -> PartitionResponse:
     try:
-        if not broker.may(request, AclOperation.READ, AclResource.TOPIC, topic):
-            raise WireError(errors.TOPIC_AUTHORIZATION_FAILED)
+        broker.require(request, AclOperation.READ, AclResource.TOPIC, topic)
         replica = replica_of(broker, topic, number)
         replica.check_serving()
     except WireError as error:

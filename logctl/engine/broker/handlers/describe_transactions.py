@@ -32,8 +32,7 @@ def handle(broker: Broker, request: Request[DescribeTransactionsRequest], now_ms
     coordinators, states = [], []
     for transactional_id in request.body.transactional_ids:
         try:
-            if not broker.may(request, AclOperation.DESCRIBE, AclResource.TRANSACTIONAL_ID, transactional_id):
-                raise WireError(errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+            broker.require(request, AclOperation.DESCRIBE, AclResource.TRANSACTIONAL_ID, transactional_id)
             if not transactional_id:
                 raise WireError(errors.INVALID_REQUEST)
             coordinator = broker.transactions.coordinator(transactional_id)

@@ -13,7 +13,6 @@ from logctl.engine.broker.transactions.shard import ProducerIdentity
 from logctl.engine.broker.transactions.transaction import EPOCH_PER_TRANSACTION
 from logctl.security.acl import AclOperation, AclResource
 from logctl.wire import errors
-from logctl.wire.errors import WireError
 from logctl.wire.messages.end_txn import EndTxnRequest, EndTxnResponse
 
 if TYPE_CHECKING:
@@ -28,8 +27,7 @@ FIRST_VERSION_WITH_EPOCH: Final = 5
 
 def handle(broker: Broker, request: Request[EndTxnRequest], now_ms: int) -> Answer:
     body = request.body
-    if not broker.may(request, AclOperation.WRITE, AclResource.TRANSACTIONAL_ID, body.transactional_id):
-        raise WireError(errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+    broker.require(request, AclOperation.WRITE, AclResource.TRANSACTIONAL_ID, body.transactional_id)
 
     def respond(code: int, successor: ProducerIdentity) -> None:
         if code == errors.PRODUCER_FENCED and request.version < FIRST_VERSION_WITH_FENCED:

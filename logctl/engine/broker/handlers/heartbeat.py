@@ -26,8 +26,7 @@ def handle(broker: Broker, request: Request[HeartbeatRequest], now_ms: int) -> H
     body = request.body
     if not body.group_id:
         raise WireError(errors.INVALID_GROUP_ID)
-    if not broker.may(request, AclOperation.READ, AclResource.GROUP, body.group_id):
-        raise WireError(errors.GROUP_AUTHORIZATION_FAILED)
+    broker.require(request, AclOperation.READ, AclResource.GROUP, body.group_id)
     try:
         coordinator = broker.groups.coordinator(body.group_id)
     except WireError as error:

@@ -31,8 +31,7 @@ def handle(broker: Broker, request: Request[JoinGroupRequest], now_ms: int) -> A
     body = request.body
     if not body.group_id:
         raise WireError(errors.INVALID_GROUP_ID)
-    if not broker.may(request, AclOperation.READ, AclResource.GROUP, body.group_id):
-        raise WireError(errors.GROUP_AUTHORIZATION_FAILED)
+    broker.require(request, AclOperation.READ, AclResource.GROUP, body.group_id)
     reply = Later(broker, request, lambda response: _formed(request, response))
     caller = caller_of(broker, request)
     broker.groups.run(body.group_id, now_ms, reply, lambda shard, result: shard.join(result, caller, body, reply))

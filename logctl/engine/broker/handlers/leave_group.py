@@ -28,8 +28,7 @@ def handle(broker: Broker, request: Request[LeaveGroupRequest], now_ms: int) -> 
     body = request.body
     if not body.group_id:
         raise WireError(errors.INVALID_GROUP_ID)
-    if not broker.may(request, AclOperation.READ, AclResource.GROUP, body.group_id):
-        raise WireError(errors.GROUP_AUTHORIZATION_FAILED)
+    broker.require(request, AclOperation.READ, AclResource.GROUP, body.group_id)
     if request.version < FIRST_VERSION_WITH_MANY:
         body.members = [MemberIdentity(body.member_id)]
     reply = Later(broker, request, lambda response: _formed(request, response))

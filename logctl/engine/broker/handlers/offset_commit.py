@@ -34,8 +34,7 @@ VERSIONS = (2, 10)
 
 def handle(broker: Broker, request: Request[OffsetCommitRequest], now_ms: int) -> Answer:
     body = request.body
-    if not broker.may(request, AclOperation.READ, AclResource.GROUP, body.group_id):
-        raise WireError(errors.GROUP_AUTHORIZATION_FAILED)
+    broker.require(request, AclOperation.READ, AclResource.GROUP, body.group_id)
     body.topics, failed = known_topics(broker, request, body.topics)
     if not body.topics:
         return OffsetCommitResponse(topics=failed)
@@ -68,8 +67,7 @@ def _known(
 ) -> OffsetCommitRequestTopic:
     """The topic by name and id with the partitions it has; the others go to `failed`. Raises WireError."""
     name = topic_name(image, asked.name, asked.topic_id)
-    if not broker.may(request, AclOperation.READ, AclResource.TOPIC, name):
-        raise WireError(errors.TOPIC_AUTHORIZATION_FAILED)
+    broker.require(request, AclOperation.READ, AclResource.TOPIC, name)
     topic = image.topics.get(name)
     if topic is None:
         raise WireError(errors.UNKNOWN_TOPIC_OR_PARTITION)

@@ -28,8 +28,7 @@ def handle(broker: Broker, request: Request[OffsetDeleteRequest], now_ms: int) -
     body = request.body
     if not body.group_id:
         raise WireError(errors.INVALID_GROUP_ID)
-    if not broker.may(request, AclOperation.DELETE, AclResource.GROUP, body.group_id):
-        raise WireError(errors.GROUP_AUTHORIZATION_FAILED)
+    broker.require(request, AclOperation.DELETE, AclResource.GROUP, body.group_id)
     failed: list[OffsetDeleteResponseTopic] = []
     body.topics = [_known(broker, request, topic, failed) for topic in body.topics]
 

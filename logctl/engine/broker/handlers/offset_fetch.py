@@ -15,7 +15,6 @@ from logctl.engine.broker.coordinators.partition import CoordinatorPartition
 from logctl.engine.broker.partition_lookup import topic_name
 from logctl.engine.broker.request import PARKED, Answer, Request
 from logctl.security.acl import AclOperation, AclResource
-from logctl.wire import errors
 from logctl.wire.errors import WireError
 from logctl.wire.messages.offset_fetch import (
     OffsetFetchRequest,
@@ -68,8 +67,7 @@ def _group(
 ) -> OffsetFetchResponseGroup:
     """One group's answer; its coordinator is added to `coordinators`."""
     try:
-        if not broker.may(request, AclOperation.DESCRIBE, AclResource.GROUP, asked.group_id):
-            raise WireError(errors.GROUP_AUTHORIZATION_FAILED)
+        broker.require(request, AclOperation.DESCRIBE, AclResource.GROUP, asked.group_id)
         coordinator = broker.groups.coordinator(asked.group_id)
         coordinators.append(coordinator)
         failed: list[OffsetFetchResponseTopics] = []
@@ -95,8 +93,7 @@ def _known(
     for topic in topics:
         try:
             name = topic_name(broker.metadata.image, topic.name, topic.topic_id)
-            if not broker.may(request, AclOperation.DESCRIBE, AclResource.TOPIC, name):
-                raise WireError(errors.TOPIC_AUTHORIZATION_FAILED)
+            broker.require(request, AclOperation.DESCRIBE, AclResource.TOPIC, name)
             known.append(OffsetFetchRequestTopics(name, topic.topic_id, topic.partition_indexes))
         except WireError as error:
             failed.append(_failed_topic(topic, error.code))

@@ -30,8 +30,7 @@ def handle(broker: Broker, request: Request[SyncGroupRequest], now_ms: int) -> A
         raise WireError(errors.INCONSISTENT_GROUP_PROTOCOL)
     if not body.group_id:
         raise WireError(errors.INVALID_GROUP_ID)
-    if not broker.may(request, AclOperation.READ, AclResource.GROUP, body.group_id):
-        raise WireError(errors.GROUP_AUTHORIZATION_FAILED)
+    broker.require(request, AclOperation.READ, AclResource.GROUP, body.group_id)
     reply = Later(broker, request)
     broker.groups.run(body.group_id, now_ms, reply, lambda shard, result: shard.sync(result, body, reply))
     return PARKED

@@ -55,10 +55,8 @@ _FROM_VERIFICATION: Final = {
 
 def handle(broker: Broker, request: Request[TxnOffsetCommitRequest], now_ms: int) -> Answer:
     body = request.body
-    if not broker.may(request, AclOperation.WRITE, AclResource.TRANSACTIONAL_ID, body.transactional_id):
-        raise WireError(errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
-    if not broker.may(request, AclOperation.READ, AclResource.GROUP, body.group_id):
-        raise WireError(errors.GROUP_AUTHORIZATION_FAILED)
+    broker.require(request, AclOperation.WRITE, AclResource.TRANSACTIONAL_ID, body.transactional_id)
+    broker.require(request, AclOperation.READ, AclResource.GROUP, body.group_id)
     commit = _as_offset_commit(body)
     commit.topics, failed = known_topics(broker, request, commit.topics)
     if not commit.topics:
