@@ -8,7 +8,6 @@ durable, so the group may go to Stable at once when the leader's assignment arri
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from typing import Final
 
 from logctl.engine.broker.coordinators.result import CoordinatorResult, PendingReply, RequestContext
@@ -58,7 +57,11 @@ class ClassicRebalance:
         elif request.member_id:
             self._join_with_id(result, group, caller, request, reply)
         elif request.group_instance_id is not None:
-            self._join_static(result, group, caller, request, reply)
+            member_id = classic_member_id(request.group_instance_id, self._context.fresh_id())
+            if request.group_instance_id in group.static:
+                self._exchange_static(result, group, caller, request, member_id, reply)
+            else:
+                self._add(result, group, caller, request, member_id, reply)
         else:
             self._join_dynamic(result, group, caller, request, reply)
 
@@ -77,22 +80,6 @@ class ClassicRebalance:
         timer = group.pending[member_id] = Timer(self._pending_over, group, member_id)
         self._context.timers.start(timer, result.now_ms, request.session_timeout_ms)
         result.answer(reply, join_failure(errors.MEMBER_ID_REQUIRED, member_id))
-
-    def _join_static(
-        self,
-        result: CoordinatorResult,
-        group: ClassicGroup,
-        caller: RequestContext,
-        request: JoinGroupRequest,
-        reply: PendingReply,
-    ) -> None:
-        instance_id = request.group_instance_id
-        assert instance_id is not None
-        member_id = classic_member_id(instance_id, self._context.fresh_id())
-        if instance_id in group.static:
-            self._exchange_static(result, group, caller, request, member_id, reply)
-        else:
-            self._add(result, group, caller, request, member_id, reply)
 
     def _join_with_id(
         self,
@@ -174,7 +161,7 @@ class ClassicRebalance:
         assert instance_id is not None
         old_leader = group.leader
         member = group.rename_static(instance_id, new_id)
-        self._fence_waiting(result, member)
+        self._fail_waiting(result, member, errors.FENCED_INSTANCE_ID)
         self._update(result, member, request, reply)
         self.expect(result, group, member)
         keeps_protocol = group.choose_protocol() == group.protocol_name
@@ -207,11 +194,12 @@ class ClassicRebalance:
             response.leader = old_leader or ""
         result.answer(reply, response)
 
-    def _fence_waiting(self, result: CoordinatorResult, member: ClassicMember) -> None:
+    def _fail_waiting(self, result: CoordinatorResult, member: ClassicMember, code: int) -> None:
+        """Answer the member's waiting join and sync with an error."""
         if member.joining is not None:
-            result.answer(member.joining, join_failure(errors.FENCED_INSTANCE_ID, member.member_id))
+            result.answer(member.joining, join_failure(code, member.member_id))
         if member.syncing is not None:
-            result.answer(member.syncing, SyncGroupResponse(error_code=errors.FENCED_INSTANCE_ID))
+            result.answer(member.syncing, SyncGroupResponse(error_code=code))
         member.joining = member.syncing = None
 
     def _joined(self, group: ClassicGroup, member: ClassicMember, lists_members: bool) -> JoinGroupResponse:
@@ -251,7 +239,7 @@ class ClassicRebalance:
         elif group.all_joined():
             self._complete_join(result, group)
         else:
-            self._start_join_timer(result, group, group.rebalance_timeout_ms, self._join_phase_over)
+            self._start_join_timer(result, group, group.rebalance_timeout_ms, self._complete_join)
 
     def _first_delay_over(
         self, result: CoordinatorResult, group: ClassicGroup, delay_ms: int, remaining_ms: int
@@ -265,9 +253,6 @@ class ClassicRebalance:
         rest_ms = max(remaining_ms - delay_ms, 0)
         self._start_join_timer(result, group, next_ms, self._first_delay_over, next_ms, rest_ms)
 
-    def _join_phase_over(self, result: CoordinatorResult, group: ClassicGroup) -> None:
-        self._complete_join(result, group)
-
     def _complete_join(self, result: CoordinatorResult, group: ClassicGroup) -> None:
         """Go on with the members that have joined. Static members may be away without losing their assignment."""
         self._stop(group.join_timer)
@@ -277,7 +262,7 @@ class ClassicRebalance:
                 group.remove(absent.member_id)
         if group.members and not group.leader_joined():
             # Only absent static members are left: their sessions decide.
-            self._start_join_timer(result, group, group.rebalance_timeout_ms, self._join_phase_over)
+            self._start_join_timer(result, group, group.rebalance_timeout_ms, self._complete_join)
             return
         group.next_generation(result.wall_ms)
         if group.is_empty:
@@ -452,12 +437,9 @@ class ClassicRebalance:
     def dissolve(self, result: CoordinatorResult, group: ClassicGroup, code: int) -> None:
         """The group changes its type or is unloaded: fail waiting requests and stop its timers."""
         for member in group.members.values():
-            if member.joining is not None:
-                result.answer(member.joining, join_failure(code, member.member_id))
-            if member.syncing is not None:
-                result.answer(member.syncing, SyncGroupResponse(error_code=code))
-            member.joining = member.syncing = None
-        self._stop_all(group.timers())
+            self._fail_waiting(result, member, code)
+        for timer in group.timers():
+            self._stop(timer)
 
     def _start_join_timer(
         self, result: CoordinatorResult, group: ClassicGroup, delay_ms: int, act: object, *more: int
@@ -469,10 +451,6 @@ class ClassicRebalance:
 
     def _stop(self, timer: Timer | None) -> None:
         if timer is not None:
-            self._context.timers.stop(timer)
-
-    def _stop_all(self, timers: Iterable[Timer]) -> None:
-        for timer in timers:
             self._context.timers.stop(timer)
 
 
