@@ -13,9 +13,7 @@ from typing import TYPE_CHECKING
 from logctl.engine.broker.controller_requests import answer_decided
 from logctl.engine.broker.request import Answer, Request
 from logctl.engine.controller.reassignments import alter_reassignments
-from logctl.wire.messages.alter_partition_reassignments import (
-    AlterPartitionReassignmentsRequest,
-)
+from logctl.wire.messages.alter_partition_reassignments import AlterPartitionReassignmentsRequest
 
 if TYPE_CHECKING:
     from logctl.engine.broker.broker import Broker

@@ -43,7 +43,6 @@ class _Kind(NamedTuple):
 
     describe: Callable[[Broker, str], Iterable[Shown]]
     resource: AclResource
-    forbidden: int
 
 
 def _broker_or_all(broker: Broker, name: str) -> Iterable[Shown]:
@@ -51,15 +50,11 @@ def _broker_or_all(broker: Broker, name: str) -> Iterable[Shown]:
 
 
 _KINDS: Final = {
-    ResourceType.TOPIC: _Kind(described_configs.of_topic, AclResource.TOPIC, errors.TOPIC_AUTHORIZATION_FAILED),
-    ResourceType.BROKER: _Kind(_broker_or_all, AclResource.CLUSTER, errors.CLUSTER_AUTHORIZATION_FAILED),
-    ResourceType.BROKER_LOGGER: _Kind(
-        described_configs.of_logger, AclResource.CLUSTER, errors.CLUSTER_AUTHORIZATION_FAILED
-    ),
-    ResourceType.CLIENT_METRICS: _Kind(
-        described_configs.of_metrics, AclResource.CLUSTER, errors.CLUSTER_AUTHORIZATION_FAILED
-    ),
-    ResourceType.GROUP: _Kind(described_configs.of_group, AclResource.GROUP, errors.GROUP_AUTHORIZATION_FAILED),
+    ResourceType.TOPIC: _Kind(described_configs.of_topic, AclResource.TOPIC),
+    ResourceType.BROKER: _Kind(_broker_or_all, AclResource.CLUSTER),
+    ResourceType.BROKER_LOGGER: _Kind(described_configs.of_logger, AclResource.CLUSTER),
+    ResourceType.CLIENT_METRICS: _Kind(described_configs.of_metrics, AclResource.CLUSTER),
+    ResourceType.GROUP: _Kind(described_configs.of_group, AclResource.GROUP),
 }
 
 
@@ -92,8 +87,7 @@ def _configs(
     if kind is None:
         raise WireError(errors.INVALID_REQUEST, f"DescribeConfigs does not support resource type {resource_type}")
     asked = CLUSTER_NAME if kind.resource is AclResource.CLUSTER else name
-    if not broker.may(request, AclOperation.DESCRIBE_CONFIGS, kind.resource, asked):
-        raise WireError(kind.forbidden)
+    broker.require(request, AclOperation.DESCRIBE_CONFIGS, kind.resource, asked)
     return kind.describe(broker, name)
 
 
