@@ -13,7 +13,7 @@ from typing import Any
 
 from logctl.engine.controller.decision import Controller, Decision
 from logctl.engine.controller.election_rules import ElectionRules
-from logctl.engine.controller.image import NO_LEADER, BrokerRegistration, RegisteredEndpoint
+from logctl.engine.controller.image import NO_LEADER, BrokerRegistration, Image, RegisteredEndpoint
 from logctl.engine.controller.partition_change_builder import change, places_of, without
 from logctl.engine.controller.snapshot import broker_record
 from logctl.wire import errors
@@ -80,6 +80,13 @@ def stop_broker(controller: Controller, broker_id: int) -> Decision[None]:
         broker_id=broker_id, broker_epoch=broker.epoch, fenced=1, in_controlled_shutdown=1
     )
     return Decision([change], None)
+
+
+def check_broker(image: Image, broker_id: int, epoch: int) -> None:
+    """Raises WireError STALE_BROKER_EPOCH for a broker that has registered again since."""
+    broker = image.brokers.get(broker_id)
+    if broker is None or broker.epoch != epoch:
+        raise WireError(errors.STALE_BROKER_EPOCH, f"Broker {broker_id} is not registered with broker epoch {epoch}")
 
 
 def _check_registration(controller: Controller, request: BrokerRegistrationRequest) -> None:

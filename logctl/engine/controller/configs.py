@@ -54,20 +54,18 @@ def wanted_by(request: AlterRequest) -> Wanted:
 
 def response_to(request: AlterRequest, outcomes: Iterable[Outcome]) -> AlterResponse:
     """The response with these outcomes, of the same API as the request."""
-    lines = [
-        {
-            "error_code": errors.NONE if error is None else error.code,
-            "error_message": None if error is None else error.message,
-            "resource_type": resource.resource_type,
-            "resource_name": resource.resource_name,
-        }
+    responses = [
+        whole.AlterConfigsResourceResponse(
+            error_code=errors.NONE if error is None else error.code,
+            error_message=None if error is None else error.message,
+            resource_type=resource.resource_type,
+            resource_name=resource.resource_name,
+        )
         for resource, error in outcomes
     ]
     if isinstance(request, whole.AlterConfigsRequest):
-        replaced = [whole.AlterConfigsResourceResponse(**line) for line in lines]
-        return whole.AlterConfigsResponse(responses=replaced)
-    changed = [single.AlterConfigsResourceResponse(**line) for line in lines]
-    return single.IncrementalAlterConfigsResponse(responses=changed)
+        return whole.AlterConfigsResponse(responses=responses)
+    return single.IncrementalAlterConfigsResponse(responses=responses)
 
 
 ListDefault = Callable[[str], str | None]

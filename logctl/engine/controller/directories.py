@@ -10,10 +10,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from logctl.engine.controller.brokers import check_broker
 from logctl.engine.controller.decision import Controller, Decision
 from logctl.engine.controller.election_rules import CORDONED_SINCE, DIRECTORIES_SINCE, ElectionRules, is_usable
 from logctl.engine.controller.image import LOST_DIRECTORY, BrokerRegistration, PartitionRegistration
-from logctl.engine.controller.isr import check_broker
 from logctl.engine.controller.partition_change_builder import change, places_of, with_replicas
 from logctl.wire import errors
 from logctl.wire.messages.assign_replicas_to_dirs import (

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any, Final
 
+from logctl.engine.controller.brokers import check_broker
 from logctl.engine.controller.decision import Controller, Decision
 from logctl.engine.controller.election_rules import ElectionRules
 from logctl.engine.controller.image import LOST_DIRECTORY, Image, PartitionRegistration, TopicImage
@@ -43,13 +44,6 @@ def alter_partition(
         records += [record for record, _ in made if record is not None]
         topics.append(AlterPartitionResponseTopicData(asked.topic_id, [answer for _, answer in made]))
     return Decision(records, AlterPartitionResponse(topics=topics))
-
-
-def check_broker(image: Image, broker_id: int, epoch: int) -> None:
-    """Raises WireError STALE_BROKER_EPOCH for a broker that has registered again since."""
-    broker = image.brokers.get(broker_id)
-    if broker is None or broker.epoch != epoch:
-        raise WireError(errors.STALE_BROKER_EPOCH, f"Broker {broker_id} is not registered with broker epoch {epoch}")
 
 
 def _alter(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from logctl.engine.controller.brokers import check_broker
 from logctl.engine.controller.decision import Controller, Decision
 from logctl.wire import errors
 from logctl.wire.errors import WireError
@@ -18,10 +19,7 @@ def allocate_producer_ids(
     controller: Controller, request: AllocateProducerIdsRequest
 ) -> Decision[AllocateProducerIdsResponse]:
     """The next block for a registered broker. Raises WireError when its epoch is not the current one or ids ran out."""
-    broker = controller.image.brokers.get(request.broker_id)
-    if broker is None or broker.epoch != request.broker_epoch:
-        message = f"Broker {request.broker_id} is not registered with broker epoch {request.broker_epoch}"
-        raise WireError(errors.STALE_BROKER_EPOCH, message)
+    check_broker(controller.image, request.broker_id, request.broker_epoch)
     first = controller.image.next_producer_id
     if first > 2**63 - 1 - BLOCK_SIZE:
         raise WireError(errors.UNKNOWN_SERVER_ERROR, "The cluster has no unused producer ids left")

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from logctl.wire.schema import BOOL, INT8, INT16, INT32, STRING, Message, Struct, array, field
+from logctl.wire.messages.alter_configs import AlterConfigsResourceResponse
+from logctl.wire.schema import BOOL, INT8, INT32, STRING, Message, Struct, array, field
 
 
 class AlterableConfig(Struct):
@@ -20,14 +21,6 @@ class AlterConfigsResource(Struct):
 class IncrementalAlterConfigsRequest(Message, api_key=44, versions="0-1", flexible="1+"):
     resources: list[AlterConfigsResource] = field(array(AlterConfigsResource), "0+")  # whose settings
     validate_only: bool = field(BOOL, "0+")  # check and answer, but change nothing
-
-
-class AlterConfigsResourceResponse(Struct):
-    error_code: int = field(INT16, "0+")  # 0, or what went wrong
-    # in words; null when nothing went wrong or nothing is to be added
-    error_message: str | None = field(STRING, "0+", nullable="0+")
-    resource_type: int = field(INT8, "0+")  # 2 topic, 4 broker, 8 broker logger, 16 client metrics, 32 group
-    resource_name: str = field(STRING, "0+")  # topic, broker id, group...; empty for the default of all brokers
 
 
 class IncrementalAlterConfigsResponse(Message, api_key=44, versions="0-1", flexible="1+"):
