@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from support.fakes.scripted_cluster import NodeNetwork, Script, ScriptedCluster
+from support.fakes.scripted_cluster import Script, ScriptedCluster
 from support.retained_objects import entries
 
 from logctl.engine.simulation.session import SimulatedSession
@@ -34,7 +34,7 @@ class Connected(ScriptedCluster):
     def ask(self, node_id: int, body: Message, version: int) -> list[Any]:
         answers: list[Any] = []
         if node_id not in self.sessions:
-            self.sessions[node_id] = SimulatedSession(NodeNetwork(self, node_id), "script", lambda: None)
+            self.sessions[node_id] = SimulatedSession(self, "script", lambda: None, node_id)
             assert self.sessions[node_id].open()
         self.sessions[node_id].ask(body, version, answers.append)
         return answers

@@ -22,6 +22,11 @@ _COPIES_PASS_S = 12.0
 """Longer than a node retries a forwarded request whose client has disconnected."""
 
 
+def configs_request(topic: ExpectedTopic, configs: dict[str, str]) -> IncrementalAlterConfigsRequest:
+    changes = [AlterableConfig(name, 0, value) for name, value in configs.items()]
+    return IncrementalAlterConfigsRequest(resources=[AlterConfigsResource(_TOPIC, topic.name, changes)])
+
+
 class Administrator(SimulatedClient):
     """Keeps between one and five topics; `orders` is there from the beginning and stays."""
 
@@ -57,6 +62,15 @@ class Administrator(SimulatedClient):
         taken = {*self.world.ledger.topics, *self.world.ledger.perhaps}
         return f"u-{self._number}" if name in taken else name
 
+    def _has_succeeded(self, result: Any, what: str, name: str, details: str = "") -> bool:
+        """Note the result of a request about the topic `name`, and count a success."""
+        if result.error_code:
+            self.note(f"not {what}", f"{name} {errors.describe(result.error_code).name}")
+            return False
+        self.note(what, name + details)
+        self.progress += 1
+        return True
+
     def create(self, name: str, partitions: int) -> None:
         ledger = self.world.ledger
         ledger.perhaps[name] = partitions
@@ -65,15 +79,11 @@ class Administrator(SimulatedClient):
         topic = CreatableTopic(name, partitions, replica_count, configs=configs)
 
         def answered(response: Any) -> None:
-            [one] = response.topics
-            if one.error_code:
-                self.note("not created", f"{name} {errors.describe(one.error_code).name}")
-                return
-            self.note("created", f"{name} with {partitions} partitions")
-            self.progress += 1
-            ledger.perhaps.pop(name, None)
-            if name not in ledger.topics:
-                ledger.created(name, one.topic_id, partitions, replica_count)
+            [result] = response.topics
+            if self._has_succeeded(result, "created", name, f" with {partitions} partitions"):
+                ledger.perhaps.pop(name, None)
+                if name not in ledger.topics:
+                    ledger.created(name, result.topic_id, partitions, replica_count)
 
         self.session.ask(CreateTopicsRequest(topics=[topic]), 7, answered)
 
@@ -91,13 +101,8 @@ class Administrator(SimulatedClient):
         topic.may_be_gone = True
 
         def answered(response: Any) -> None:
-            [one] = response.responses
-            if one.error_code:
-                self.note("not deleted", f"{topic.name} {errors.describe(one.error_code).name}")
-                return
-            self.note("deleted", topic.name)
-            self.progress += 1
-            if self.world.ledger.topics.get(topic.name) is topic:
+            [result] = response.responses
+            if self._has_succeeded(result, "deleted", topic.name) and self.world.ledger.topics.get(topic.name) is topic:
                 self.world.ledger.deleted(topic.name)
 
         self.session.ask(DeleteTopicsRequest(topics=[self.wish(topic)]), 6, answered)
@@ -106,20 +111,14 @@ class Administrator(SimulatedClient):
         self._number += 1
         setting, value = self.setting()
         topic.configs.setdefault(setting, {""}).add(value)
-        change = AlterableConfig(setting, 0, value)
-        request = IncrementalAlterConfigsRequest(resources=[AlterConfigsResource(_TOPIC, topic.name, [change])])
 
         def answered(response: Any) -> None:
             self._changing = False
-            [one] = response.responses
-            if one.error_code:
-                self.note("not configured", f"{topic.name} {errors.describe(one.error_code).name}")
-                return
-            self.note("configured", f"{topic.name} {setting}={value}")
-            self.progress += 1
-            topic.configs[setting] = {value}
+            [result] = response.responses
+            if self._has_succeeded(result, "configured", topic.name, f" {setting}={value}"):
+                topic.configs[setting] = {value}
 
-        self.session.ask(request, 1, answered)
+        self.session.ask(configs_request(topic, {setting: value}), 1, answered)
 
     def setting(self) -> tuple[str, str]:
         """The setting to change, and its new value."""

@@ -124,9 +124,6 @@ class ClientLedger:
         for number in range(topic.partitions):
             self.written.pop((topic.topic_id, number), None)
 
-    def loosen(self, topic: ExpectedTopic) -> None:
-        topic.lossy = True
-
     def replica_count(self, partition: Partition) -> int:
         """The number of its replicas."""
         return next((topic.replica_count for topic in self.topics.values() if topic.topic_id == partition[0]), 1)

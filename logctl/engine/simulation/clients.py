@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from functools import partial
 from random import Random
 from typing import Any, Protocol
 
@@ -21,7 +22,7 @@ from logctl.engine.simulation.client_ledger import (
     ProducedRecord,
     ensure,
 )
-from logctl.engine.simulation.session import ClusterSession, Network
+from logctl.engine.simulation.session import ClusterSession, SimulatedNodes
 from logctl.engine.simulation.trace import Trace
 from logctl.wire import errors
 from logctl.wire.messages.fetch import FetchPartition, FetchRequest, FetchTopic
@@ -48,16 +49,14 @@ _SEQUENCE_ERRORS = frozenset(
 )
 
 
-class SimulationContext(Network, Protocol):
+class SimulationContext(SimulatedNodes, Protocol):
     """What clients need of a simulation."""
 
-    random: Random
     trace: Trace
+    ends: int
 
     @property
     def ledger(self) -> ClientLedger: ...
-    @property
-    def incarnation(self) -> int: ...
     def now_ms(self) -> int: ...
     def next_value(self) -> int: ...
     def new_session(self, name: str, on_close: Callable[[], None]) -> ClusterSession: ...
@@ -144,13 +143,13 @@ class SimulatedProducer(SimulatedClient):
 
     def send(self, partition: Partition, batch: SentBatch) -> None:
         batch.in_flight = True
-        batch.incarnation = self.world.incarnation
+        batch.incarnation = self.world.ends
         self._unanswered.append((partition, batch))
         one = PartitionProduceData(partition[1], batch.data)
         request = ProduceRequest(
             acks=self.acks, timeout_ms=1000, topic_data=[TopicProduceData(topic_id=partition[0], partition_data=[one])]
         )
-        self.session.ask(request, 13, lambda response: self._answered(partition, batch, response))
+        self.session.ask_leader(partition, request, 13, lambda response: self._answered(partition, batch, response))
 
     def _answered(self, partition: Partition, batch: SentBatch, response: Any) -> None:
         self._unanswered.remove((partition, batch))
@@ -164,7 +163,7 @@ class SimulatedProducer(SimulatedClient):
             return
         base = answer.base_offset
         self.note("acknowledged" if self.acks == -1 else "written", f"{name} {base}..{base + len(batch.values) - 1}")
-        if self.acks == -1 or batch.incarnation == self.world.incarnation:
+        if self.acks == -1 or batch.incarnation == self.world.ends:
             self.world.ledger.answered(partition, base, batch.values, self.acks)
         self.record(partition, batch, "ok", base)
         self.progress += 1
@@ -330,7 +329,7 @@ class SimulatedConsumer(SimulatedClient):
             topics=[FetchTopic(topic_id=topic.topic_id, partitions=partitions)],
         )
         positions = {one.partition: one.fetch_offset for one in partitions}
-        self.session.ask(request, 17, lambda response: self._fetched(topic, positions, response))
+        self.session.ask_leader((topic.topic_id, numbers[0]), request, 17, partial(self._fetched, topic, positions))
 
     def _fetched(self, topic: ExpectedTopic, positions: dict[int, int], response: Any) -> None:
         for answer in (one for each in response.responses for one in each.partitions):
@@ -373,39 +372,59 @@ class SimulatedConsumer(SimulatedClient):
             self.world.ledger.history.append(ConsumedRecords(self.name, partition, tuple(records), False))
 
 
-class Committer(SimulatedClient):
-    """Commits increasing offsets for a group, and fetches the committed offset after each connection."""
+class GroupClient(SimulatedClient):
+    """Commits offsets of the base topic for a group, one request at a time."""
 
-    def __init__(self, world: SimulationContext, name: str) -> None:
+    def __init__(self, world: SimulationContext, name: str, group: str) -> None:
         super().__init__(world, name)
-        self.group = f"group-{name}"
-        self._next = 0
-        self._found = False
+        self.group = group
         self._ready = False
-
-    def connected(self) -> None:
-        self._found = False
 
     def act(self) -> None:
         topic = self.world.ledger.topics.get(BASE_TOPIC)
         if topic is None or self.session.pending:
             return
-        if not self._ready or not self.session.has_coordinator:
-            self.session.ask(FindCoordinatorRequest(coordinator_keys=[self.group]), 6, self._coordinator)
-        elif not self._found:
-            group = OffsetFetchRequestGroup(
-                group_id=self.group,
-                topics=[
-                    OffsetFetchRequestTopics(topic_id=topic.topic_id, partition_indexes=list(range(topic.partitions)))
-                ],
-            )
-            self.session.ask(OffsetFetchRequest(groups=[group]), 10, self._fetched)
+        if self._ready and self.session.has_coordinator:
+            self.ask_coordinator(topic)
         else:
-            self._commit(topic)
+            self.session.ask(FindCoordinatorRequest(coordinator_keys=[self.group]), 6, self._coordinator)
+
+    def ask_coordinator(self, topic: ExpectedTopic) -> None:
+        raise NotImplementedError
 
     def _coordinator(self, response: Any) -> None:
         found = response.coordinators[0]
         self._ready = not found.error_code and self.session.connect_coordinator(found.node_id)
+
+    def fetch_request(self, topic: ExpectedTopic, numbers: list[int], **member: Any) -> OffsetFetchRequest:
+        topics = [OffsetFetchRequestTopics(topic_id=topic.topic_id, partition_indexes=numbers)]
+        return OffsetFetchRequest(groups=[OffsetFetchRequestGroup(group_id=self.group, topics=topics, **member)])
+
+    def commit_request(self, topic: ExpectedTopic, number: int, offset: int, **member: Any) -> OffsetCommitRequest:
+        """Returns the request, and notes the attempt in the ledger."""
+        attempted = self.world.ledger.attempted
+        attempted[self.group, number] = max(offset, attempted.get((self.group, number), -1))
+        partition = OffsetCommitRequestPartition(number, committed_offset=offset, committed_metadata="")
+        topics = [OffsetCommitRequestTopic(topic_id=topic.topic_id, partitions=[partition])]
+        return OffsetCommitRequest(group_id=self.group, topics=topics, **member)
+
+
+class Committer(GroupClient):
+    """Commits increasing offsets for a group, and fetches the committed offset after each connection."""
+
+    def __init__(self, world: SimulationContext, name: str) -> None:
+        super().__init__(world, name, f"group-{name}")
+        self._next = 0
+        self._found = False
+
+    def connected(self) -> None:
+        self._found = False
+
+    def ask_coordinator(self, topic: ExpectedTopic) -> None:
+        if self._found:
+            self._commit(topic)
+        else:
+            self.session.ask(self.fetch_request(topic, list(range(topic.partitions))), 10, self._fetched)
 
     def _fetched(self, response: Any) -> None:
         group = response.groups[0]
@@ -424,11 +443,6 @@ class Committer(SimulatedClient):
         number = self.random.randrange(topic.partitions)
         self._next += 1
         offset = self._next
-        self.world.ledger.attempted[self.group, number] = offset
-        one = OffsetCommitRequestPartition(number, committed_offset=offset, committed_metadata="")
-        request = OffsetCommitRequest(
-            group_id=self.group, topics=[OffsetCommitRequestTopic(topic_id=topic.topic_id, partitions=[one])]
-        )
 
         def answered(response: Any) -> None:
             code = response.topics[0].partitions[0].error_code
@@ -440,4 +454,4 @@ class Committer(SimulatedClient):
             self.progress += 1
             self.world.ledger.commit_answered(self.group, number, offset)
 
-        self.session.ask(request, 10, answered)
+        self.session.ask(self.commit_request(topic, number, offset), 10, answered)

@@ -112,6 +112,11 @@ class SimulatedCluster:
         }
         self.clients = self._create_clients()
 
+    @property
+    def nodes(self) -> list[SimulatedNode]:
+        """The processes that run."""
+        return [machine.node for machine in self.machines.values() if machine.node is not None]
+
     # What clients use.
 
     def time(self) -> float:
@@ -119,11 +124,6 @@ class SimulatedCluster:
 
     def now_ms(self) -> int:
         return START_MS + int(self.loop.time() * 1000)
-
-    @property
-    def incarnation(self) -> int:
-        """Grows with every end of a process."""
-        return self.ends
 
     @property
     def max_replicas(self) -> int:
@@ -137,12 +137,7 @@ class SimulatedCluster:
     def new_session(self, name: str, on_close: Callable[[], None]) -> ClusterSession:
         return RoutedSession(self, name, on_close)
 
-    def connect(self, received: Callable[[bytes], None], ended: Callable[[], None]) -> ClientEnd | None:
-        return self.connect_to(self.random.choice(self.node_ids), received, ended)
-
-    def connect_to(
-        self, node_id: int, received: Callable[[bytes], None], ended: Callable[[], None]
-    ) -> ClientEnd | None:
+    def connect(self, node_id: int, received: Callable[[bytes], None], ended: Callable[[], None]) -> ClientEnd | None:
         machine = self.machines[node_id]
         there, back = self.faults.cables[CLIENTS, node_id], self.faults.cables[node_id, CLIENTS]
         if machine.node is None or not machine.serves or there.is_cut:
@@ -311,12 +306,11 @@ class SimulatedCluster:
 
     def _late(self) -> str:
         """Why the cluster has not recovered yet; empty when it has."""
-        nodes = [machine.node for machine in self.machines.values() if machine.serves and machine.node is not None]
-        if len(nodes) < len(self.machines):
+        if not all(machine.serves for machine in self.machines.values()):
             return "not every broker accepts clients"
-        if obstacles := [obstacle for node in nodes if (obstacle := node.obstacle_to_writes)]:
+        if obstacles := [obstacle for node in self.nodes if (obstacle := node.obstacle_to_writes)]:
             return obstacles[0]
-        if len({node.parts.metadata.leader_id for node in nodes} - {-1}) != 1:
+        if len({node.parts.metadata.leader_id for node in self.nodes} - {-1}) != 1:
             return "the nodes do not agree on a leader of the quorum"
         image = self.invariants.newest
         assert image is not None
@@ -352,12 +346,11 @@ class SimulatedCluster:
     def _last_comparison(self) -> None:
         try:
             self.invariants.check_acknowledged()
-            nodes = {one.node_id: one.node for one in self.machines.values() if one.node is not None}
             for machine in self.machines.values():
                 if machine.node is not None:
                     machine.check_logs(machine.node)
                     self.coordinator_invariants.finish(machine.node)
-            self.invariants.match(nodes, partial(self.trace.note, "world", "compares"))
+            self.invariants.match(self.nodes, partial(self.trace.note, "world", "compares"))
         except Exception as problem:
             self.fail(problem)
         self.loop.stop()

@@ -348,10 +348,10 @@ class ClusterInvariants:
                     self.replicas_durable[node_id, topic.topic_id, number] = 0
                     self._lost.add((node_id, topic.topic_id, number))
 
-    def match(self, nodes: dict[int, SimulatedNode], note: Callable[[str], None]) -> None:
+    def match(self, nodes: list[SimulatedNode], note: Callable[[str], None]) -> None:
         """Compare the replicas of each partition byte by byte, which takes long."""
         held: dict[tuple[str, int], list[Any]] = {}
-        for node in nodes.values():
+        for node in nodes:
             for replica in node.broker.replicas:
                 if replica.awake and not replica.fenced:
                     held.setdefault((replica.topic, replica.partition), []).append(replica)

@@ -41,16 +41,11 @@ class CoordinatorInvariants:
         for coordinator in self._coordinators(node):
             self._compared.pop(coordinator, None)
 
-    def finish(self, node: SimulatedNode) -> int:
-        """Compare all loaded coordinators once more; returns their number."""
-        coordinators = [
-            coordinator
-            for coordinator in self._coordinators(node)
-            if not coordinator.loading and coordinator.is_durable
-        ]
-        for coordinator in coordinators:
-            self._compare(coordinator)
-        return len(coordinators)
+    def finish(self, node: SimulatedNode) -> None:
+        """Compare all loaded coordinators once more."""
+        for coordinator in self._coordinators(node):
+            if not coordinator.loading and coordinator.is_durable:
+                self._compare(coordinator)
 
     def _coordinators(self, node: SimulatedNode) -> list[Any]:
         coordinators = (*node.broker.groups._coordinators.values(), *node.broker.transactions._coordinators.values())

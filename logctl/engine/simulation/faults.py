@@ -141,10 +141,7 @@ class FaultInjector:
 
     def _inject_into_machine(self, machine: Machine, event: str) -> None:
         random, disk = self._random, machine.disk
-        if event in ("kill", "power", "stop"):
-            machine.end(event)
-            return
-        if event == "suspend":
+        if event in ("kill", "power", "stop", "suspend"):
             self._end_or_suspend(machine, event)
             return
         self._world.trace.note(machine.name, event)
@@ -174,6 +171,11 @@ class FaultInjector:
         machine.suspend()
         machine.later(self._random.uniform(*_FAULT_S), machine.go_on)
 
+    def _fail(self, machine: Machine | None, *ways: str) -> None:
+        """End or suspend the machine, if there is one, in one of these ways."""
+        if machine is not None:
+            self._end_or_suspend(machine, self._random.choice(ways))
+
     def _inject_into_network(self, machine: Machine, event: str) -> None:
         others = [one for one in (CLIENTS, *self._world.node_ids) if one != machine.node_id]
         other = self._random.choice(others)
@@ -202,7 +204,7 @@ class FaultInjector:
     def _fall_behind(self) -> None:
         """A follower of the quorum is isolated while records are committed, and returns when the leader fails."""
         machines = self._world.machines.values()
-        followers = [one for one in machines if one.node and not one.node.parts.metadata.is_leader]
+        followers = [one for one in machines if one.node and not one.leads_quorum]
         if not followers:
             return
         behind = self._random.choice(followers)
@@ -212,14 +214,14 @@ class FaultInjector:
         def swap() -> None:
             self.mend(pairs)
             for machine in machines:
-                if machine is not behind and machine.is_idle and machine.node and machine.node.parts.metadata.is_leader:
+                if machine is not behind and machine.is_idle and machine.leads_quorum:
                     machine.end("power")
 
         self._world.loop.call_later(self._random.uniform(1.8, 4.0), swap)
 
     def _isolate_leader(self) -> None:
         for machine in self._world.machines.values():
-            if machine.node and machine.node.parts.metadata.is_leader:
+            if machine.leads_quorum:
                 self._isolate(machine)
 
     def _around(self, node_id: int) -> list[tuple[int, int]]:
@@ -299,9 +301,8 @@ class FaultInjector:
         pairs = self._both_directions(behind, partition.leader)
         self._cut(pairs, copying=True)
         yield self._random.choice((0.02, 0.1, 0.4))
-        epoch, leader = self._epoch_of(place), self._leader_of(place)
-        if leader is not None:
-            self._end_or_suspend(leader, self._random.choice(("power", "kill", "suspend")))
+        epoch = self._epoch_of(place)
+        self._fail(self._leader_of(place), "power", "kill", "suspend")
         yield self._random.choice((0.0, 0.5, 2.0))
         self.mend(pairs)
         yield lambda: self._epoch_of(place) > epoch
@@ -322,9 +323,7 @@ class FaultInjector:
         yield self._random.choice((0.02, 0.2, 0.6))
         self.mend(pairs)
         if self._world.machines[preferred].is_idle:
-            self._end_or_suspend(
-                self._world.machines[preferred], self._random.choice(("power", "kill", "suspend", "stop"))
-            )
+            self._fail(self._world.machines[preferred], "power", "kill", "suspend", "stop")
 
     def _both_directions(self, some: Iterable[int], other: int) -> list[tuple[int, int]]:
         pairs = [(one, other) for one in some]
@@ -337,12 +336,10 @@ class FaultInjector:
         if place is None or first is None:
             return
         epoch = self._epoch_of(place)
-        self._end_or_suspend(first, self._random.choice(("power", "kill", "suspend", "stop")))
+        self._fail(first, "power", "kill", "suspend", "stop")
         yield lambda: self._epoch_of(place) > epoch and self._leader_of(place) not in (None, first)
         yield self._random.choice((0.0, 0.02, 0.1, 0.5))
-        second = self._leader_of(place)
-        if second is not None:
-            self._end_or_suspend(second, self._random.choice(("power", "kill", "suspend")))
+        self._fail(self._leader_of(place), "power", "kill", "suspend")
 
     def _lone_leader_fails(self) -> Script:
         """No follower can fetch until the leader is alone in sync and has gone on; then the leader fails. The next
@@ -358,17 +355,14 @@ class FaultInjector:
         self._paused_until_s = self._world.time() + _PAUSE_S
         yield lambda: len(self._isr(place) or ()) == 1
         yield self._random.uniform(0.5, 3.0)
-        if (leader := self._leader_of(place)) is not None:
-            self._end_or_suspend(leader, self._random.choice(("power", "stop", "suspend")))
+        self._fail(self._leader_of(place), "power", "stop", "suspend")
         yield lambda: self._led_by(place) != partition.leader
         self.mend(pairs)
 
     def _late_proposal(self) -> Script:
         """A follower that has caught up is killed, or stops and loses its log, while its leader's AlterPartition
         request to add it to the in-sync set is on its way."""
-        controller = next(
-            (m for m in self._world.machines.values() if m.node and m.node.parts.metadata.is_leader), None
-        )
+        controller = next((machine for machine in self._world.machines.values() if machine.leads_quorum), None)
         place = self._some_partition(
             lambda name, one: controller is not None and one.leader != controller.node_id and len(one.replicas) > 2
         )
@@ -422,23 +416,20 @@ class FaultInjector:
         image = self._world.invariants.newest
         return image is None or image.brokers[machine.node_id].fenced
 
-    def _run_script(self, script: Script) -> None:
+    def _run_script(self, script: Script, since_s: float = 0.0, condition: Callable[[], object] | None = None) -> None:
         """Run a fault of several steps. It is abandoned when a condition takes too long, or when the final checks
         begin."""
-        self._go_on(script, 0.0, None)
-
-    def _go_on(self, script: Script, since_s: float, condition: Callable[[], object] | None) -> None:
         now_s, later = self._world.time(), self._world.loop.call_later
         if self._world.recovering or (condition is not None and now_s - since_s > _SCRIPT_TIMEOUT_S):
             script.close()
         elif condition is not None and not condition():
-            later(0.02, self._go_on, script, since_s, condition)
+            later(0.02, self._run_script, script, since_s, condition)
         elif (step := next(script, None)) is None:
             return
         elif callable(step):
-            self._go_on(script, now_s, step)
+            self._run_script(script, now_s, step)
         else:
-            later(step, self._go_on, script, now_s, None)
+            later(step, self._run_script, script)
 
     def _led_by(self, place: tuple[str, int]) -> int:
         partition = self._partition(place)
@@ -454,9 +445,7 @@ class FaultInjector:
 
     def _coordinator_fails(self) -> None:
         place = self._some_partition(lambda name, one: name.startswith(_OWN_TOPICS))
-        machine = self._leader_of(place) if place is not None else None
-        if machine is not None:
-            self._end_or_suspend(machine, self._random.choice(("power", "kill", "stop", "suspend")))
+        self._fail(place and self._leader_of(place), "power", "kill", "stop", "suspend")
 
     def _lose_logs(self) -> None:
         """The power fails, and the machine loses logs that others have, too: only of partitions with another replica in

@@ -148,6 +148,10 @@ class Machine:
         """Whether a fault may be injected."""
         return self.node is not None and not self.node.stopping
 
+    @property
+    def leads_quorum(self) -> bool:
+        return self.node is not None and self.node.parts.metadata.is_leader
+
     def _note(self, what: str, details: str = "") -> None:
         self._world.trace.note(self.name, what, details)
 

@@ -10,19 +10,12 @@ from functools import partial
 from typing import Any, Final
 
 from logctl.engine.simulation.client_ledger import ExpectedTopic
-from logctl.engine.simulation.clients import BASE_TOPIC, SimulatedClient, SimulationContext
+from logctl.engine.simulation.clients import BASE_TOPIC, GroupClient, SimulationContext
 from logctl.wire import errors
 from logctl.wire.messages.consumer_group_heartbeat import (
     ConsumerGroupHeartbeatRequest,
     ConsumerGroupHeartbeatRequestTopicPartitions,
 )
-from logctl.wire.messages.find_coordinator import FindCoordinatorRequest
-from logctl.wire.messages.offset_commit import (
-    OffsetCommitRequest,
-    OffsetCommitRequestPartition,
-    OffsetCommitRequestTopic,
-)
-from logctl.wire.messages.offset_fetch import OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestTopics
 
 GROUP: Final = "together"
 _HEARTBEAT_S: Final = 0.4
@@ -34,12 +27,11 @@ _NOT_A_MEMBER: Final = frozenset(
 )
 
 
-class SimulatedMember(SimulatedClient):
+class SimulatedMember(GroupClient):
     """`positions`: the committed offset of each assigned partition; None where it is not known yet."""
 
     def __init__(self, world: SimulationContext, name: str) -> None:
-        super().__init__(world, name)
-        self._ready = False
+        super().__init__(world, name, GROUP)
         self._new_member()
 
     def _new_member(self) -> None:
@@ -52,23 +44,13 @@ class SimulatedMember(SimulatedClient):
         self._positions: dict[int, int | None] = {}
         self._heartbeat_s = 0.0
 
-    def act(self) -> None:
-        topic = self.world.ledger.topics.get(BASE_TOPIC)
-        now_s = self.world.time()
-        if topic is None or self.session.pending:
-            return
-        if not self._ready or not self.session.has_coordinator:
-            self.session.ask(FindCoordinatorRequest(coordinator_keys=[GROUP]), 6, self._coordinator)
-        elif now_s >= self._heartbeat_s:
+    def ask_coordinator(self, topic: ExpectedTopic) -> None:
+        if self.world.time() >= self._heartbeat_s:
             self._heartbeat(topic)
         elif any(position is None for position in self._positions.values()):
             self._fetch_offsets(topic)
         elif self._positions:
             self._commit(topic)
-
-    def _coordinator(self, response: Any) -> None:
-        found = response.coordinators[0]
-        self._ready = not found.error_code and self.session.connect_coordinator(found.node_id)
 
     def _failed(self, code: int) -> None:
         """Join again after a removal from the group; look for the coordinator after a request to the wrong node."""
@@ -126,13 +108,10 @@ class SimulatedMember(SimulatedClient):
 
     def _fetch_offsets(self, topic: ExpectedTopic) -> None:
         numbers = [number for number, position in self._positions.items() if position is None]
-        partitions = OffsetFetchRequestTopics(topic_id=topic.topic_id, partition_indexes=numbers)
-        group = OffsetFetchRequestGroup(
-            group_id=GROUP, member_id=self._member_id, member_epoch=self._epoch, topics=[partitions]
-        )
+        request = self.fetch_request(topic, numbers, member_id=self._member_id, member_epoch=self._epoch)
         committed = self.world.ledger.committed
         least = {number: committed.get((GROUP, number), -1) for number in numbers}
-        self.session.ask(OffsetFetchRequest(groups=[group]), 10, partial(self._found, least))
+        self.session.ask(request, 10, partial(self._found, least))
 
     def _found(self, least: dict[int, int], response: Any) -> None:
         group = response.groups[0]
@@ -152,15 +131,9 @@ class SimulatedMember(SimulatedClient):
         position = self._positions[number]
         assert position is not None
         offset = position + 1
-        attempted = self.world.ledger.attempted
-        attempted[GROUP, number] = max(offset, attempted.get((GROUP, number), -1))
         self._positions[number] = None
-        one = OffsetCommitRequestPartition(number, committed_offset=offset, committed_metadata="")
-        request = OffsetCommitRequest(
-            group_id=GROUP,
-            generation_id_or_member_epoch=self._epoch,
-            member_id=self._member_id,
-            topics=[OffsetCommitRequestTopic(topic_id=topic.topic_id, partitions=[one])],
+        request = self.commit_request(
+            topic, number, offset, member_id=self._member_id, generation_id_or_member_epoch=self._epoch
         )
         self.session.ask(request, 10, partial(self._committed, number, offset))
 

@@ -110,7 +110,7 @@ class Reassigner(SimulatedClient):
 
     def _elect_unclean(self, topic: ExpectedTopic, number: int) -> None:
         if topic.name.startswith(LOOSE):
-            self.world.ledger.loosen(topic)
+            topic.lossy = True
             self._elect(topic, number, _UNCLEAN)
 
     def _delete_records(self, topic: ExpectedTopic, number: int) -> None:

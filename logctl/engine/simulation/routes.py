@@ -8,17 +8,14 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from random import Random
-from typing import Any, Final, Protocol
+from typing import Any, Final
 
-from logctl.engine.simulation.network import ClientEnd
-from logctl.engine.simulation.session import SimulatedSession
+from logctl.engine.simulation.session import SimulatedNodes, SimulatedSession
 from logctl.wire import errors
 from logctl.wire.messages.consumer_group_heartbeat import ConsumerGroupHeartbeatRequest
-from logctl.wire.messages.fetch import FetchRequest
 from logctl.wire.messages.metadata import MetadataRequest
 from logctl.wire.messages.offset_commit import OffsetCommitRequest
 from logctl.wire.messages.offset_fetch import OffsetFetchRequest
-from logctl.wire.messages.produce import ProduceRequest
 from logctl.wire.schema import Message
 
 _WRONG_NODE: Final = frozenset(
@@ -32,35 +29,9 @@ _WRONG_NODE: Final = frozenset(
         errors.COORDINATOR_NOT_AVAILABLE,
     }
 )
+_OF_GROUPS: Final = (OffsetCommitRequest, OffsetFetchRequest, ConsumerGroupHeartbeatRequest)
 _RETRY_S: Final = 0.2
 _METADATA_VERSION: Final = 12
-
-
-class SimulatedNodes(Protocol):
-    """The simulated nodes, as clients reach them."""
-
-    random: Random
-
-    @property
-    def node_ids(self) -> list[int]: ...
-    def time(self) -> float: ...
-    def connect_to(
-        self, node_id: int, received: Callable[[bytes], None], ended: Callable[[], None]
-    ) -> ClientEnd | None: ...
-
-
-class NodeNetwork:
-    """The network to one node, for a session."""
-
-    def __init__(self, nodes: SimulatedNodes, node_id: int) -> None:
-        self._nodes = nodes
-        self._node_id = node_id
-
-    def time(self) -> float:
-        return self._nodes.time()
-
-    def connect(self, received: Callable[[bytes], None], ended: Callable[[], None]) -> ClientEnd | None:
-        return self._nodes.connect_to(self._node_id, received, ended)
 
 
 class RoutedSession:
@@ -71,7 +42,7 @@ class RoutedSession:
         self._on_close = on_close
         self._random = Random(nodes.random.random())
         self._sessions = {
-            node_id: SimulatedSession(NodeNetwork(nodes, node_id), name, self._session_closed, abrupt=True)
+            node_id: SimulatedSession(nodes, name, self._session_closed, node_id, abrupt=True)
             for node_id in nodes.node_ids
         }
         self._bootstrap: SimulatedSession | None = None
@@ -100,7 +71,10 @@ class RoutedSession:
         return True
 
     def ask(self, body: Message, version: int, answered: Callable[[Any], None]) -> None:
-        self._target(body).ask(body, version, answered)
+        """Send a request of a group to its coordinator, and any other to the first node."""
+        session = self._coordinator if isinstance(body, _OF_GROUPS) else self._bootstrap
+        assert session is not None
+        session.ask(body, version, answered)
 
     def ask_leader(
         self, partition: tuple[bytes, int], body: Message, version: int, answered: Callable[[Any], None]
@@ -116,21 +90,6 @@ class RoutedSession:
     def ask_node(self, node_id: int, body: Message, version: int, answered: Callable[[Any], None]) -> None:
         """Requires that `reaches` has returned True."""
         self._sessions[node_id].ask(body, version, answered)
-
-    def _target(self, body: Message) -> SimulatedSession:
-        assert self._bootstrap is not None
-        match body:
-            case ProduceRequest():
-                topic = body.topic_data[0]
-                return self._sessions[self._leaders[topic.topic_id, topic.partition_data[0].index]]
-            case FetchRequest():
-                fetched = body.topics[0]
-                return self._sessions[self._leaders[fetched.topic_id, fetched.partitions[0].partition]]
-            case OffsetCommitRequest() | OffsetFetchRequest() | ConsumerGroupHeartbeatRequest():
-                assert self._coordinator is not None
-                return self._coordinator
-            case _:
-                return self._bootstrap
 
     def timed_out(self) -> bool:
         return any(session.timed_out() for session in self._sessions.values())
@@ -185,10 +144,9 @@ class RoutedSession:
         if self._metadata_pending or self._nodes.time() < self._not_before_s:
             return
         self._not_before_s = self._nodes.time() + _RETRY_S
-        session = self._sessions[self._random.choice(list(self._sessions))]
-        if session.connected or session.open():
+        if self.reaches(node_id := self._random.choice(list(self._sessions))):
             self._metadata_pending = True
-            session.ask(MetadataRequest(topics=None), _METADATA_VERSION, self._metadata_received)
+            self.ask_node(node_id, MetadataRequest(topics=None), _METADATA_VERSION, self._metadata_received)
 
     def _metadata_received(self, response: Any) -> None:
         self._metadata_pending = False

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from random import Random
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 from logctl.common.errors import OperationFailed
@@ -25,11 +26,16 @@ class SentRequest(NamedTuple):
     answered: Callable[[Any], None]
 
 
-class Network(Protocol):
-    """The network, as a session uses it."""
+class SimulatedNodes(Protocol):
+    """The simulated nodes, as clients reach them."""
+
+    random: Random
+    node_ids: list[int]
 
     def time(self) -> float: ...
-    def connect(self, received: Callable[[bytes], None], ended: Callable[[], None]) -> ClientEnd | None: ...
+    def connect(
+        self, node_id: int, received: Callable[[bytes], None], ended: Callable[[], None]
+    ) -> ClientEnd | None: ...
 
 
 class ClusterSession(Protocol):
@@ -66,8 +72,11 @@ class ClusterSession(Protocol):
 class SimulatedSession:
     """`on_close` is called when the connection ends; pending requests then stay unanswered."""
 
-    def __init__(self, world: Network, name: str, on_close: Callable[[], None], *, abrupt: bool = False) -> None:
-        """`abrupt`: closing drops what has not arrived."""
+    def __init__(
+        self, world: SimulatedNodes, name: str, on_close: Callable[[], None], node_id: int = 0, *, abrupt: bool = False
+    ) -> None:
+        """Without `node_id`, each connection goes to a random node. `abrupt`: closing drops what has not arrived."""
+        self._node_id = node_id
         self._abrupt = abrupt
         self._world = world
         self._name = name
@@ -92,7 +101,8 @@ class SimulatedSession:
         if self._world.time() < self._not_before_s:
             return False
         self._conversation = self._new_conversation()
-        self._end = self._world.connect(self._received, self._ended)
+        node_id = self._node_id or self._world.random.choice(self._world.node_ids)
+        self._end = self._world.connect(node_id, self._received, self._ended)
         return self._end is not None
 
     def ask(self, body: Message, version: int, answered: Callable[[Any], None]) -> None:

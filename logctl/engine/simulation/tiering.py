@@ -198,7 +198,7 @@ class TieringSimulation(TransactionSimulation):
         super().node_ticked(machine)
 
     def _uneven(self, image: Image) -> str:
-        brokers = [machine.node.broker for machine in self.machines.values() if machine.node is not None]
+        brokers = [node.broker for node in self.nodes]
         self._restore_objects(brokers)
         if uneven := super()._uneven(image) or self.ledger.leftover(image):
             return uneven
@@ -237,8 +237,7 @@ class TieringSimulation(TransactionSimulation):
     def _compare_producers(self) -> None:
         """Only of logs from 0 on that have lost nothing: a replica that began later lacks the earlier producers."""
         first: dict[bytes, object] = {}
-        nodes = [machine.node for machine in self.machines.values() if machine.node is not None]
-        for replica in (replica for node in nodes for replica in node.broker.replicas):
+        for replica in (replica for node in self.nodes for replica in node.broker.replicas):
             log, partition = replica.log, (replica.topic_id, 0)
             is_complete = not self.ledger.start_offset(partition) and not self.ledger.is_lossy(partition)
             if log.config.remote_storage_enable and is_complete:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
-from logctl.engine.simulation.administrator import AdministeredCluster
+from logctl.engine.simulation.administrator import AdministeredCluster, configs_request
 from logctl.engine.simulation.client_ledger import ExpectedTopic, Partition, ensure
 from logctl.engine.simulation.clients import SimulatedClient
 from logctl.engine.simulation.reassigner import Change
@@ -13,17 +13,11 @@ from logctl.engine.simulation.tiering_invariants import SEGMENT_BYTES
 from logctl.tier.names import TOPIC_SWITCH
 from logctl.wire import errors
 from logctl.wire.messages.fetch import FetchPartition, FetchRequest, FetchTopic
-from logctl.wire.messages.incremental_alter_configs import (
-    AlterableConfig,
-    AlterConfigsResource,
-    IncrementalAlterConfigsRequest,
-)
 from logctl.wire.messages.list_offsets import ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic
 
 if TYPE_CHECKING:
     from logctl.engine.simulation.tiering_invariants import TieringLedger
 
-_TOPIC: Final = 2
 _COPY_DISABLE: Final = "remote.log.copy.disable"
 
 
@@ -102,12 +96,10 @@ class TieringOperator(StorageOperator):
         self._configure(topic, {_COPY_DISABLE: "true", "local.retention.bytes": "-2", "local.retention.ms": "-2"})
 
     def _configure(self, topic: ExpectedTopic, configs: dict[str, str]) -> None:
-        changes = [AlterableConfig(name, 0, value) for name, value in configs.items()]
-        resource = AlterConfigsResource(_TOPIC, topic.name, changes)
         on_response = self._on_response(
             "configured", f"{topic.name} {configs}", lambda response: [response.responses[0].error_code]
         )
-        self.session.ask(IncrementalAlterConfigsRequest(resources=[resource]), 1, on_response)
+        self.session.ask(configs_request(topic, configs), 1, on_response)
 
 
 class HistoryReader(SimulatedClient):

@@ -77,8 +77,7 @@ class TransactionSimulation(StorageSimulation):
         super()._begin_recovery()
 
     def _uneven(self, image: Image) -> str:
-        nodes = [machine.node for machine in self.machines.values() if machine.node is not None]
-        for replica in (replica for node in nodes for replica in node.broker.replicas if replica.is_leader):
+        for replica in (replica for node in self.nodes for replica in node.broker.replicas if replica.is_leader):
             if replica.last_stable_offset < replica.log.end_offset:
                 return f"a transaction hangs at offset {replica.last_stable_offset} of {replica.log.name}"
         return super()._uneven(image)

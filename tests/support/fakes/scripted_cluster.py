@@ -14,7 +14,6 @@ from typing import Any
 from logctl.engine.simulation.client_ledger import InvariantViolation
 from logctl.engine.simulation.cluster import SimulatedCluster
 from logctl.engine.simulation.machine import Machine
-from logctl.engine.simulation.routes import NodeNetwork
 from logctl.engine.simulation.session import SimulatedSession
 from logctl.wire import errors
 from logctl.wire.messages.create_topics import (
@@ -108,7 +107,7 @@ class ScriptedCluster(SimulatedCluster):
     def ask(self, node_id: int, body: Message, version: int) -> list[Any]:
         """The returned list gets the response."""
         answers: list[Any] = []
-        session = SimulatedSession(NodeNetwork(self, node_id), "script", lambda: None)
+        session = SimulatedSession(self, "script", lambda: None, node_id)
         assert session.open(), f"node {node_id} does not listen"
         session.ask(body, version, answers.append)
         return answers
