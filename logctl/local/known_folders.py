@@ -6,18 +6,17 @@ the folder is found also while none of its nodes runs.
 
 from __future__ import annotations
 
-import json
 import os
 import zlib
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
 from logctl.common import folders
 from logctl.common.node_description import DESCRIPTION, LocalNode
 from logctl.local import local_nodes
-from logctl.local.node_engines import APACHE_FOLDER, APACHE_MEMORY
+from logctl.local.node_engines import APACHE_FOLDER, APACHE_MEMORY, read_document
 
 _DEFAULT_PORT: Final = 9092
 _LAYOUTS: Final = (("nodes.json", "nodes"), (f"{APACHE_FOLDER}/{APACHE_MEMORY}", "members"))
@@ -93,17 +92,9 @@ def ports_of(folder: Path) -> list[int]:
     """The client ports of the folder's nodes, running or not."""
     with suppress(ValueError, KeyError, TypeError, AttributeError):
         for name, field in _LAYOUTS:
-            if members := _document(folder / name).get(field):
+            if members := read_document(folder / name).get(field):
                 return [member["port"] for member in members if member.get("port")]
-        last = _document(local_nodes.log_dir_of(folder, 1) / DESCRIPTION).get("addresses", ())
+        last = read_document(local_nodes.log_dir_of(folder, 1) / DESCRIPTION).get("addresses", ())
         ports = [int(address.rpartition(":")[2]) for address in last]
-        return ports or [_document(folder / _OPTIONS).get("port") or _DEFAULT_PORT]
+        return ports or [read_document(folder / _OPTIONS).get("port") or _DEFAULT_PORT]
     return []
-
-
-def _document(path: Path) -> dict[str, Any]:
-    try:
-        document: dict[str, Any] = json.loads(path.read_text(encoding="utf-8"))
-    except (OSError, ValueError):
-        return {}
-    return document

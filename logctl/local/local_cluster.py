@@ -14,7 +14,7 @@ start options are in `options.json` (`start_options`).
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
+from itertools import chain, count
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -98,10 +98,12 @@ def load_layout(folder: Path) -> ClusterLayout | None:
     except FileNotFoundError:
         return None
     except (OSError, ValueError, KeyError, TypeError) as problem:
-        raise OperationFailed(
-            f"{path} cannot be read: {problem!r}",
-            f"restore {path.name} from a backup; that file lists the nodes of the data folder",
-        ) from None
+        raise _unreadable(path, problem) from None
+
+
+def _unreadable(path: Path, problem: Exception) -> OperationFailed:
+    hint = f"restore {path.name} from a backup; that file lists the nodes of the data folder"
+    return OperationFailed(f"{path} cannot be read: {problem!r}", hint)
 
 
 def _member(document: dict[str, Any]) -> LayoutMember:
@@ -129,10 +131,7 @@ def forget(folder: Path, node_id: int) -> None:
         except FileNotFoundError:
             continue
         except (OSError, ValueError) as problem:
-            raise OperationFailed(
-                f"{path} cannot be read: {problem!r}",
-                f"restore {path.name} from a backup; that file lists the nodes of the data folder",
-            ) from None
+            raise _unreadable(path, problem) from None
         document[nodes] = [one for one in document[nodes] if one["node_id"] != node_id]
         _write(path, document)
     forget_node(folder, node_id)
@@ -140,18 +139,11 @@ def forget(folder: Path, node_id: int) -> None:
 
 def set_aside(log_dir: Path) -> Path:
     """Rename the directory of a removed node; returns the new path."""
-    wanted = (log_dir.with_name(name) for name in _names(f"removed-{log_dir.name}"))
+    endings = chain([""], (f"-{number}" for number in count(2)))
+    wanted = (log_dir.with_name(f"removed-{log_dir.name}{ending}") for ending in endings)
     kept = next(path for path in wanted if not path.exists())
     log_dir.rename(kept)
     return kept
-
-
-def _names(first: str) -> Iterator[str]:
-    yield first
-    number = 2
-    while True:
-        yield f"{first}-{number}"
-        number += 1
 
 
 def identity_of(log_dir: Path) -> dict[str, Any] | None:

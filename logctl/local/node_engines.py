@@ -11,7 +11,7 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from logctl.common.atomic_write import atomic_write
 from logctl.common.errors import OperationFailed
@@ -47,13 +47,18 @@ class NodeEngines(NamedTuple):
         return self._replace(kafka_version=version, kafka_home=home) if version or home else self
 
 
+def read_document(path: Path) -> dict[str, Any]:
+    """The JSON object in a file; empty if the file is missing or damaged."""
+    try:
+        document = json.loads(path.read_text(encoding="utf-8"))
+    except (OSError, ValueError):
+        return {}
+    return document if isinstance(document, dict) else {}
+
+
 def engine_of(data: Path) -> str:
     """The engine whose layout a data folder has: "logctl" or "apache". Nodes may have switched."""
-    try:
-        recorded = json.loads((data / APACHE_FOLDER / APACHE_MEMORY).read_text(encoding="utf-8"))
-        return "apache" if recorded["engine"] == "apache" else "logctl"
-    except (OSError, ValueError, TypeError, KeyError):
-        return "logctl"
+    return "apache" if read_document(data / APACHE_FOLDER / APACHE_MEMORY).get("engine") == "apache" else "logctl"
 
 
 def is_switched(folder: Path) -> bool:
@@ -88,10 +93,8 @@ def kafka_version_of(folder: Path) -> str | None:
         return version
     if is_switched(folder) and engine_of(folder) != "apache":
         return None
-    try:
-        return str(json.loads((folder / APACHE_FOLDER / APACHE_MEMORY).read_text(encoding="utf-8"))["version"])
-    except (OSError, ValueError, KeyError, TypeError):
-        return None  # a start reports a damaged layout
+    layout = read_document(folder / APACHE_FOLDER / APACHE_MEMORY)  # a start reports a damaged layout
+    return str(layout["version"]) if "version" in layout else None
 
 
 def save_engines(folder: Path, engines: NodeEngines) -> None:

@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, TypedDict
+from typing import TYPE_CHECKING, Annotated, TypedDict
 
 import typer
 
-from logctl.admin.listings.columns import DETAIL, Column, plain
+from logctl.admin.listings.columns import DETAIL, plain, size
 from logctl.admin.listings.listing import Listing, View
-from logctl.admin.listings.units import size_text
 from logctl.cli.local.terminal import TERMINAL
 from logctl.cli.shell.command import local_listing
 from logctl.cli.shell.output import note
@@ -49,10 +47,6 @@ class ListedEngine(TypedDict):
     java_version: int | None
 
 
-def _size(one: Mapping[str, Any]) -> object:
-    return one["size_bytes"]
-
-
 LISTED = Listing(
     "engines",
     ListedEngine,
@@ -63,7 +57,7 @@ LISTED = Listing(
         plain("SOURCE", "source", spare=DETAIL),
         plain("JAVA", "java_version", number=True, spare=DETAIL),
         plain("PATH", "path"),
-        Column("SIZE", lambda one: size_text(one["size_bytes"]), number=True, wide=True, value=_size),
+        size("SIZE", "size_bytes", wide=True),
         plain("TROUBLE", "trouble", wide=True, prose=True),
         plain("JAVA-PATH", "java", wide=True),
     ),
@@ -162,10 +156,7 @@ def install_command(
     from logctl.local.jvm.install import install_kafka
 
     jdk = apache.jdk()
-    if kafka_home is not None:
-        found = _registered(kafka_home, version)
-    else:
-        found = install_kafka(version, TERMINAL)
+    found = install_kafka(version, TERMINAL) if kafka_home is None else _registered(kafka_home, version)
     note(f"Apache Kafka {found.version} is installed in {found.place} ({len(found.jars)} jars), with Java "
          f"{jdk.version} from {jdk.binary}; next: logctl up --engine apache")  # fmt: skip
 

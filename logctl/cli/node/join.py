@@ -35,11 +35,6 @@ LogDirectory = Annotated[
 ]
 
 
-def register_joining(node: typer.Typer) -> None:
-    """Add `join` to `logctl node`."""
-    node.command("join")(join_command)
-
-
 @cluster_command
 def join_command(
     session: Session,

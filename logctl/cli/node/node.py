@@ -25,8 +25,8 @@ from logctl.cli.local.up import (
     Port,
     Settings,
 )
-from logctl.cli.node.join import register_joining
-from logctl.cli.node.remote import register_remote
+from logctl.cli.node.join import join_command
+from logctl.cli.node.remote import exec_command, logs_command, ssh_check_command
 from logctl.cli.node.start import start_local
 from logctl.cli.shell.command import StartingOptions, local_listing, starting
 from logctl.cli.shell.output import note
@@ -43,8 +43,10 @@ node_app = typer.Typer(
     name="node", help="Run, format and inspect nodes, on this machine and on others.", no_args_is_help=True
 )
 add_reads(node_app, "node")
-register_joining(node_app)
-register_remote(node_app)
+node_app.command("join")(join_command)
+node_app.command("ssh-check")(ssh_check_command)
+node_app.command("exec")(exec_command)
+node_app.command("logs")(logs_command)
 add_changes(node_app, "node", own=("start",))
 
 Config = Annotated[

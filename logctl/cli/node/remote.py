@@ -37,13 +37,6 @@ ConnectTimeout = Annotated[
 _AT_ONCE: Final = 10
 
 
-def register_remote(node: typer.Typer) -> None:
-    """Add `ssh-check`, `exec` and `logs` to `logctl node`."""
-    node.command("ssh-check")(ssh_check_command)
-    node.command("exec")(exec_command)
-    node.command("logs")(logs_command)
-
-
 def _opened(context: str | None, at_once: int, connect_timeout: str) -> tuple[Context, RemoteNodes]:
     from logctl.admin.contexts.inventory import inventory
 

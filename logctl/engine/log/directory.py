@@ -14,15 +14,11 @@ from typing import Final
 from logctl.engine.log.checkpoints import set_aside
 from logctl.engine.log.disk import Disk, DiskFault
 from logctl.wire.errors import INCONSISTENT_TOPIC_ID, WireError
+from logctl.wire.primitives import uuid_text
 
 METADATA_FILE: Final = "partition.metadata"
 RETIRED_SUFFIX: Final = "-delete"
 _LONGEST_NAME: Final = 255
-
-
-def encode_id(topic_id: bytes) -> str:
-    """16 bytes in the 22 characters that Apache Kafka writes."""
-    return base64.urlsafe_b64encode(topic_id).rstrip(b"=").decode()
 
 
 def decode_id(text: str) -> bytes:
@@ -45,7 +41,7 @@ def prepare(disk: Disk, path: str, topic_id: bytes, notes: list[str]) -> bool:
     if new:
         disk.mkdirs(path)
     if new or not _belongs_to(disk, path, topic_id, notes):
-        data = f"version: 0\ntopic_id: {encode_id(topic_id)}\n".encode()
+        data = f"version: 0\ntopic_id: {uuid_text(topic_id)}\n".encode()
         disk.write_file(f"{path}/{METADATA_FILE}", data, durable=False)
     return new
 
@@ -53,7 +49,7 @@ def prepare(disk: Disk, path: str, topic_id: bytes, notes: list[str]) -> bool:
 def _belongs_to(disk: Disk, path: str, topic_id: bytes, notes: list[str]) -> bool:
     found = read_topic_id(disk, path, notes)
     if found is not None and found != topic_id:
-        message = f"{path} belongs to the topic with id {encode_id(found)}, not the expected id {encode_id(topic_id)}"
+        message = f"{path} belongs to the topic with id {uuid_text(found)}, not the expected id {uuid_text(topic_id)}"
         raise WireError(INCONSISTENT_TOPIC_ID, message)
     return found is not None
 

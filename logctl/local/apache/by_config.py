@@ -121,17 +121,10 @@ class ByConfig:
     write_line: Callable[[str], None] | None = None
 
     @classmethod
-    def of(
-        cls, entries: Sequence[ConfigFileEntry], version: str | None, kafka_home: str | None, heap: str | None
-    ) -> ByConfig:
-        """Raises UsageError when the file lacks a required setting."""
-        return cls.checked({entry.name: entry.text for entry in entries}, version, kafka_home, heap)
-
-    @classmethod
     def checked(
         cls, settings: dict[str, str], version: str | None, kafka_home: str | None, heap: str | None
     ) -> ByConfig:
-        """The same from settings by name."""
+        """Raises UsageError when a required setting is missing."""
         found = cls(settings, version or VERSION, kafka_home, heap or HEAP)
         for name in ("node.id", "log.dirs"):
             if not found.text(name):

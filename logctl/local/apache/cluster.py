@@ -52,10 +52,6 @@ StopSignal = Callable[[], str]
 none."""
 
 
-def is_repeated(signal_name: str) -> bool:
-    return signal_name.endswith(" again")
-
-
 class NodePlan(Protocol):
     """The nodes and how to start them: an `ApacheLayout`, or a config file (by_config.py)."""
 
@@ -182,7 +178,7 @@ class ApacheNodes:
             diary=str(log_file_of(log_dir)) if self._logs_to_files else None,
             engine="apache",
         )
-        self._publish(member.node_id)
+        publish(self._descriptions[member.node_id])
         message = f"Node {member.node_id} of cluster {self.layout.cluster_id} is starting as process {node.pid} "
         self.log_event(
             "start", message + f"(Apache Kafka {self.layout.version}, its log is {node.log})", member.node_id
@@ -200,7 +196,8 @@ class ApacheNodes:
         while waiting:
             for member, node in list(waiting.items()):
                 if not node.running:
-                    raise _died(node)
+                    message = f"node {node.node_id} ended while it was starting: {_ending(node)}"
+                    raise OperationFailed(message, f"see the node's log: {node.log}")
                 if node.answers(0.5):
                     del waiting[member]
                     self._is_ready(member, node, time.monotonic() - begun)
@@ -219,11 +216,8 @@ class ApacheNodes:
 
     def _is_ready(self, member: ApacheMember, node: ApacheNode, took_s: float) -> None:
         self._descriptions[member.node_id] = replace(self._descriptions[member.node_id], state="running")
-        self._publish(member.node_id)
+        publish(self._descriptions[member.node_id])
         self.log_event("start", f"Node {member.node_id} answers at {node.address} after {took_s:.1f} s", member.node_id)
-
-    def _publish(self, node_id: int) -> None:
-        publish(self._descriptions[node_id])
 
     # -- running -------------------------------------------------------------------------------------------------------
 
@@ -250,19 +244,17 @@ class ApacheNodes:
     def _has_ended(self, node_id: int, node: ApacheNode) -> str:
         """Log that a node has ended; returns the reason, which is empty after an orderly stop."""
         assert node.process is not None
-        code = node.process.returncode
-        if code in ORDERLY:
+        if node.process.returncode in ORDERLY:
             withdraw(self._descriptions[node_id])
             self.log_event("stop", f"Node {node_id} was stopped by another process", node_id)
             return ""
-        reason = _ending(code, node)
+        reason = _ending(node)
         self.log_event("failed", f"Node {node_id} ended: {reason}", node_id)
         return f"node {node_id} ended: {reason}"
 
     def stop(self, stop_signal: StopSignal, timeout_s: float | None = None) -> None:
         """Stop in order the nodes that were started and still run. At a second signal: at once."""
         begun = time.monotonic()
-        running = [self._descriptions[node_id] for node_id, node in self.started.items() if node.running]
 
         def on_stopped(node: LocalNode, took_s: float) -> None:
             self.log_event("stop", f"Node {node.node_id} stopped in {took_s:.1f} s", node.node_id)
@@ -271,7 +263,7 @@ class ApacheNodes:
             self.log_event("stop", message, 0)
 
         try:
-            stop(running, timeout_s, on_stopped, self._is_gone, lambda: is_repeated(stop_signal()), progress)
+            stop(self._running(), timeout_s, on_stopped, self._is_gone, stop_signal, progress)
         except KeyboardInterrupt:
             self.log_event("stop", f"{stop_signal()}: ending the nodes at once, without a clean shutdown", 0)
             self.end_at_once()
@@ -280,13 +272,15 @@ class ApacheNodes:
 
     def _stop_started(self, stop_signal: StopSignal) -> None:
         """Stop the nodes just started: in order, if that is quick, else at once."""
-        running = [self._descriptions[node_id] for node_id, node in self.started.items() if node.running]
         try:
-            stop(running, _STOP_STARTED_S, lambda node, took_s: None, self._is_gone, lambda: is_repeated(stop_signal()))
+            stop(self._running(), _STOP_STARTED_S, lambda node, took_s: None, self._is_gone, stop_signal)
         except (DeadlineExceeded, KeyboardInterrupt, OSError):
             pass
         finally:
             self.end_at_once()
+
+    def _running(self) -> list[LocalNode]:
+        return [self._descriptions[node_id] for node_id, node in self.started.items() if node.running]
 
     def _is_gone(self, node: LocalNode) -> bool:
         return not self.started[node.node_id].running
@@ -307,11 +301,11 @@ def stop(
     timeout_s: float | None,
     on_stopped: Callable[[LocalNode, float], None],
     gone: Callable[[LocalNode], bool] | None = None,
-    at_once: Callable[[], bool] = lambda: False,
+    stop_signal: StopSignal = lambda: "",
     progress: Callable[[str], None] = lambda message: None,
 ) -> None:
     """Stop running nodes and wait until they have ended. Raises DeadlineExceeded, OperationFailed, and
-    KeyboardInterrupt when `at_once` returns True.
+    KeyboardInterrupt at a second signal.
 
     A broker ends when the controller has approved that, which takes a majority of the voters. So brokers without a vote
     are stopped first; then those that follow the quorum's leader; the leader as soon as all of these are approved,
@@ -332,7 +326,7 @@ def stop(
                     withdraw(end.node)
                     controllers.record_exit(end.node)
                     on_stopped(end.node, time.monotonic() - begun)
-                if at_once():
+                if stop_signal().endswith(" again"):
                     raise KeyboardInterrupt
                 if left and timeout_s is not None and time.monotonic() - begun > timeout_s:
                     raise _still_there([end.node for end in left], timeout_s)
@@ -419,15 +413,9 @@ def _still_there(left: Sequence[LocalNode], timeout_s: float) -> DeadlineExceede
 # -- helpers -----------------------------------------------------------------------------------------------------------
 
 
-def _died(node: ApacheNode) -> OperationFailed:
+def _ending(node: ApacheNode) -> str:
     assert node.process is not None
-    return OperationFailed(
-        f"node {node.node_id} ended while it was starting: {_ending(node.process.returncode, node)}",
-        f"see the node's log: {node.log}",
-    )
-
-
-def _ending(code: int, node: ApacheNode) -> str:
+    code = node.process.returncode
     return signal.Signals(-code).name if code < 0 else node.why_ended()
 
 

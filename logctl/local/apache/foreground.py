@@ -109,7 +109,7 @@ def _read(path: str, flags: StartFlags, reporter: Reporter, *, translate: bool) 
     version, home = flags.kafka()
     entries = [*read_config(path), *given]
     if not translate:
-        return ByConfig.of(entries, version, home, flags.heap)
+        return ByConfig.checked({entry.name: entry.text for entry in entries}, version, home, flags.heap)
     config = ByConfig.checked(for_apache(entries), version, home, flags.heap)
     version = version or tiering.default_version(config.settings, config.metadata_dir) or config.version
     return with_tier(replace(config, version=version), reporter)

@@ -11,9 +11,10 @@ from support.generators.logs import batch, numbered
 from unit.engine.broker.test_log_dirs import arrive, move, produce, replica
 
 from logctl.engine.log.checkpoints import read_offsets
-from logctl.engine.log.directory import METADATA_FILE, encode_id
+from logctl.engine.log.directory import METADATA_FILE
 from logctl.engine.log.disk import RealDisk
 from logctl.wire.messages.delete_records import DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic
+from logctl.wire.primitives import uuid_text
 
 
 @pytest.fixture
@@ -54,7 +55,7 @@ def test_a_topic_that_is_created_again_inherits_nothing(node: Assembled, tmp_pat
 
 
 def test_a_topic_created_again_while_the_node_was_down_inherits_nothing(node: Assembled, tmp_path: Path) -> None:
-    (tmp_path / "a/orders-0" / METADATA_FILE).write_text(f"version: 0\ntopic_id: {encode_id(b'x' * 16)}\n")
+    (tmp_path / "a/orders-0" / METADATA_FILE).write_text(f"version: 0\ntopic_id: {uuid_text(b'x' * 16)}\n")
     node.restart()
     assert noted(tmp_path) == {}
     produce(node, batch(5))

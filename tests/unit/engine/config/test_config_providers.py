@@ -79,6 +79,6 @@ def test_files_are_read_below_the_allowed_paths_only(place: Path) -> None:
 
 def test_a_file_for_apache_kafka_is_read_the_same_and_left_as_it_is(place: Path) -> None:
     texts = {**DECLARED, "node.id": "1", "log.dirs": "${env:DATA}/a", "ssl.keystore.password": "${aws:keystore}"}
-    node = ByConfig.of([ConfigFileEntry(name, text, "f:1") for name, text in texts.items()], None, None, None)
+    node = ByConfig.checked(dict(texts), None, None, None)
     assert node.log_dirs == [Path("/data/a")]
     assert node.settings == texts
