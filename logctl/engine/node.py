@@ -28,6 +28,7 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.common import metrics_listener
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
+from logctl.common.identifiers import new_uuid
 from logctl.common.node_description import LocalNode, publish, withdraw
 from logctl.common.process_log import ProcessLog
 from logctl.engine.broker.partitions.directory_watch import Reopenings, is_worth_waiting
@@ -42,7 +43,6 @@ from logctl.engine.storage.log_dir_setup import LogDirSetup
 from logctl.engine.storage.node_disk import NodeDisk
 from logctl.security.secrets import Secret
 from logctl.wire.errors import WireError
-from logctl.wire.primitives import uuid_text
 
 if TYPE_CHECKING:
     from logctl.engine.monitoring.node_monitor import NodeMonitor
@@ -330,20 +330,6 @@ class NodeProcess:
         self._loop.close()
         self._disk.close()
         self._folders.unlock()
-
-
-def new_uuid() -> bytes:
-    """A version 4 UUID. As in Apache Kafka its text never starts with a dash, which tools would take for an option."""
-    while True:
-        made = bytearray(os.urandom(16))
-        made[6] = made[6] & 0x0F | 0x40
-        made[8] = made[8] & 0x3F | 0x80
-        if not uuid_text(bytes(made)).startswith("-"):
-            return bytes(made)
-
-
-def new_cluster_id() -> str:
-    return uuid_text(new_uuid())
 
 
 def _monitor(settings: Settings, log_dir: str, loop: TickLoop) -> NodeMonitor | None:

@@ -36,9 +36,9 @@ from bench.wire import Conversation  # noqa: E402
 from support.clusters.node import Node  # noqa: E402
 from support.ports import free_port  # noqa: E402
 
+from logctl.common.identifiers import new_cluster_id, new_uuid  # noqa: E402
 from logctl.engine.log.disk import RealDisk  # noqa: E402
 from logctl.engine.network.clock import wall_ms  # noqa: E402
-from logctl.engine.node import new_cluster_id, new_uuid  # noqa: E402
 from logctl.engine.storage.meta_properties import format_directories  # noqa: E402
 from logctl.wire.messages.create_topics import CreatableTopic, CreateTopicsRequest  # noqa: E402
 from logctl.wire.messages.elect_leaders import ElectLeadersRequest  # noqa: E402

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import base64
 import sys
 from contextlib import redirect_stdout
 from pathlib import Path
@@ -10,6 +9,7 @@ from pathlib import Path
 from logctl.cli.apache.failures import ScriptFailure
 from logctl.cli.apache.features import newest_release
 from logctl.cli.apache.options import GivenOptions, Misused, table_of
+from logctl.common.identifiers import new_cluster_id
 
 PURPOSE = "usage: kafka-storage {format,random-uuid} ..."
 OPTIONS = """
@@ -32,7 +32,7 @@ def run(given: GivenOptions) -> int:
     if not given.plain:
         raise Misused("kafka-storage: error: too few arguments")
     if given.plain[0] == "random-uuid":
-        print(_random_id())
+        print(new_cluster_id())
         return 0
     if given.plain[0] != "format":
         raise ScriptFailure(f"kafka-storage.sh {given.plain[0]}: logctl has no replacement for this subcommand")
@@ -42,16 +42,6 @@ def run(given: GivenOptions) -> int:
     given.refuse("standalone", ("initial-controllers", "no-initial-controllers"))
     given.refuse("initial-controllers", ("no-initial-controllers",))
     return _format(given)
-
-
-def _random_id() -> str:
-    """22 characters of base64, the first of them no dash, so that it is not taken for an option."""
-    import uuid
-
-    while True:
-        text = base64.urlsafe_b64encode(uuid.uuid4().bytes).decode().rstrip("=")
-        if not text.startswith("-"):
-            return text
 
 
 def _format(given: GivenOptions) -> int:

@@ -14,7 +14,7 @@ Each can be used without those below it. `logctl.local.jvm` finds the JDK and th
 
 from __future__ import annotations
 
-from logctl.local.apache.node import ApacheNode, NodeFiles, new_cluster_id
+from logctl.local.apache.node import ApacheNode, NodeFiles
 from logctl.local.apache.scripts import ToolResult, run_tool
 from logctl.local.jvm.jdk import JAVA_AT_LEAST, java, jdk
 from logctl.local.jvm.kafka_jars import (
@@ -33,6 +33,5 @@ from logctl.local.probe import answers
 
 __all__ = [
     "JAVA_AT_LEAST", "VERSION", "ApacheNode", "NodeFiles", "ToolResult", "all_installed", "answers", "artifacts",
-    "available", "classpath", "data_home", "decisive_line", "fetch", "installed", "java", "jdk", "new_cluster_id",
-    "register", "run_tool",
+    "available", "classpath", "data_home", "decisive_line", "fetch", "installed", "java", "jdk", "register", "run_tool",
 ]  # fmt: skip

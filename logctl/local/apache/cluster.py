@@ -27,11 +27,12 @@ from pathlib import Path
 from typing import Final, Protocol
 
 from logctl.common.errors import DeadlineExceeded, Declined, OperationFailed, UsageError
+from logctl.common.identifiers import new_cluster_id
 from logctl.common.node_description import LocalNode, publish, withdraw
 from logctl.common.process_lock import lock_holder
 from logctl.local import local_nodes
 from logctl.local.apache.layout import ApacheMember, files_of
-from logctl.local.apache.node import ApacheNode, new_cluster_id
+from logctl.local.apache.node import ApacheNode
 from logctl.local.apache.temporary_controllers import TemporaryControllers
 from logctl.local.local_nodes import log_file_of
 from logctl.local.node_engines import APACHE_FOLDER

@@ -10,6 +10,7 @@ from pathlib import Path
 
 from logctl.common.detached import reap_in_background
 from logctl.common.errors import OperationFailed
+from logctl.common.identifiers import new_cluster_id
 from logctl.common.node_description import LocalNode
 from logctl.common.ports import distinct_ports
 from logctl.common.process_log import ProcessLog
@@ -20,7 +21,7 @@ from logctl.local.apache.by_config import ByConfig, NodeConfigs
 from logctl.local.apache.cluster import ApacheNodes, LogEvent, NodePlan
 from logctl.local.apache.foreground import attend, log_to_terminal, refuse_other_cluster, with_tier
 from logctl.local.apache.layout import ApacheLayout, ApacheMember
-from logctl.local.apache.node import ApacheNode, new_cluster_id, why_failed
+from logctl.local.apache.node import ApacheNode, why_failed
 from logctl.local.apache.tiering import reported_choice
 from logctl.local.apache.translation import for_apache
 from logctl.local.engine_choice import checked_for_tier

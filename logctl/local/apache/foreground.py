@@ -11,6 +11,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from logctl.common.errors import UsageError
+from logctl.common.identifiers import new_cluster_id
 from logctl.common.private_folders import close_all_if_unused
 from logctl.engine.config.config_file import read_config
 from logctl.local import local_nodes
@@ -18,7 +19,6 @@ from logctl.local.apache import tiering
 from logctl.local.apache.by_config import ByConfig, ConfiguredNode, start_lock_of
 from logctl.local.apache.cluster import ApacheNodes, LogEvent
 from logctl.local.apache.layout import ApacheMember
-from logctl.local.apache.node import new_cluster_id
 from logctl.local.apache.translation import for_apache
 from logctl.local.jvm.install import require_kafka
 from logctl.local.reporter import Reporter

@@ -7,13 +7,11 @@ for a config file in the log directory (by_config.py).
 
 from __future__ import annotations
 
-import base64
 import os
 import shlex
 import shutil
 import signal
 import subprocess
-import uuid
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -21,6 +19,7 @@ from typing import Final, NamedTuple
 
 from logctl.common.errors import OperationFailed
 from logctl.common.files.properties import escaped
+from logctl.common.identifiers import new_cluster_id
 from logctl.common.ports import refuse_taken
 from logctl.local.apache.scripts import run_tool
 from logctl.local.jvm.jdk import java_command, java_environment, performance_flags
@@ -310,13 +309,3 @@ def flags_of_environment() -> list[str]:
     """Flags for the JVM from the variables of Apache's scripts: KAFKA_JVM_PERFORMANCE_OPTS instead of ours, and
     KAFKA_OPTS."""
     return performance_flags(default=JVM_FLAGS) + shlex.split(os.environ.get("KAFKA_OPTS", ""))
-
-
-def new_cluster_id() -> str:
-    """A fresh cluster id in Kafka's spelling: 16 random bytes, URL-safe base64 without padding.
-
-    None that begins with a dash: on a command line that would be an option.
-    """
-    while (identity := base64.urlsafe_b64encode(uuid.uuid4().bytes).rstrip(b"=").decode()).startswith("-"):
-        pass
-    return identity

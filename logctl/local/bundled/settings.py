@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Final
 
 from logctl.common.errors import UsageError
+from logctl.common.identifiers import new_cluster_id, new_uuid
 from logctl.common.ports import distinct_ports, free_port, refuse_taken
 from logctl.engine.broker.metadata.voter_records import KRAFT_VERSION, NEWEST_KRAFT_VERSION
 from logctl.engine.config.config_file import ConfigFileEntry, read_config
@@ -44,7 +45,6 @@ def new_layout(folder: Path, count: int, port: int, cluster_id: str | None = Non
             f"{folder} already holds node data, but lacks nodes.json, the file that describes a multi-node cluster",
             "restore nodes.json from a backup, or start the new cluster in another --data folder",
         )
-    from logctl.engine.node import new_cluster_id, new_uuid
     from logctl.engine.storage.meta_properties import fresh_id
 
     members, ports = [], _client_ports(count, port)

@@ -15,6 +15,7 @@ from support.clusters.standalone_apache import StandaloneApache
 from support.ports import free_port
 
 from logctl.common.errors import LogctlError
+from logctl.common.identifiers import new_cluster_id
 from logctl.local import apache
 
 HEAP = "512m"
@@ -101,7 +102,7 @@ def _format(node: StandaloneApache) -> None:
 
     if not node.is_formatted:
         node.write_files()
-        options = ["-t", apache.new_cluster_id(), "-c", str(node.paths.properties)]
+        options = ["-t", new_cluster_id(), "-c", str(node.paths.properties)]
         options += ["--standalone"] if node.voters_in_log else []
         done = shared_tools().run("kafka.tools.StorageTool", "format", *options)
         assert done.code == 0, done.stdout + done.stderr

@@ -19,8 +19,9 @@ from support.fakes.live_server import Client
 from support.ports import free_port
 from support.waiting import wait_until
 
+from logctl.common.identifiers import new_uuid
 from logctl.engine.log.disk import RealDisk
-from logctl.engine.node import new_uuid, wall_ms
+from logctl.engine.node import wall_ms
 from logctl.engine.quorum.voters import VoterEndpoint, VoterNode, VoterSet
 from logctl.engine.storage.meta_properties import format_directories
 from logctl.local import local_nodes

@@ -12,8 +12,9 @@ from logctl.client.admin.quorum import Quorum, describe_quorum
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.common.identifiers import new_uuid
 from logctl.engine.log.disk import RealDisk
-from logctl.engine.node import new_uuid, wall_ms
+from logctl.engine.node import wall_ms
 from logctl.engine.storage.meta_properties import format_directories, read_identity
 from logctl.local import local_nodes
 from logctl.wire.messages.add_raft_voter import Listener

@@ -2,7 +2,7 @@
 
 import os
 
-from logctl.engine.node import new_cluster_id
+from logctl.common.identifiers import new_cluster_id
 
 
 def test_an_id_that_a_command_line_would_take_for_an_option_is_drawn_again(monkeypatch):

@@ -23,8 +23,8 @@ from support.waiting import wait_until
 
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
+from logctl.common.identifiers import new_uuid
 from logctl.engine.log.disk import RealDisk
-from logctl.engine.node import new_uuid
 from logctl.engine.storage.meta_properties import format_directories
 from logctl.local import local_nodes
 from logctl.wire import errors

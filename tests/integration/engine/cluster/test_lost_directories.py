@@ -27,8 +27,9 @@ from support.clusters.real_cluster import running_nodes
 from support.fakes.controller import CLUSTER_ID
 from support.waiting import wait_until
 
+from logctl.common.identifiers import new_uuid
 from logctl.engine.log.disk import RealDisk
-from logctl.engine.node import new_uuid, wall_ms
+from logctl.engine.node import wall_ms
 from logctl.engine.storage.meta_properties import format_directories
 from logctl.wire.records import iter_batches
 

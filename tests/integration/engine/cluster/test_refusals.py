@@ -16,9 +16,10 @@ from support.fakes.live_server import Client as Wire
 from support.ports import free_port
 from support.waiting import wait_until
 
+from logctl.common.identifiers import new_uuid
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.log.disk import RealDisk
-from logctl.engine.node import new_uuid, wall_ms
+from logctl.engine.node import wall_ms
 from logctl.engine.storage.meta_properties import format_directories
 from logctl.local import local_nodes
 from logctl.local.bundled.process import Detached, local_entries, start_detached

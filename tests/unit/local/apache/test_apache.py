@@ -1,8 +1,7 @@
-"""Apache Kafka as an engine: missing Java, distributions, versions, logs and cluster ids."""
+"""Apache Kafka as an engine: missing Java, distributions, versions and logs."""
 
 from __future__ import annotations
 
-import uuid
 from pathlib import Path
 
 import pytest
@@ -79,13 +78,3 @@ def test_a_distribution_is_registered_under_its_version(tools: Path, tmp_path: P
 )
 def test_the_decisive_line_of_a_log(log: str, decisive: str) -> None:
     assert apache.decisive_line(log) == decisive
-
-
-def test_a_cluster_id_is_never_taken_for_an_option(monkeypatch: pytest.MonkeyPatch) -> None:
-    class Drawn:
-        def __init__(self, first: int) -> None:
-            self.bytes = bytes([first]) + bytes(15)
-
-    drawn = iter([Drawn(0xFB), Drawn(0xFB), Drawn(0x00)])  # 0xFB is spelt "-w"
-    monkeypatch.setattr(uuid, "uuid4", lambda: next(drawn))
-    assert apache.new_cluster_id() == "A" * 22
