@@ -24,5 +24,5 @@ repos:
         name: import-linter
         entry: .venv/bin/lint-imports
         language: system
-        files: ^(logctl/.*\.py|pyproject\.toml)$
+        files: ^(logctl/.*\.py|\.importlinter)$
         pass_filenames: false
