@@ -12,7 +12,7 @@ import signal
 import socket
 import threading
 from collections.abc import Iterable, Mapping, Sequence
-from contextlib import suppress
+from contextlib import AbstractContextManager, suppress
 from pathlib import Path
 from typing import Any, Final, NamedTuple, TypedDict
 
@@ -29,7 +29,7 @@ from logctl.common.node_description import LocalNode
 from logctl.local import local_nodes
 from logctl.local.local_cluster import load_layout
 from logctl.local.node_faults import FREE_SPACE_HINT, full_volume
-from logctl.local.reporter import Reporter
+from logctl.local.reporter import Reporter, ShowLine
 from logctl.local.start_flags import StartFlags
 
 _KIND: Final = "process"
@@ -147,8 +147,11 @@ def observe_processes(session: Session, names: tuple[str, ...]) -> ObservedState
 # -- doing -------------------------------------------------------------------------------------------------------------
 
 
-class _Starter(threading.Thread):
-    """The start of one node. In a thread of its own, the start goes on when the wait for the node is interrupted."""
+class _Starter(threading.Thread, Reporter):
+    """The start of one node. In a thread of its own, the start goes on when the wait for the node is interrupted.
+
+    The thread ends with the command, so the constructor returns, or passes Ctrl-C on, only once the node has a process.
+    """
 
     def __init__(self, folder: Path, node_id: int, timeout_s: float) -> None:
         import ssl  # noqa: F401 - before the engine, which hides ssl from all threads while it imports asyncio
@@ -156,14 +159,26 @@ class _Starter(threading.Thread):
         super().__init__(name=f"start of node {node_id}", daemon=True)
         self._folder, self._node_id, self._timeout_s = folder, node_id, max(1.0, timeout_s)
         self._error: Exception | None = None
-        self.start()
+        self._has_process = threading.Event()
+        try:
+            self.start()
+            self._has_process.wait()
+        finally:
+            if self.ident is not None:
+                self._has_process.wait()
+
+    def progress(self) -> AbstractContextManager[ShowLine]:
+        self._has_process.set()
+        return super().progress()
 
     def run(self) -> None:
         flags = StartFlags(node_id=self._node_id, detach=True, timeout_s=self._timeout_s)
         try:
-            start_folder(self._folder, flags, Reporter())
+            start_folder(self._folder, flags, self)
         except Exception as error:
             self._error = error
+        finally:
+            self._has_process.set()
 
     def failure(self, verb: str = "start") -> LogctlError | None:
         """Wait for the start; returns None if the node is ready."""

@@ -8,6 +8,7 @@ import shutil
 import signal
 import socket
 import subprocess
+import sys
 from collections.abc import Callable
 from pathlib import Path
 
@@ -129,3 +130,24 @@ def test_a_restart_raises_the_nodes_error_and_prints_nothing(folder: Path, capfd
     start_node(folder, 1, 60.0)
     assert nodes(folder)[0].addresses == [f"127.0.0.1:{port}"]
     assert capfd.readouterr() == ("", "")
+
+
+INTERRUPTED_START = """
+import os, pathlib, signal, sys
+from logctl.admin.nodes import start
+
+def interrupted(*arguments, start_folder=start.start_folder):
+    os.kill(os.getpid(), signal.SIGINT)
+    start_folder(*arguments)
+
+start.start_folder = interrupted
+start.start_node(pathlib.Path(sys.argv[1]), 1, 60.0)
+"""
+
+
+def test_ctrl_c_before_a_restarted_node_has_its_process_does_not_leave_the_node_down(folder: Path) -> None:
+    assert run("up", "--port", "0", "--detach", "--data", str(folder)).code == 0
+    assert run("down", "--data", str(folder)).code == 0
+    ended = subprocess.run([sys.executable, "-c", INTERRUPTED_START, folder], capture_output=True, check=False)
+    assert b"KeyboardInterrupt" in ended.stderr
+    wait_until(lambda: nodes(folder)[0].addresses and nodes(folder)[0].is_running, "the node to run")
