@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
-from logctl.admin.contexts.session import Session
-from logctl.client.link import NotOffered
 from logctl.common.errors import OperationFailed
 from logctl.tui.data.collect import PolledSource, ReadItems
 from logctl.tui.data.sources import read_rows
 from logctl.tui.read_view import ReadView
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
 
 _WITHOUT_AUTHORIZER = "SECURITY_DISABLED"
 
@@ -21,6 +22,7 @@ def optional_source(name: str, api: str, interval_s: float, read: str) -> Polled
 
     def read_or_say(session: Session, visible: Sequence[str]) -> ReadItems:
         from logctl.client.capabilities import CAPABILITIES
+        from logctl.client.link import NotOffered
 
         try:
             return read_rows(session, read)

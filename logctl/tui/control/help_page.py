@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Final, cast
+from typing import TYPE_CHECKING, Final, cast
 
 from textual import events
 
-from logctl.tui.app import DashboardApp
 from logctl.tui.control.actions import Action
 from logctl.tui.views import VIEWS
 from logctl.tui.widgets.columns import MUTED, STRONG
 from logctl.tui.widgets.lines_view import LinesView
 from logctl.tui.widgets.styled import KEY, Line, side_by_side, wrapped
+
+if TYPE_CHECKING:
+    from logctl.tui.app import DashboardApp
 
 EVERYWHERE: Final = (
     ("1-9", "go to a tab"), ("tab", "next panel or page"),

@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager
 from enum import Enum
 from itertools import count
-from typing import Final, Protocol
+from typing import TYPE_CHECKING, Final, Protocol
 
 from logctl.admin.changes.events import (
     Event,
@@ -28,7 +28,6 @@ from logctl.admin.changes.events import (
     Verified,
 )
 from logctl.admin.changes.guard import GuardVerdict, Ruling
-from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.outcomes import outcome
 from logctl.admin.changes.preview import Preview, preview
 from logctl.admin.changes.state_check import ended_sentence
@@ -49,10 +48,13 @@ from logctl.tui.control.effects import MoveEffect, PlanEffect, effect_of
 from logctl.tui.control.error_hints import hint_of
 from logctl.tui.control.job_progress import JobProgress
 from logctl.tui.control.stopped_moves import cancelled_moves, moves_left
-from logctl.tui.data.cluster import ShownCluster
 from logctl.tui.data.collect import Item, Reading, ReadItems
 from logctl.tui.widgets.columns import ALERT, GOOD, WARNING
 from logctl.tui.widgets.styled import Span
+
+if TYPE_CHECKING:
+    from logctl.admin.changes.operation import Plan
+    from logctl.tui.data.cluster import ShownCluster
 
 _TIMEOUT_S: Final = 60.0
 _STOP_TIMEOUT_S: Final = 10.0

@@ -7,7 +7,7 @@ before; a cluster that is slow to answer is named after a moment.
 from __future__ import annotations
 
 import threading
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from textual import events
 from textual.app import ComposeResult
@@ -18,9 +18,11 @@ from logctl.admin.contexts.session import FrontEnd
 from logctl.admin.contexts.target import ClusterTarget, resolve_connection
 from logctl.admin.listings.text import neutral
 from logctl.common.errors import Cancelled, LogctlError, unexpected
-from logctl.tui.app import DashboardApp
 from logctl.tui.data.cluster import ShownCluster
 from logctl.tui.dialogs.dialog import Dialog
+
+if TYPE_CHECKING:
+    from logctl.tui.app import DashboardApp
 
 _SLOW_S: Final = 0.7
 

@@ -23,10 +23,12 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack
 from functools import cached_property
 from types import MappingProxyType
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from logctl.admin.contexts.session import Session
 from logctl.common.errors import LogctlError, unexpected
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
 
 Item = Mapping[str, Any]
 

@@ -6,7 +6,6 @@ from collections.abc import Callable, Mapping, Sequence
 from heapq import nlargest
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
-from logctl.admin.changes.snapshot import topics_of
 from logctl.common.errors import LogctlError
 from logctl.tui.data.broker_figures import broker_figures
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
@@ -52,6 +51,7 @@ def read_source(name: str, interval_s: float, read: str, **arguments: Any) -> Po
 def of_metadata(session: Session, name: str, make: Callable[[FoundTopics], ReadItems]) -> ReadItems:
     """Items that depend on the cluster's metadata alone: the same object until that changes. `name`: of the source;
     `make` is given all topics."""
+    from logctl.admin.changes.snapshot import topics_of
     from logctl.admin.topics.topics import FoundTopics
 
     cluster = session.cluster

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.access.acl_rules import OPERATIONS, Rule
-from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted
 from logctl.common.errors import LogctlError
 from logctl.tui.forms.fields import (
@@ -24,6 +23,9 @@ from logctl.tui.forms.names import list_names
 from logctl.tui.forms.tasks import Arguments, ChangeTask, FormRequest, change_request
 from logctl.tui.widgets.columns import ALERT, GOOD, MUTED, WARNING
 from logctl.tui.widgets.styled import Line
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
 
 _CONSUMER: Final = "acl preset consumer"
 _PRODUCER: Final = "acl preset producer"

@@ -4,14 +4,16 @@ draws, and only `lookups` and `effect` read the cluster."""
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, ClassVar
+from typing import TYPE_CHECKING, Any, ClassVar
 
-from logctl.admin.changes.operation import Plan
-from logctl.admin.contexts.session import Session
 from logctl.tui.forms.fields import FieldProblem, FieldValues, FormField
 from logctl.tui.forms.tasks import Arguments, ChangeTask, FormRequest
 from logctl.tui.widgets.columns import MUTED, WARNING
 from logctl.tui.widgets.styled import Line
+
+if TYPE_CHECKING:
+    from logctl.admin.changes.operation import Plan
+    from logctl.admin.contexts.session import Session
 
 
 class FormModel:

@@ -6,13 +6,15 @@ import threading
 import time
 from collections.abc import Callable
 from contextlib import ExitStack
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from logctl.admin.changes.guard import READ_ONLY
-from logctl.admin.contexts.session import Session
-from logctl.client.deadline import Deadline
 from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable, unexpected
-from logctl.tui.data.cluster import ShownCluster
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+    from logctl.client.deadline import Deadline
+    from logctl.tui.data.cluster import ShownCluster
 
 
 class FormLookup(NamedTuple):

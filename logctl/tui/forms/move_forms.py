@@ -4,15 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.changes.operation import Plan
-from logctl.admin.contexts.session import Session
 from logctl.tui.forms.fields import COMMA_BEFORE_TOPIC, FieldKind, FieldValues, FormField, text_or_none, texts_of
 from logctl.tui.forms.form import HandMadeForm, first_empty, require
 from logctl.tui.forms.names import list_names
 from logctl.tui.forms.tasks import Arguments, FormRequest, change_request
 from logctl.tui.widgets.styled import Line
+
+if TYPE_CHECKING:
+    from logctl.admin.changes.operation import Plan
+    from logctl.admin.contexts.session import Session
 
 _THROTTLE: Final = FormField(
     "throttle",

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
-from logctl.admin.contexts.session import Session
 from logctl.common.errors import LogctlError
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
 
 DEFAULT_ENTITY: Final = "<default>"
 MECHANISMS: Final = ("SCRAM-SHA-256", "SCRAM-SHA-512")

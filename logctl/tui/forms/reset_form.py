@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.changes.snapshot import observe
-from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import time_text
 from logctl.admin.wording import counted
 from logctl.common.durations import span_ms
@@ -17,6 +15,9 @@ from logctl.tui.forms.form import HandMadeForm, first_empty, require
 from logctl.tui.forms.tasks import Arguments, ChangeTask, FormRequest, change_request
 from logctl.tui.widgets.columns import ALERT, MUTED, WARNING
 from logctl.tui.widgets.styled import Line
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
 
 _TARGETS: Final = {
     "to_earliest": "beginning",
@@ -95,6 +96,7 @@ class ResetForm(HandMadeForm):
 
     def effect(self, session: Session, request: FormRequest, width: int) -> list[Line]:
         """Also for a group with members, whose plan would be refused."""
+        from logctl.admin.changes.snapshot import observe
         from logctl.admin.groups.operations import is_live, state_of_group
         from logctl.admin.groups.reset_request import ResetRequest
         from logctl.client.admin.group_kinds import SHARE

@@ -4,22 +4,23 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.risk import Risk
 from logctl.admin.configs.readable import readable_value
-from logctl.admin.contexts.session import Session
 from logctl.common.amounts import plain_setting
 from logctl.common.errors import UsageError
 from logctl.security.secrets import looks_secret
-from logctl.tui.data.collect import Item
-from logctl.tui.data.sources import read_rows
 from logctl.tui.forms.fields import FieldValues, FormField, pairs_of, texts_of
 from logctl.tui.forms.form import HandMadeForm
 from logctl.tui.forms.tasks import Arguments, FormRequest, change_request
 from logctl.tui.widgets.columns import ACCENT, ALERT, MUTED
 from logctl.tui.widgets.styled import Line
+
+if TYPE_CHECKING:
+    from logctl.admin.changes.operation import Plan
+    from logctl.admin.contexts.session import Session
+    from logctl.tui.data.collect import Item
 
 _ENTITIES: Final = ("topic", "broker", "broker_defaults", "group", "client_metrics", "broker_logger")
 
@@ -48,6 +49,7 @@ class SettingForm(HandMadeForm):
         return {"setting": self._read}
 
     def _read(self, session: Session) -> Item | None:
+        from logctl.tui.data.sources import read_rows
 
         rows = read_rows(session, "config list", everything=True, **self._entity).items
         return next((row for row in rows if row["name"] == self._name), None)

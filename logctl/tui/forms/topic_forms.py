@@ -4,13 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text, size_text
 from logctl.admin.wording import counted
 from logctl.common.errors import LogctlError
-from logctl.tui.data.sources import read_rows
 from logctl.tui.forms.fields import (
     ANY_COMMA,
     FieldKind,
@@ -25,6 +23,9 @@ from logctl.tui.forms.form import HandMadeForm, first_empty, require
 from logctl.tui.forms.tasks import Arguments, FormRequest, change_request
 from logctl.tui.widgets.columns import ALERT, GOOD, MUTED, WARNING
 from logctl.tui.widgets.styled import Line, bar
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
 
 _RETENTION: Final = "retention.ms"
 _POLICY: Final = "cleanup.policy"
@@ -175,6 +176,7 @@ class CompactForm(HandMadeForm):
         require(values, "topics", "name a topic")
 
     def effect(self, session: Session, request: FormRequest, width: int) -> list[Line]:
+        from logctl.tui.data.sources import read_rows
 
         warnings = [line for line in super().effect(session, request, width) if line[0][1] == WARNING]
         numbers = set(map(int, request.arguments.get("partition", ())))

@@ -19,10 +19,9 @@ import time
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from logctl.admin.contexts.record_settings import record_settings
-from logctl.admin.contexts.session import Session
 from logctl.admin.records.browse import (
     BrowsedRecord,
     Keep,
@@ -42,9 +41,12 @@ from logctl.admin.records.search import parse_search
 from logctl.client.names import check_name
 from logctl.client.positions import END, Position, PositionKind, parse_position
 from logctl.common.errors import Cancelled, LogctlError, unexpected
-from logctl.tui.data.cluster import ShownCluster
-from logctl.tui.data.collect import Collector, Item
 from logctl.tui.records.record_rows import add_fields, row
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+    from logctl.tui.data.cluster import ShownCluster
+    from logctl.tui.data.collect import Collector, Item
 
 Pages = Callable[[TopicScan], Iterator[RecordPage]]
 

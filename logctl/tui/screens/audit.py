@@ -4,20 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from operator import itemgetter
-from typing import Any, Final, cast
+from typing import TYPE_CHECKING, Any, Final, cast
 
 from logctl.admin.changes.history import read_history
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.listing import LISTED, listed, plan_text, shown
-from logctl.admin.contexts.session import Session
-from logctl.tui.app import DashboardApp
 from logctl.tui.control.actions import ONE, Action, Dashboard
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import cluster_id_of
-from logctl.tui.data.store import ReadingStore
 from logctl.tui.screens.jobs import JOB_PAGES
 from logctl.tui.view import Page, ResourceView
 from logctl.tui.widgets.columns import ALERT, GOOD, MUTED, WARNING, TableColumn, all_listed
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+    from logctl.tui.app import DashboardApp
+    from logctl.tui.data.store import ReadingStore
 
 _TITLE_CELLS: Final = 48
 _STYLES: Final = {

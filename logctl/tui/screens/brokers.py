@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.contexts.session import Session
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, duration, plain, size
 from logctl.admin.listings.units import UNKNOWN, count_text, size_text
 from logctl.admin.nodes.listing import LISTED, described
@@ -20,6 +19,9 @@ from logctl.tui.view import Detail, ResourceView
 from logctl.tui.widgets.columns import ALERT, ESSENTIAL, GOOD, WARNING, TableColumn, figure, listed
 from logctl.tui.widgets.figure_columns import bar_column
 from logctl.tui.widgets.styled import table_lines, wrapped
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
 
 _SKEWED: Final = 0.2
 """A broker that holds or leads so much more or less than the mean is marked."""

@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.contexts.session import Session
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, count, duration, plain, size
 from logctl.admin.listings.units import duration_text, size_text, time_text
 from logctl.admin.topics.listing import LISTED, SIZED, sized
@@ -15,6 +14,9 @@ from logctl.tui.data.sources import read_rows, reasons
 from logctl.tui.view import Detail, ResourceView, field_lines
 from logctl.tui.widgets.columns import ALERT, ESSENTIAL, GOOD, MUTED, NOT_READ, TableColumn, figure, listed
 from logctl.tui.widgets.styled import Line
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
 
 _POLICY: Final = "cleanup.policy"
 _NUMBERS: Final = {

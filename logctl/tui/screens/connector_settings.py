@@ -3,20 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
-from logctl.admin.contexts.session import Session
 from logctl.admin.listings.columns import plain
 from logctl.common.errors import UsageError
 from logctl.security.secrets import HIDDEN
 from logctl.tui.control.actions import ONE, Action, Dashboard, changes
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import read_rows
-from logctl.tui.data.store import ReadingStore
 from logctl.tui.read_view import ReadView
 from logctl.tui.screens.connectors import instance_lines
 from logctl.tui.view import Detail, field_lines
 from logctl.tui.widgets.columns import TableColumn, all_listed
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+    from logctl.tui.data.store import ReadingStore
 
 
 def _show_traces(dashboard: Dashboard, items: Sequence[Item]) -> None:

@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Final, cast
+from typing import TYPE_CHECKING, Final, cast
 
 from logctl.admin.contexts.context_listing import LISTED, context_item
-from logctl.admin.contexts.session import Session
 from logctl.admin.listings.columns import Column
-from logctl.tui.app import DashboardApp
 from logctl.tui.control.actions import ONE, Action, Dashboard
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.view import ResourceView
 from logctl.tui.widgets.columns import GOOD, WARNING, TableColumn, all_listed
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+    from logctl.tui.app import DashboardApp
 
 
 def _read(session: Session, visible: Sequence[str]) -> ReadItems:

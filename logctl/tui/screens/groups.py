@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.contexts.session import Session
 from logctl.admin.groups.lag_listing import SUMMARY, catch_up_text
 from logctl.admin.groups.listing import LISTED
 from logctl.admin.listings.columns import Column, count, plain
@@ -20,6 +19,9 @@ from logctl.tui.widgets.columns import ALERT, ESSENTIAL, GOOD, MUTED, STRONG, WA
 from logctl.tui.widgets.figure_columns import bar_column, trend_column
 from logctl.tui.widgets.graph import AXIS_CELLS, graph_lines
 from logctl.tui.widgets.styled import Line, table_lines, wrapped
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
 
 VERDICT_STYLES: Final[Mapping[str | None, str]] = {
     "stopped": ALERT, "stalled": ALERT, "rewinding": WARNING, "warning": WARNING, "ok": GOOD, None: MUTED,

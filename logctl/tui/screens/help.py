@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-
-from textual.widget import Widget
+from typing import TYPE_CHECKING
 
 from logctl.tui.control.actions import Action
 from logctl.tui.view import ResourceView
 from logctl.tui.widgets.columns import TableColumn
+
+if TYPE_CHECKING:
+    from textual.widget import Widget
 
 
 class Help(ResourceView):

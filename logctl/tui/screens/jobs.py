@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Final, cast
+from typing import TYPE_CHECKING, Final, cast
 
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, duration, moment, plain
 from logctl.admin.listings.units import duration_text
-from logctl.tui.app import DashboardApp
 from logctl.tui.control.actions import ONE, SOME, Action, Dashboard
-from logctl.tui.control.jobs import JOBS, Job, JobState
+from logctl.tui.control.jobs import JOBS, JobState
 from logctl.tui.data.collect import Item
 from logctl.tui.view import Detail, Page, ResourceView
 from logctl.tui.widgets.columns import ALERT, GOOD, MUTED, WARNING, TableColumn, all_listed
 from logctl.tui.widgets.styled import Line, bar_spans, bar_text, labelled
+
+if TYPE_CHECKING:
+    from logctl.tui.app import DashboardApp
+    from logctl.tui.control.jobs import Job
 
 _STYLES: Final = {
     JobState.DONE.value: GOOD,

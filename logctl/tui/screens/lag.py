@@ -3,16 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.contexts.session import Session
 from logctl.admin.groups.lag_listing import LAG
 from logctl.admin.listings.units import count_text
 from logctl.tui.control.actions import changes, opens, opens_row
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import LAG as GROUP_LAG
 from logctl.tui.data.sources import kept, poller, reasons
-from logctl.tui.data.store import ReadingStore
 from logctl.tui.read_view import ReadView
 from logctl.tui.screens.groups import (
     TARGETS,
@@ -25,6 +23,10 @@ from logctl.tui.screens.groups import (
 )
 from logctl.tui.view import Detail, Page, field_lines
 from logctl.tui.widgets.columns import ESSENTIAL, TableColumn, listed
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+    from logctl.tui.data.store import ReadingStore
 
 _SHOWN: Final = ("READS", "WRITES", "CATCH-UP", "REASON")
 """Columns that are shown here, and by the shell only with all columns."""

@@ -3,18 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
-from logctl.admin.contexts.session import Session
 from logctl.admin.groups.listing import MEMBERS
 from logctl.tui.control.actions import changes, opens
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import read_rows
-from logctl.tui.data.store import ReadingStore
 from logctl.tui.read_view import ReadView
 from logctl.tui.screens.groups import group_pages
 from logctl.tui.view import Page
 from logctl.tui.widgets.columns import TableColumn, all_listed
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+    from logctl.tui.data.store import ReadingStore
 
 
 def _remove(items: Sequence[Item]) -> Mapping[str, Any]:

@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from functools import cached_property
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
-from logctl.admin.contexts.session import Session
 from logctl.admin.listings.columns import plain
 from logctl.services.mirror.admin.listing import MIRROR_GROUPS
 from logctl.tui.control.actions import opens
@@ -14,6 +13,9 @@ from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import poller, reasons
 from logctl.tui.screens.mirror_partitions import MirrorPage
 from logctl.tui.widgets.columns import GOOD, WARNING, TableColumn, all_listed
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
 
 
 class MirrorGroupsView(MirrorPage):

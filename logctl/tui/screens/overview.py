@@ -5,11 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from heapq import nlargest
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
-from textual.widget import Widget
-
-from logctl.admin.contexts.session import Session
 from logctl.admin.groups.lag_verdict import SEVERITY
 from logctl.admin.listings.columns import Column, count, duration, frequency, plain, size
 from logctl.admin.listings.units import count_text, rate_count_text
@@ -29,6 +26,11 @@ from logctl.tui.widgets.columns import ALERT, ESSENTIAL, GOOD, MUTED, NOT_READ, 
 from logctl.tui.widgets.figure_columns import trend_column
 from logctl.tui.widgets.header import seconds_text
 from logctl.tui.widgets.styled import Line
+
+if TYPE_CHECKING:
+    from textual.widget import Widget
+
+    from logctl.admin.contexts.session import Session
 
 _SIZE: Final = listed(next(column for column in SIZED.columns if column.title == "SIZE"))
 _ROWS_MAX: Final = 30

@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.contexts.session import Session
 from logctl.admin.groups.lag_verdict import SEVERITY
 from logctl.admin.listings import shell_words
 from logctl.admin.listings.columns import Column, count, duration, frequency, plain
@@ -13,12 +12,15 @@ from logctl.client.names import check_name
 from logctl.tui.control.actions import changes, opens, opens_row
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import kept, poller, reasons
-from logctl.tui.data.store import ReadingStore
 from logctl.tui.screens.groups import TARGETS, behind_style, lag_state, next_record, verdict_style
 from logctl.tui.screens.topic_page import TopicPage, summary_source
 from logctl.tui.view import Detail
 from logctl.tui.widgets.columns import ESSENTIAL, TableColumn, listed
 from logctl.tui.widgets.styled import table_lines, wrapped
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+    from logctl.tui.data.store import ReadingStore
 
 _PARTITIONS_SHOWN: Final = 30
 _PARTITION_COLUMNS: Final = (

@@ -5,9 +5,8 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Mapping, Sequence
 from functools import cached_property
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.contexts.session import Session
 from logctl.admin.listings.columns import Column, frequency, plain
 from logctl.admin.listings.units import UNKNOWN
 from logctl.admin.topics.listing import LISTED, REMOTE_SIZES, SIZED
@@ -16,12 +15,15 @@ from logctl.common.errors import AccessDenied
 from logctl.tui.control.actions import ONE, changes, names, opens, opens_row
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import HEALTH, TOPICS, read_rows, reasons
-from logctl.tui.data.store import ReadingStore
 from logctl.tui.screens.sql import first_rows
 from logctl.tui.screens.topic_page import FAULTS, faults_role, faults_text, figure_meter, records_text, topic_faults
 from logctl.tui.view import Detail, ResourceView, field_lines
 from logctl.tui.widgets.columns import ESSENTIAL, MUTED, NOT_READ, TableColumn, figure, listed
 from logctl.tui.widgets.styled import Line, table_lines
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+    from logctl.tui.data.store import ReadingStore
 
 _FIGURES: Final = "topic figures"
 _READERS: Final = "topic readers"

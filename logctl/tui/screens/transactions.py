@@ -8,7 +8,6 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.transactions.listing import DESCRIBED, LISTED, producer_item, since_ms
-from logctl.client.link import NotOffered
 from logctl.common.errors import LogctlError, UsageError
 from logctl.tui.control.actions import ONE, changes
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
@@ -32,6 +31,7 @@ def _transactions(session: Session, visible: Sequence[str]) -> ReadItems:
     """All transactional ids, with details of those in the window and of those with an open transaction. Only ids that
     exist are asked about: to look for the coordinator of another one creates the topic of transactions."""
     from logctl.client.admin.transactions import OPEN_STATES
+    from logctl.client.link import NotOffered
 
     try:
         found = read_rows(session, "txn list")

@@ -6,16 +6,18 @@ import threading
 import time
 from collections.abc import Callable, Sequence
 from decimal import Decimal
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.contexts.session import Session
 from logctl.admin.listings.text import neutral
 from logctl.common.errors import LogctlError, UsageError, unexpected
 from logctl.services.sql.admin.answer import SqlAnswer, SqlOptions
 from logctl.services.sql.admin.result_values import is_number_type, unique_names, value_text
-from logctl.tui.data.cluster import ShownCluster
 from logctl.tui.data.collect import Item
 from logctl.tui.widgets.columns import MUTED, TableColumn
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+    from logctl.tui.data.cluster import ShownCluster
 
 ROWS_MAX: Final = 10_000
 CHARACTERS_MAX: Final = 16 << 20
