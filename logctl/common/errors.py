@@ -67,7 +67,7 @@ class DeadlineExceeded(LogctlError):
 
 
 class Unreachable(LogctlError):
-    """Nobody answered at the addresses tried."""
+    """No server answered at the addresses tried."""
 
 
 class AccessDenied(LogctlError):
