@@ -103,7 +103,7 @@ def used() -> set[str]:
     for path in BEHAVIOUR_TESTS.glob("test_*.py"):
         for words in words_in(ast.parse(path.read_text(encoding="utf-8"))):
             found |= {" ".join(words[:count]) for count in (1, 2, 3)}
-    page = (Path(__file__).parents[2] / "docs" / "tutorial.md").read_text(encoding="utf-8")
+    page = (Path(__file__).parents[2] / "docs/getting-started/tutorial.md").read_text(encoding="utf-8")
     for line in page.splitlines():
         words = line.partition("logctl ")[2].split() if line.startswith("$ ") else []
         found |= {" ".join(words[:count]) for count in (1, 2, 3)}

@@ -1,5 +1,5 @@
-"""docs/from-apache.md is whole and current: every script and option of Apache Kafka 4.3 is there, and every line of
-logctl on it can be said."""
+"""docs/reference/apache-scripts.md is current: every script and option of Apache Kafka 4.3 is there, and
+every line of logctl on it can be said."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from support.generators.apache_options import EVERYWHERE, OPTIONS, SCRIPTS
 
 from logctl.cli.main import whole
 
-PAGE = (Path(__file__).parents[2] / "docs" / "from-apache.md").read_text(encoding="utf-8")
+PAGE = (Path(__file__).parents[2] / "docs/reference/apache-scripts.md").read_text(encoding="utf-8")
 SECTIONS = {
     script.strip(): text
     for part in PAGE.split("\n## ")[1:]

@@ -1,4 +1,4 @@
-"""docs/protocol.md says what the handlers say."""
+"""docs/reference/protocol.md says what the handlers say."""
 
 from __future__ import annotations
 
@@ -6,10 +6,10 @@ from pathlib import Path
 
 from support.generators.protocol_page import page
 
-PAGE = Path(__file__).parents[2] / "docs" / "protocol.md"
+PAGE = Path(__file__).parents[2] / "docs/reference/protocol.md"
 
 
 def test_the_protocol_page_is_current() -> None:
     assert PAGE.read_text(encoding="utf-8") == page(), (
-        "write it anew with: python tests/support/generators/protocol_page.py > docs/protocol.md"
+        "write it anew with: python tests/support/generators/protocol_page.py > docs/reference/protocol.md"
     )

@@ -1,4 +1,4 @@
-"""docs/settings.md lists what the catalogues of settings say."""
+"""docs/reference/settings.md lists what the catalogues of settings say."""
 
 from __future__ import annotations
 

@@ -1,5 +1,6 @@
-"""How long planted bugs take to be found: `python tests/bench/planted.py [NAME ...]`. docs/fault-testing.md lists
-those that are not found.
+"""How long planted bugs take to be found: `python tests/bench/planted.py [NAME ...]`.
+
+docs/internals/fault-testing.md lists those that are not found.
 
 Every bug is looked for in a process of its own, seed after seed from 0 on, until a promise is broken or its time is up.
 """

@@ -1,6 +1,6 @@
 """The current code opens the data of release f93c5efa; `f93c5efa/write_data.py` lists it.
 
-The tests use the command line and other clients. They import only the two names of logctl that docs/remote.md shows.
+The tests use the command line and other clients. They import only the two names of logctl that the manual shows.
 """
 
 import json

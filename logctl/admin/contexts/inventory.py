@@ -140,7 +140,7 @@ def inventory(name: str | None) -> tuple[Context, dict[str, RemoteHost]]:
     context = contexts.named(chosen)
     hosts = hosts_of(context)
     if not hosts:
-        hint = f"add `nodes:` to the context in {path()}; docs/remote.md has an example"
+        hint = f"add `nodes:` to the context in {path()}; docs/guides/remote.md has an example"
         raise UsageError(f"context {chosen} lists no machines to reach over SSH", hint)
     return context, hosts
 

@@ -200,7 +200,7 @@ def _inherited(session: Session, given: Mapping[str, str], reporter: Reporter) -
     if not inherited.get(URL_SETTING, "file:").startswith("file:") and given.keys().isdisjoint(SECRET_SETTINGS):
         reporter.warn(
             "the new node cannot copy the other brokers' credentials for tiered storage; unless this machine has its "
-            "own credentials, set them with -c NAME=VALUE, as docs/tiered-storage.md describes"
+            "own credentials, set them with -c NAME=VALUE, as docs/guides/tiered-storage.md describes"
         )
     return inherited
 
@@ -233,7 +233,8 @@ def _defaults(session: Session, request: JoinRequest, welcome: JoinInfo) -> list
         raise UsageError(
             f"this cluster uses the security protocol {session.connection_settings.protocol}, and the new node would "
             "listen in plain text",
-            "give the node's listeners with --listener, and the cluster's security settings with -c: docs/security.md",
+            "give the node's listeners with --listener, and the cluster's security settings with -c: "
+            "docs/reference/security.md",
         )
     address = session.cluster.entrance(session.deadline)
     host = _own_address(address.host, address.port)

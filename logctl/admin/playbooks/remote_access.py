@@ -69,7 +69,7 @@ class InventoryAccess:
             if self._context is None:
                 raise UsageError(
                     "playbook steps on other machines need a context's inventory of machines, and no context is in use",
-                    "use -C to name a context that has an inventory of machines; docs/remote.md describes inventories",
+                    "use -C to name a context that has an inventory of machines (see docs/guides/remote.md)",
                 )
             self._nodes = RemoteNodes(inventory(self._context)[1], self._ask, warn=self._warn)
         return self._nodes

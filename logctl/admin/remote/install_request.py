@@ -106,7 +106,7 @@ def inventory_context(session: Session) -> Context:
     if context is None or not context.nodes:
         raise UsageError(
             "this command requires an inventory of machines",
-            "use -C NAME to select a context that lists the cluster's machines under `nodes` (see docs/remote.md)",
+            "use -C to name a context that lists the cluster's machines under `nodes` (see docs/guides/remote.md)",
         )
     return context
 
@@ -179,7 +179,7 @@ class _Site:
             raise UsageError(
                 f"--secure needs a new cluster: {others[0]} was installed without --secure, so securing it in one step "
                 "would disconnect its clients and the other nodes",
-                "secure the cluster in stages: see 'Securing a running cluster' in docs/security.md",
+                "secure the cluster in stages: see 'Securing a running cluster' in docs/guides/security.md",
             )
         return any(map(is_secured, installed.values())) if installed else is_asked or self.security.exists
 

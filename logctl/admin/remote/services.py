@@ -116,7 +116,7 @@ def inventory_nodes(session: Session, names: Sequence[str], options: RollingOpti
     if session.context is None:
         raise UsageError(
             "managing nodes on other machines requires a context with an inventory, but no context is in use",
-            "use -C to name a context with an inventory; docs/remote.md describes inventories",
+            "use -C to name a context with an inventory; docs/guides/remote.md describes inventories",
         )
     hosts = inventory(session.context)[1]
     chosen = [hosts[name] for name in select(hosts, names)]
@@ -138,7 +138,9 @@ def inventory_nodes(session: Session, names: Sequence[str], options: RollingOpti
 
 
 def _members(hosts: Sequence[RemoteHost], facts: RollingFacts, *, are_named: bool) -> list[RemoteHost]:
-    hint = "list each node's machine, with its node_id, in the inventory of the connection context (docs/remote.md)"
+    hint = (
+        "list each node's machine, with its node_id, in the inventory of the connection context (docs/guides/remote.md)"
+    )
     if are_named:
         for host in hosts:
             if host.node_id is None:

@@ -66,7 +66,10 @@ def run_script(words: Sequence[str]) -> int:
     """Run the script that the first word names with the others; returns the exit code."""
     name = script_named(words[0])
     if name not in SCRIPTS:
-        print(f"{words[0]}: logctl has no replacement for this script; see docs/from-apache.md", file=sys.stderr)
+        print(
+            f"{words[0]}: logctl has no replacement for this script; see docs/reference/apache-scripts.md",
+            file=sys.stderr,
+        )
         return 1
     module: ScriptModule = import_module(f"logctl.cli.apache.{SCRIPTS[name]}")
     try:

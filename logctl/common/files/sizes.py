@@ -1,4 +1,4 @@
-"""The largest files that are read into memory, and the reading that enforces it. docs/limits.md lists the limits."""
+"""The largest files that are read into memory, and the reading that enforces the limits of the manual."""
 
 from __future__ import annotations
 

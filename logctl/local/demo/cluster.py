@@ -33,7 +33,7 @@ _NEEDS_JVM: Final = {
     "connectors": "the demo has no Kafka Connect, which needs a JDK; to see connectors, quit, run "
     "`logctl up --detach --with connect` and then `logctl dash connectors`",
     "streams": "the demo has no Kafka Streams application, which needs a JDK; start an application, such as the word "
-    "count in docs/streams.md, with bootstrap.servers={address}",
+    "count in docs/guides/streams.md, with bootstrap.servers={address}",
 }
 _KEPT_VARIABLES: Final = ("LOGCTL_THEME",)
 _END_TIMEOUT_S: Final = 30.0

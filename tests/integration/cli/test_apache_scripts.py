@@ -80,7 +80,7 @@ def test_a_change_can_be_undone(logctl: Logctl, topic: str, bootstrap: str, tmp_
 
 def test_a_script_without_a_replacement_is_named() -> None:
     done = run("apache", "kafka-mirror-maker.sh", "--frob")
-    said = "kafka-mirror-maker.sh: logctl has no replacement for this script; see docs/from-apache.md\n"
+    said = "kafka-mirror-maker.sh: logctl has no replacement for this script; see docs/reference/apache-scripts.md\n"
     assert (done.code, done.out, done.err) == (1, "", said)
 
 

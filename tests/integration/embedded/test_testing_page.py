@@ -1,4 +1,4 @@
-"""docs/testing.md is run as it stands: its Python through pytest and unittest, its JavaScript through Node.js."""
+"""docs/guides/testing.md runs as it stands: its Python through pytest and unittest, its JavaScript through Node.js."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from support.clients import kafkajs
 
-PAGE = Path(__file__).parents[3] / "docs" / "testing.md"
+PAGE = Path(__file__).parents[3] / "docs/guides/testing.md"
 BLOCK = re.compile(r"```(\w+)\n(?:#|//) (\S+)\n(.*?)```", re.DOTALL)
 
 

@@ -40,7 +40,7 @@ REFUSED_ON_PURPOSE = re.compile(
     "can only be used with|not as a pattern|not an IP address or CIDR range|square brackets inside"
     "|no replacement for this|has no setting (producer_byte_rate|SCRAM)|a broker is named twice"
 )
-"""Lines of which Apache's script drops a part, or stores what can have no effect: docs/from-apache.md lists them."""
+"""Lines of which Apache's script drops a part, or stores what can have no effect; the manual lists them."""
 
 NewScene = Callable[[type[Scene]], Scene]
 

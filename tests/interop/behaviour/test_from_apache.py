@@ -1,4 +1,4 @@
-"""Every line of docs/from-apache.md does what the page says, as it stands and without a terminal.
+"""Every line of docs/reference/apache-scripts.md does what the page says, as it stands and without a terminal.
 
 Left out are lines that start, stop or prepare nodes, wait for records that never come, or measure for a while: other
 tests run these commands.
@@ -16,7 +16,7 @@ import pytest
 from support.clusters.engine_matrix import APACHE3, MatrixCluster, only
 from support.command_runner import CommandResult, run_command
 
-PAGE = (Path(__file__).parents[3] / "docs" / "from-apache.md").read_text(encoding="utf-8")
+PAGE = (Path(__file__).parents[3] / "docs/reference/apache-scripts.md").read_text(encoding="utf-8")
 ELSEWHERE: Final = (
     "--version", "up", "down", "node", "record perf", "cluster quorum-add", "cluster quorum-remove", "cluster feature-",
     "config set --broker 1", "partition elect --election-type unclean", "apache kafka-dump-log",

@@ -1,4 +1,4 @@
-"""docs/tutorial.md, from top to bottom, on our node and on Apache Kafka: what it shows is what is printed.
+"""docs/getting-started/tutorial.md on our node and on Apache Kafka: what it shows is what is printed.
 
 A fence `console` is run; `console ours` and `console apache` are run on that cluster only, `console terminal` nowhere.
 A line that begins with `$ ` is a command, which ends with 0, with N where `# exits with N` stands behind it, or with
@@ -21,7 +21,7 @@ import pytest
 from support.clusters.engine_matrix import APACHE, OURS, MatrixCluster, only
 from support.command_runner import CommandResult, run_command
 
-PAGE = Path(__file__).parents[3] / "docs" / "tutorial.md"
+PAGE = Path(__file__).parents[3] / "docs/getting-started/tutorial.md"
 ADDRESS = "127.0.0.1:9092"
 
 

@@ -1,4 +1,4 @@
-"""The `sh` blocks of docs/streams.md run in an empty folder, and print the lines of its `text` blocks."""
+"""The `sh` blocks of docs/guides/streams.md run in an empty folder, and print the lines of its `text` blocks."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from support.clusters.stream_libraries import streams_jars
 
 pytestmark = pytest.mark.timeout(400)
 
-PAGE = (Path(__file__).parents[3] / "docs" / "streams.md").read_text(encoding="utf-8")
+PAGE = (Path(__file__).parents[3] / "docs/guides/streams.md").read_text(encoding="utf-8")
 
 
 def blocks(language: str) -> str:

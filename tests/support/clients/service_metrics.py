@@ -1,4 +1,4 @@
-"""Compares the metrics of a service with docs/metrics-services.md, and waits for its readiness."""
+"""Compares the metrics of a service with docs/reference/metrics-services.md, and waits for its readiness."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from support.clients.scrape import Scrape, get
 from support.waiting import wait_until
 
 PATIENCE_S = 120.0
-_PAGE = Path(__file__).parents[3] / "docs" / "metrics-services.md"
+_PAGE = Path(__file__).parents[3] / "docs/reference/metrics-services.md"
 _ROW = re.compile(r"^\| `(\w+)` \| (\w+) \|([\w, ]*)\|", re.MULTILINE)
 
 

@@ -202,4 +202,4 @@ HARD: tuple[Plant, ...] = (
     ignores_broker_epochs,
     ignores_the_epoch_of_a_fetch,
 )
-"""Those that take many seeds, if they are found at all: docs/fault-testing.md."""
+"""Those that take many seeds, if they are found at all: docs/internals/fault-testing.md."""

@@ -385,4 +385,4 @@ HARD: tuple[Plant, ...] = (
     truncates_to_the_leaders_end_of_the_epoch,
     keeps_follower_positions_of_another_epoch,
 )
-"""Those that take many seeds, if they are found at all: docs/fault-testing.md."""
+"""Those that take many seeds, if they are found at all: docs/internals/fault-testing.md."""

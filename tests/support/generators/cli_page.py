@@ -1,5 +1,5 @@
-"""Writes what is generated from the commands: docs/cli.md, a page for each noun in docs/cli/, docs/schemas/ and the
-tree that completion reads. Run as a program it writes docs/settings.md too.
+"""Writes what is generated from the commands: docs/reference/cli.md, a page for each noun, docs/schemas/ and the
+tree that completion reads. Run as a program it writes docs/reference/settings.md too.
 
     PYTHONPATH=tests python tests/support/generators/cli_page.py
 """
@@ -16,7 +16,7 @@ from statistics import mode
 from typing import Any, NamedTuple
 
 import typer
-from support.generators import completion_tree, permissions_table, settings_page
+from support.generators import completion_tree, page_tables, settings_page
 
 from logctl.admin.listings.schema import schema_of
 from logctl.cli.completion.complete import TREE
@@ -24,8 +24,8 @@ from logctl.cli.main import first_sentence, whole
 from logctl.cli.shell.command import FLAG_NAMES
 
 DOCS = Path(__file__).parents[3] / "docs"
-INDEX = DOCS / "cli.md"
-PAGES = DOCS / "cli"
+INDEX = DOCS / "reference" / "cli.md"
+PAGES = DOCS / "reference" / "cli"
 SCHEMAS = DOCS / "schemas"
 
 _HEAD = """\
@@ -33,7 +33,7 @@ _HEAD = """\
 
 Generated from the help of the commands by `tests/support/generators/cli_page.py`; a test checks that it is current.
 `logctl NOUN VERB --help` prints the same.
-[from-apache.md](from-apache.md) lists the command for each script of Apache Kafka.
+[Apache's scripts](apache-scripts.md) lists the command for each script of Apache Kafka.
 
 Data goes to stdout, messages go to stderr.
 
@@ -58,7 +58,7 @@ Listings have six formats (`-o`):
 | `table` | for people: `1.5 KiB`, `27 min 13 s`, `-` for unknown values. In a narrow terminal sentences wrap, names \
 are shortened in the middle, and less important columns are left out and named on stderr; `--columns` selects columns |
 | `wide` | the same with every column |
-| `json`, `yaml` | documents with a published [schema](schemas/). JSON is UTF-8 whatever the locale |
+| `json`, `yaml` | documents with a published schema, linked from each command. JSON is UTF-8 whatever the locale |
 | `csv` | every column of every item, in UTF-8: bytes, milliseconds and plain numbers, nothing for unknown values. \
 A text that a spreadsheet would take for a formula (it begins with `=`, `+`, `-` or `@`) has an apostrophe in front |
 | `name` | names only, one a line |
@@ -141,7 +141,7 @@ def schemas() -> dict[str, str]:
 
 
 def index() -> str:
-    """The whole of docs/cli.md."""
+    """The whole of docs/reference/cli.md."""
     rows = "".join(
         f"| [{name}](cli/{name}.md) | {first_sentence(group.help or '')} |\n"
         for name, group in whole_app().commands.items()
@@ -152,7 +152,7 @@ def index() -> str:
 
 
 def pages() -> dict[str, str]:
-    """File name in docs/cli/ -> the page of a noun."""
+    """File name in docs/reference/cli/ -> the page of a noun."""
     return {f"{noun}.md": _page(noun, list(found)) for noun, found in groupby(commands(), lambda one: one.noun)}
 
 
@@ -185,7 +185,7 @@ def _section(one: Command, level: str) -> str:
     if one.listing is not None:
         name = f"{one.anchor.removeprefix('logctl-')}.json"
         titles = ", ".join(column.title.lower() for column in one.listing.columns)
-        parts.append(f"\nColumns: {titles}. JSON: [schemas/{name}](../schemas/{name}).\n")
+        parts.append(f"\nColumns: {titles}. JSON: [schemas/{name}](../../schemas/{name}).\n")
     return "".join(parts)
 
 
@@ -247,4 +247,4 @@ def _write_folder(folder: Path, texts: Mapping[str, str]) -> None:
 if __name__ == "__main__":
     write()
     settings_page.write()
-    permissions_table.write()
+    page_tables.write()

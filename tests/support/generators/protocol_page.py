@@ -1,6 +1,6 @@
-"""Writes docs/protocol.md: what a node serves of the Kafka protocol, read from the headers of its handlers.
+"""Writes docs/reference/protocol.md: what a node serves of the Kafka protocol, read from the headers of its handlers.
 
-python tests/support/generators/protocol_page.py > docs/protocol.md
+python tests/support/generators/protocol_page.py > docs/reference/protocol.md
 """
 
 from __future__ import annotations

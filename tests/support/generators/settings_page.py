@@ -1,4 +1,4 @@
-"""Writes docs/settings.md: which settings of Apache Kafka a node acts on, read from the catalogues that check them.
+"""Writes docs/reference/settings.md: the settings that a node acts on, read from the catalogues that check them.
 
 PYTHONPATH=tests python tests/support/generators/settings_page.py
 """
@@ -15,7 +15,7 @@ from logctl.engine.config.settings import CLUSTER_DEFAULTS
 from logctl.engine.controller import group_configs, topic_configs
 from logctl.engine.controller.config_types import ConfigDefinition
 
-PAGE = Path(__file__).parents[3] / "docs" / "settings.md"
+PAGE = Path(__file__).parents[3] / "docs/reference/settings.md"
 
 _HEAD = """\
 # Settings
@@ -66,7 +66,7 @@ def page() -> str:
     return "\n".join(
         [
             _HEAD,
-            "Nodes that form a cluster [probe each other](reliability.md#slow-and-lost-nodes). Unless set, they use:\n",
+            "Nodes that form a cluster [probe each other](guarantees.md#slow-and-lost-nodes). Unless set, they use:\n",
             _table(("Setting", "Cluster of logctl nodes", "Apache Kafka"), _cluster_defaults()),
             "## Settings that stop the start\n",
             "A node cannot enforce these, with or without a listener's prefix. Defaults and Apache's standard classes "

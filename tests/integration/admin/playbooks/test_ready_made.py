@@ -115,7 +115,7 @@ def disk_used(shell: PlaybookShell) -> float:
 
 @pytest.mark.smoke
 def test_the_example_of_the_manual_runs(shell: PlaybookShell, name: str) -> None:
-    manual = (Path(__file__).parents[4] / "docs" / "playbooks.md").read_text(encoding="utf-8")
+    manual = (Path(__file__).parents[4] / "docs/guides/playbooks.md").read_text(encoding="utf-8")
     example = shell.home / "new-topic.yaml"
     example.write_text(manual.partition("```yaml\n")[2].partition("```")[0])
     shell("playbook", "run", str(example), "-p", f"topic={name}", "-y")
@@ -123,7 +123,7 @@ def test_the_example_of_the_manual_runs(shell: PlaybookShell, name: str) -> None
 
 
 def test_the_manual_names_every_fact_and_kind_of_step() -> None:
-    manual = (Path(__file__).parents[4] / "docs" / "playbooks.md").read_text(encoding="utf-8")
+    manual = (Path(__file__).parents[4] / "docs/guides/playbooks.md").read_text(encoding="utf-8")
     for fact in FACTS:
         assert all(f"`{field}`" in manual for field in (fact, *fields_of(fact)))
     for kind, fields in STEP_KINDS.items():

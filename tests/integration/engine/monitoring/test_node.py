@@ -24,7 +24,7 @@ from logctl.wire.messages.offset_commit import (
 )
 from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
 
-PAGE = Path(__file__).parents[4] / "docs" / "metrics-nodes.md"
+PAGE = Path(__file__).parents[4] / "docs/reference/metrics.md"
 TIMES = "logctl_request_duration_seconds"
 
 

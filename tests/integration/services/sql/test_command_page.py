@@ -1,4 +1,4 @@
-"""The `sh` blocks of docs/sql.md run in an empty folder, and each prints the `text` block behind it."""
+"""The `sh` blocks of docs/guides/sql.md run in an empty folder, and each prints the `text` block behind it."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from support.waiting import wait_until
 
 pytestmark = pytest.mark.timeout(300)
 
-PAGE = (Path(__file__).parents[4] / "docs" / "sql.md").read_text(encoding="utf-8")
+PAGE = (Path(__file__).parents[4] / "docs/guides/sql.md").read_text(encoding="utf-8")
 BLOCKS = re.findall(r"(?ms)^```sh\n(.*?)^```\n(?:\n```text\n(.*?)^```)?", PAGE)
 OF_THE_SERVICE = re.compile(r"FROM (totals|per_minute)|query list")
 """Blocks that show the work of the service, which takes a moment."""

@@ -1,4 +1,4 @@
-"""The walk-through of docs/monitoring.md with a real Prometheus, and every shipped query on real series."""
+"""The walk-through of docs/guides/monitoring.md with a real Prometheus, and every shipped query on real series."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from support.waiting import settles, wait_until
 
 from logctl.services.exporter.admin.alerts import alert_rules, expanded
 
-PAGE = (Path(__file__).parents[4] / "docs" / "monitoring.md").read_text(encoding="utf-8")
+PAGE = (Path(__file__).parents[4] / "docs/guides/monitoring.md").read_text(encoding="utf-8")
 INTERVAL_S = 2
 PATIENCE_S = 120
 EMPTY_WHILE_HEALTHY = {"Firing alerts", "Health findings"}

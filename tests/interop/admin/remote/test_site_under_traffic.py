@@ -1,4 +1,4 @@
-"""The life of a cluster on four machines, as docs/remote.md describes it, while a producer and a group go on.
+"""The life of a cluster on four machines, as docs/guides/remote.md describes it, while a producer and a group go on.
 
 Each machine has a network namespace and a real sshd. Every command is killed midway and then resumed, unless
 LOGCTL_SITE_KILLS=0. With `-s` the test prints the slowest write of each stage.

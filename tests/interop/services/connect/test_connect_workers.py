@@ -33,7 +33,7 @@ from logctl.local import local_nodes, services
 
 pytestmark = pytest.mark.timeout(900)
 
-PAGE = Path(__file__).parents[4] / "docs" / "connect.md"
+PAGE = Path(__file__).parents[4] / "docs/guides/connect.md"
 AT_ONCE = "-c", "group.initial.rebalance.delay.ms=0"
 
 

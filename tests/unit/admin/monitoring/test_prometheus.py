@@ -1,4 +1,4 @@
-"""docs/monitoring.md lists every alert."""
+"""docs/guides/monitoring.md lists every alert."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from pathlib import Path
 
 from logctl.services.exporter.admin.alerts import alert_rules
 
-PAGE = (Path(__file__).parents[4] / "docs" / "monitoring.md").read_text(encoding="utf-8")
+PAGE = (Path(__file__).parents[4] / "docs/guides/monitoring.md").read_text(encoding="utf-8")
 
 
 def test_the_page_lists_every_alert():

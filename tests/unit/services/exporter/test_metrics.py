@@ -34,7 +34,7 @@ from logctl.services.exporter.server.time_lag import TimeLagReader
 
 
 def test_the_page_lists_every_metric_with_its_labels() -> None:
-    page = (Path(__file__).parents[4] / "docs/metrics-exporter.md").read_text(encoding="utf-8")
+    page = (Path(__file__).parents[4] / "docs/reference/metrics-exporter.md").read_text(encoding="utf-8")
     listed = dict(re.findall(r"^\| `((?:kafka|logctl)_\w+)` \| ([\w, ]*) \|", page, re.MULTILINE))
     assert listed == {name: ", ".join(labels) for name, (labels, _) in EXPORTED.items()}
 

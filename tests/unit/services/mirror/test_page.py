@@ -1,4 +1,4 @@
-"""docs/mirror.md and the other pages about mirrors, checked without running their commands."""
+"""docs/guides/mirror.md and the other pages about mirrors, checked without running their commands."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from logctl.cli.mirror.run_options import merged_options, requested_definition
 from logctl.services.mirror.model.progress import StopCause
 
 DOCS = Path(__file__).parents[4] / "docs"
-PAGE = (DOCS / "mirror.md").read_text(encoding="utf-8")
+PAGE = (DOCS / "guides/mirror.md").read_text(encoding="utf-8")
 BLOCKS = re.findall(r"(?ms)^```(sh|text|yaml)\n(.*?)^```", PAGE)
 
 
@@ -20,5 +20,5 @@ def test_the_file_of_options_is_valid(tmp_path):
 
 
 def test_the_reference_names_every_cause_of_a_stop():
-    reference = (DOCS / "mirror-reference.md").read_text(encoding="utf-8")
+    reference = (DOCS / "reference/mirror.md").read_text(encoding="utf-8")
     assert [cause.value for cause in StopCause if f"| `{cause.value}` |" not in reference] == []

@@ -126,7 +126,7 @@ def test_a_login_names_the_classes_of_the_connector_and_knows_its_secret_forms()
 
 
 def test_the_page_lists_the_translated_functions() -> None:
-    page = (Path(__file__).parents[4] / "docs/flink.md").read_text(encoding="utf-8")
+    page = (Path(__file__).parents[4] / "docs/guides/flink.md").read_text(encoding="utf-8")
     listed = page.partition("Scalar functions:")[2].partition("\n\n")[0]
     assert set(re.findall(r"`(\w+)`", listed)) == TRANSLATED_FUNCTIONS <= FUNCTIONS.keys()
 

@@ -171,7 +171,7 @@ def test_an_expression_has_its_value(database, text):
 
 def test_each_function_has_a_case_and_is_in_the_reference():
     assert set(FUNCTIONS) - set(re.findall(r"(\w+)\(", " ".join(VALUES))) == set()
-    reference = (Path(__file__).parents[4] / "docs" / "ksql.md").read_text(encoding="utf-8")
+    reference = (Path(__file__).parents[4] / "docs/reference/ksql.md").read_text(encoding="utf-8")
     assert set(FUNCTIONS) - set(re.findall(r"`(\w+)", reference)) == set()
 
 

@@ -246,7 +246,7 @@ def test_a_statement_with_a_random_edit_is_planned_or_refused():
 
 
 def test_the_statements_of_the_reference_are_planned():
-    reference = (Path(__file__).parents[4] / "docs" / "ksql.md").read_text(encoding="utf-8")
+    reference = (Path(__file__).parents[4] / "docs/reference/ksql.md").read_text(encoding="utf-8")
     relations = {}
     for text, _ in split_statements("".join(re.findall(r"(?s)```sql\n(.*?)```", reference))):
         statement = parse_statement(text)

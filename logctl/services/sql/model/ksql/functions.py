@@ -46,7 +46,7 @@ def call_function(
         raise refusal(node, f"{name} is a column, not a function.", f"Write {name} without parentheses.")
     if name not in FUNCTIONS:
         hint = spelling_hint(_KSQL_NAMES.get(name, name), [*FUNCTIONS, *AGGREGATES], "functions")
-        hint = hint or "docs/ksql.md lists the supported SQL functions."
+        hint = hint or "docs/reference/ksql.md lists the supported SQL functions."
         raise refusal(node, f"The function {name} is not supported.", hint)
     arguments = compile_all(node.expressions)
     for form in FUNCTIONS[name]:

@@ -10,7 +10,7 @@ from support.clusters.node import running_node
 from support.clusters.subjects import logctl, order_file
 from support.dashboard import dashboard
 
-PAGE = Path(__file__).parents[5] / "docs" / "subjects.md"
+PAGE = Path(__file__).parents[5] / "docs/guides/schemas.md"
 SUBJECT = "[red]orders, eu"
 
 
