@@ -46,7 +46,7 @@ _MEANINGS: Final = {
 _MODE: Final = "ssl.mode"
 _KEYSTORE: Final = "ssl.keystore.location"
 _ANONYMOUS: Final = "User:ANONYMOUS"
-_BY_HAND: Final = "set up TLS and logins manually, as docs/guides/security.md describes"
+_BY_HAND: Final = "set up TLS and logins manually, as docs/reference/security.md describes"
 
 
 class StageArguments(TypedDict):

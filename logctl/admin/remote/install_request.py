@@ -179,7 +179,7 @@ class _Site:
             raise UsageError(
                 f"--secure needs a new cluster: {others[0]} was installed without --secure, so securing it in one step "
                 "would disconnect its clients and the other nodes",
-                "secure the cluster in stages: see 'Securing a running cluster' in docs/guides/security.md",
+                "secure the cluster in stages: see 'Secure a running cluster' in docs/guides/security.md",
             )
         return any(map(is_secured, installed.values())) if installed else is_asked or self.security.exists
 

@@ -251,7 +251,7 @@ def _confirm_open_listeners(folder: Path | None, settings: Sequence[str]) -> Non
     if can_ask() and not agreed("Start the nodes although other machines can access them without a login"):
         raise Declined(
             "no node was started: opening a listener without a login was not confirmed",
-            "docs/guides/security.md shows how to make clients log in on a listener",
+            "docs/reference/security.md shows how to make clients log in on a listener",
         )
 
 

@@ -67,7 +67,7 @@ def check_super_user(settings: Settings, listener: ListenerAddress, principal: s
     if principal == ANONYMOUS:
         hint += (
             ", which allows everything to every client without a login, on all listeners; "
-            "or give the nodes a login (see 'Between nodes' in docs/guides/security.md)"
+            "or give the nodes a login (see 'Between nodes' in docs/reference/security.md)"
         )
     raise UsageError(
         f"{settings.place('authorizer.class.name')}: nodes connect to listener {listener.name} as {principal}, "

@@ -1,4 +1,4 @@
-"""Faults that Apache Kafka's clients have had, against a real node. docs/guides/security.md lists them."""
+"""Faults that Apache Kafka's clients have had, against a real node. SECURITY.md lists them."""
 
 import pytest
 from support.clusters.node import running_node

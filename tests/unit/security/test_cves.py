@@ -1,4 +1,4 @@
-"""Faults that Apache Kafka or its clients have had. docs/guides/security.md lists these and the tests of the others."""
+"""Faults that Apache Kafka or its clients have had. SECURITY.md lists these and the tests of the others."""
 
 import hmac
 import re
@@ -92,7 +92,7 @@ def test_the_length_of_a_snappy_chunk_allocates_nothing(length):
     assert peak_bytes(unpack) < 16 << 20
 
 
-def test_the_tests_that_the_manual_names_exist():
-    named = re.findall(r"`([\w/]+\.py)::(\w+)`", (ROOT / "docs/guides/security.md").read_text())
+def test_the_tests_that_the_security_policy_names_exist():
+    named = re.findall(r"`([\w/]+\.py)::(\w+)`", (ROOT / "SECURITY.md").read_text())
     assert named
     assert [name for path, name in named if f"def {name}(" not in (ROOT / "tests" / path).read_text()] == []
