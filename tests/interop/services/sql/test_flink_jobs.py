@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 import os
+import re
+import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
@@ -19,6 +21,7 @@ from support.clusters.node import running_node
 from support.command_runner import CommandResult, run_command
 from support.generators.certificates import Authority
 from support.generators.sql_oracle import CASES, FIELDS, PARTITIONS, OracleEvent, declarations, random_events
+from support.manual import Shell
 from support.ports import free_port
 from support.waiting import settles
 
@@ -236,6 +239,23 @@ def test_a_push_query_fails_with_its_topic_and_does_not_create_it_again(site: Si
             list(answer.batches())
     settles(site.running_jobs, [], PATIENCE_S)
     assert "brief" not in site.logctl("topic", "list", "-o", "name").out.split()
+
+
+class ShellAtSite(Shell):
+    """The site stands in for the node and the Flink that a page starts and stops, which saves a JVM."""
+
+    def __init__(self, home: Path, site: Site) -> None:
+        super().__init__(home)
+        self.environment |= {"XDG_STATE_HOME": str(site.flink.state_home), "LOGCTL_BOOTSTRAP_SERVER": site.address}
+
+    def run(self, script: str) -> subprocess.CompletedProcess[str]:
+        return super().run(re.sub(r"(?m)^logctl (up --detach --with flink|down)$", "", script))
+
+
+def test_the_guide_prints_what_it_shows(site: Site, tmp_path: Path) -> None:
+    jobs = site.running_jobs()
+    ShellAtSite(tmp_path, site).follow("guides/flink.md")
+    assert set(site.running_jobs()) <= set(jobs)
 
 
 def test_masks_refuse_flink(site: Site) -> None:

@@ -6,7 +6,6 @@ import random
 import re
 from datetime import date, datetime
 from decimal import Decimal
-from pathlib import Path
 
 import pytest
 
@@ -125,10 +124,8 @@ def test_a_login_names_the_classes_of_the_connector_and_knows_its_secret_forms()
     assert (connection.has_secrets, CONNECTION.has_secrets) == (True, False)
 
 
-def test_the_page_lists_the_translated_functions() -> None:
-    page = (Path(__file__).parents[4] / "docs/guides/flink.md").read_text(encoding="utf-8")
-    listed = page.partition("Scalar functions:")[2].partition("\n\n")[0]
-    assert set(re.findall(r"`(\w+)`", listed)) == TRANSLATED_FUNCTIONS <= FUNCTIONS.keys()
+def test_the_translated_functions_are_functions_of_ksql() -> None:
+    assert FUNCTIONS.keys() >= TRANSLATED_FUNCTIONS
 
 
 # -- ad-hoc queries ----------------------------------------------------------------------------------------------------

@@ -9,7 +9,6 @@ from contextlib import suppress
 from datetime import date, datetime, time
 from decimal import Decimal
 from fractions import Fraction
-from pathlib import Path
 
 import duckdb
 import pytest
@@ -169,10 +168,8 @@ def test_an_expression_has_its_value(database, text):
     assert computed(database, text) == VALUES[text]
 
 
-def test_each_function_has_a_case_and_is_in_the_reference():
+def test_each_function_has_a_case():
     assert set(FUNCTIONS) - set(re.findall(r"(\w+)\(", " ".join(VALUES))) == set()
-    reference = (Path(__file__).parents[4] / "docs/reference/ksql.md").read_text(encoding="utf-8")
-    assert set(FUNCTIONS) - set(re.findall(r"`(\w+)", reference)) == set()
 
 
 @pytest.mark.parametrize(

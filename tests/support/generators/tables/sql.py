@@ -1,0 +1,44 @@
+"""The functions of continuous queries, from the tables that statements are compiled and translated by."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable
+from typing import Final
+
+from logctl.services.sql.model.flink.ksql_expressions import TRANSLATED_FUNCTIONS
+from logctl.services.sql.model.ksql.functions import FUNCTIONS
+from logctl.services.sql.model.ksql.signatures import FunctionForm
+from logctl.services.sql.model.ksql.text_functions import TEXT_FUNCTIONS
+from logctl.services.sql.model.ksql.time_functions import TIME_FUNCTIONS
+from logctl.services.sql.model.ksql.type_rules import ksql_type_name
+
+_DERIVED_TYPES: Final = {"{first}": "as the first argument", "{element}": "an element", "{element}[]": "ARRAY"}
+
+
+def functions() -> str:
+    subjects = {
+        "Numbers, nulls, arrays and maps": FUNCTIONS.keys() - TEXT_FUNCTIONS.keys() - TIME_FUNCTIONS.keys(),
+        "Strings": TEXT_FUNCTIONS.keys(),
+        "Dates and times": TIME_FUNCTIONS.keys(),
+    }
+    return "\n".join(_table(subject, names) for subject, names in subjects.items())
+
+
+def _table(subject: str, names: Iterable[str]) -> str:
+    """Functions that differ only by name share a row."""
+    rows: dict[str, list[str]] = defaultdict(list)
+    for name in sorted(names):
+        arguments = " or ".join(f"`({', '.join(form.parameters.split())})`" for form in FUNCTIONS[name])
+        results = " or ".join(dict.fromkeys(map(_result, FUNCTIONS[name])))
+        on_flink = "yes" if name in TRANSLATED_FUNCTIONS else "no"
+        rows[f"{arguments.replace('SAME', 'ANY')} | {results} | {on_flink}"].append(f"`{name}`")
+    lines = [f"| {', '.join(alike)} | {cells} |\n" for cells, alike in rows.items()]
+    return f"| {subject} | Arguments | Result | On Flink |\n| --- | --- | --- | --- |\n" + "".join(lines)
+
+
+def _result(form: FunctionForm) -> str:
+    if not isinstance(form.result, str):
+        assert form.parameters.startswith("NUMBER")
+        return "a number"
+    return _DERIVED_TYPES.get(form.result) or f"`{ksql_type_name(form.result)}`"
