@@ -6,6 +6,7 @@ A comment on the line before a block, which readers do not see, changes this:
 
     <!-- test: exit 1 -->           the block exits with this code; `exit 0 1` allows both
     <!-- test: wait -->             the block shows work in the background, and runs until it prints its lines
+    <!-- test: exact -->            stdout is the `text` block and nothing else; also as `wait, exact`
     <!-- test: file NAME -->        the block, in any language, is saved under this name
     <!-- test: skip, REASON -->     the block does not run
 
@@ -78,8 +79,8 @@ class Shell:
             elif block.language == "sh" and not block.note.startswith("skip, "):
                 self._check(block)
 
-    def run(self, script: str) -> subprocess.CompletedProcess[str]:
-        """Run commands of a page; both outputs are in `stdout`."""
+    def run(self, script: str, stderr: int = subprocess.STDOUT) -> subprocess.CompletedProcess[str]:
+        """Run commands of a page; by default, both outputs are in `stdout`."""
         self._data_options |= set(re.findall(r"logctl up\b[^\n]*?( --data \S+)", script))
         script = self.with_free_ports(_UP_WITHOUT_PORT.sub("logctl up --port 9092", script))
         remember = f"""trap '{{ export -p; printf "cd %q\\n" "$PWD"; }} > "{self._state}"' EXIT"""
@@ -89,11 +90,11 @@ class Shell:
             env=self.environment,
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
+            stderr=stderr,
             text=True,
             check=False,
         )
-        print(script, done.stdout, sep="\n")
+        print(script, done.stdout, done.stderr or "", sep="\n")
         return done
 
     def with_free_ports(self, text: str) -> str:
@@ -113,13 +114,15 @@ class Shell:
 
     def _check(self, block: Block) -> None:
         codes = block.note.split()[1:] if block.note.startswith("exit ") else ["0"]
+        notes, shown = block.note.split(", "), self.with_free_ports(block.shown)
 
         def problems() -> list[str]:
-            done = self.run(block.text)
+            done = self.run(block.text, subprocess.PIPE if "exact" in notes else subprocess.STDOUT)
             wrong_code = [] if str(done.returncode) in codes else [f"exit code {done.returncode}"]
-            return wrong_code + unprinted(self.with_free_ports(block.shown), done.stdout)
+            inexact = ["the output is not exactly as shown"] if "exact" in notes and done.stdout != shown else []
+            return wrong_code + inexact + unprinted(shown, done.stdout)
 
-        if block.note == "wait":
+        if "wait" in notes:
             wait_until(lambda: not problems(), block.text, 120)
         else:
             assert problems() == [], block.text

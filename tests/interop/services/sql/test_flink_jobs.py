@@ -248,8 +248,8 @@ class ShellAtSite(Shell):
         super().__init__(home)
         self.environment |= {"XDG_STATE_HOME": str(site.flink.state_home), "LOGCTL_BOOTSTRAP_SERVER": site.address}
 
-    def run(self, script: str) -> subprocess.CompletedProcess[str]:
-        return super().run(re.sub(r"(?m)^logctl (up --detach --with flink|down)$", "", script))
+    def run(self, script: str, stderr: int = subprocess.STDOUT) -> subprocess.CompletedProcess[str]:
+        return super().run(re.sub(r"(?m)^logctl (up --detach --with flink|down)$", "", script), stderr)
 
 
 def test_the_guide_prints_what_it_shows(site: Site, tmp_path: Path) -> None:
