@@ -13,7 +13,7 @@ from logctl.services.sql.model.ksql.text_functions import TEXT_FUNCTIONS
 from logctl.services.sql.model.ksql.time_functions import TIME_FUNCTIONS
 from logctl.services.sql.model.ksql.type_rules import ksql_type_name
 
-_DERIVED_TYPES: Final = {"{first}": "as the first argument", "{element}": "an element", "{element}[]": "ARRAY"}
+_DERIVED_TYPES: Final = {"{first}": "the argument's type", "{element}": "an element", "{element}[]": "`ARRAY`"}
 
 
 def functions() -> str:
@@ -38,7 +38,7 @@ def _table(subject: str, names: Iterable[str]) -> str:
 
 
 def _result(form: FunctionForm) -> str:
-    if not isinstance(form.result, str):
-        assert form.parameters.startswith("NUMBER")
+    if form.parameters.startswith("NUMBER") and form.result != "INTEGER":
         return "a number"
+    assert isinstance(form.result, str)
     return _DERIVED_TYPES.get(form.result) or f"`{ksql_type_name(form.result)}`"
