@@ -1,1 +1,1 @@
-"""Intentions become plans, plans become observed change. Knows clusters only through the wire."""
+"""The administration suite: reads, plans and changes of any cluster, over the Kafka protocol."""

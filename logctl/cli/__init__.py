@@ -1,1 +1,1 @@
-"""The shell commands: thin files over the admin room."""
+"""The shell commands: flags and printing. `main.py` maps the first word of a command to its module."""

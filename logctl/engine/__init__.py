@@ -1,1 +1,1 @@
-"""The broker engine: a deterministic core (log, quorum, controller, broker) in thin shells (node, server)."""
+"""The broker: a deterministic core (log, quorum, controller, broker), and the process and server around that core."""

@@ -1,1 +1,1 @@
-"""Principals, permissions and secrets; used by engine and admin alike."""
+"""ACL decisions, secrets, TLS and certificates, for nodes and for the administration suite."""

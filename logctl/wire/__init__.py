@@ -1,1 +1,1 @@
-"""The Kafka protocol, without I/O: bytes to messages and back. Both halves of logctl meet here."""
+"""The Kafka protocol, without I/O: messages, their codec, record batches, compression and error codes."""

@@ -1,1 +1,1 @@
-"""What all commands share: flags, output, and the way of a change."""
+"""What all commands share: options, output, previews, confirmations and exit codes."""

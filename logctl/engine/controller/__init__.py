@@ -1,1 +1,1 @@
-"""What the cluster has agreed: decide(request, image) -> records, replay(record) -> image."""
+"""The controller's decisions: a request and the metadata image give records, and records give the next image."""
