@@ -1,5 +1,5 @@
-"""Messages that are kept rather than sent, one file per kind: records of the metadata log, of the coordinators' topics
-and of control batches, small state files, and what clients embed in group messages. `framing` says how each is wrapped.
+"""Messages that are stored rather than sent, one file per kind.
 
-Numbered lines in a file's docstring say what a version added.
+These are the records of the metadata log, of the coordinators' topics and of control batches, small state files, and
+what clients embed in group messages. `framing` says how each is wrapped.
 """
