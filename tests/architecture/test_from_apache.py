@@ -18,7 +18,7 @@ from logctl.cli.main import whole
 PAGE = (Path(__file__).parents[2] / "docs/reference/apache-scripts.md").read_text(encoding="utf-8")
 SECTIONS = {
     script.strip(): text
-    for part in PAGE.split("\n## ")[1:]
+    for part in PAGE.split("\n### ")[1:]
     for heading, _, text in [part.partition("\n")]
     for script in heading.split(",")
 }

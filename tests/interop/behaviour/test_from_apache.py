@@ -34,7 +34,7 @@ CHANGES: Final = re.compile(r" (create|alter|add-partitions|delete|reset|delete-
 
 
 def lines() -> Iterator[Any]:
-    for section in PAGE.split("\n## ")[1:]:
+    for section in PAGE.split("\n### ")[1:]:
         script = section.partition("\n")[0]
         spans = [span.replace(r"\|", "|") for span in re.findall(r"`([^`]*)`", section)]
         found = list(dict.fromkeys(span for span in spans if span.startswith("logctl ") and not left_out(span)))
