@@ -1,4 +1,4 @@
-"""Compares the metrics of a service with docs/reference/metrics-services.md, and waits for its readiness."""
+"""Compares served metrics with docs/reference/metrics.md, and waits for the readiness of a service."""
 
 from __future__ import annotations
 
@@ -9,20 +9,25 @@ from support.clients.scrape import Scrape, get
 from support.waiting import wait_until
 
 PATIENCE_S = 120.0
-_PAGE = Path(__file__).parents[3] / "docs/reference/metrics-services.md"
+_PAGE = Path(__file__).parents[3] / "docs/reference/metrics.md"
 _ROW = re.compile(r"^\| `(\w+)` \| (\w+) \|([\w, ]*)\|", re.MULTILINE)
+
+
+def documented(*headings: str) -> dict[str, tuple[str, set[str]]]:
+    """Return the kind and the labels of each metric in the tables under these headings."""
+    sections = dict(part.split("\n", 1) for part in re.split(r"\n#+ ", _PAGE.read_text(encoding="utf-8")))
+    rows = [row for heading in headings for row in _ROW.findall(sections[heading])]
+    return {name: (kind, set(re.findall(r"\w+", labels))) for name, kind, labels in rows}
 
 
 def assert_documented(seen: Scrape, *headings: str) -> None:
     """Names, kinds and labels equal the table for every service together with the tables under these headings."""
-    sections = dict(part.split("\n", 1) for part in _PAGE.read_text(encoding="utf-8").split("\n## "))
-    rows = [row for heading in ("Every service", *headings) for row in _ROW.findall(sections[heading])]
     served = {
         name: (kind, set(seen.select(f"{name}_count" if kind == "histogram" else name)[0].labels))
         for name, kind in seen.kinds.items()
         if not name.startswith("process_")
     }
-    assert served == {name: (kind, set(re.findall(r"\w+", labels))) for name, kind, labels in rows}
+    assert served == documented("Every service", *headings)
     assert seen.value("process_cpu_seconds_total") > 0
 
 

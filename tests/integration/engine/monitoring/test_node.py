@@ -2,11 +2,11 @@
 
 import re
 from contextlib import closing
-from pathlib import Path
 
 import pytest
 from confluent_kafka import Producer
 from support.clients.scrape import get, scrape
+from support.clients.service_metrics import documented
 from support.clients.tier_commands import TierCommands
 from support.clusters.node import running_node
 from support.fakes.in_memory_broker import batch
@@ -24,7 +24,6 @@ from logctl.wire.messages.offset_commit import (
 )
 from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
 
-PAGE = Path(__file__).parents[4] / "docs/reference/metrics.md"
 TIMES = "logctl_request_duration_seconds"
 
 
@@ -186,13 +185,11 @@ def test_a_client_above_its_quota_shows_and_then_every_name_of_the_page_is_serve
     node.logctl("quota unset --client-id test producer_byte_rate -y")
     assert read.value("logctl_throttle_seconds_total") == pause_ms / 1000 > 0
     assert read.value("logctl_quota_usage_ratio", quota="producer_byte_rate", client_id="test") > 1
-    documented = {
-        (prefix + entry, frozenset(re.findall(r"\w+", labels)))
-        for prefix, entries, labels in re.findall(r"^\| `(\w+_)` \|(.*?)\|(.*?)\|", PAGE.read_text(), re.MULTILINE)
-        for entry in re.findall(r"`(\w+)`", entries)
+    served = {
+        name: (kind, set((read.select(name) or read.select(f"{name}_sum"))[0].labels))
+        for name, kind in read.kinds.items()
     }
-    served = {(name, frozenset((read.select(name) or read.select(f"{name}_sum"))[0].labels)) for name in read.kinds}
-    assert served == documented
+    assert served == documented("Nodes", "Process")
 
 
 def test_a_log_that_is_not_open_has_its_size_until_it_grows(node):

@@ -8,17 +8,15 @@ import shlex
 from pathlib import Path
 
 import pytest
-from integration.services.mirror.test_page import run_block
-from integration.tier.test_page import unprinted
 from support.clients.scrape import scrape
 from support.clusters.prometheus import needs_prometheus, promtool, running_prometheus
 from support.command_runner import run_command
-from support.ports import free_port, free_ports_in_a_row
+from support.manual import blocks, new_user, unprinted
+from support.ports import free_port
 from support.waiting import settles, wait_until
 
 from logctl.services.exporter.admin.alerts import alert_rules, expanded
 
-PAGE = (Path(__file__).parents[4] / "docs/guides/monitoring.md").read_text(encoding="utf-8")
 INTERVAL_S = 2
 PATIENCE_S = 120
 EMPTY_WHILE_HEALTHY = {"Firing alerts", "Health findings"}
@@ -29,7 +27,7 @@ GAUGES_WITH_RESERVED_SUFFIX = {  # Strimzi's and kafka_exporter's names, to whic
 }
 MIRROR_AND_QUERY = """
 logctl sql run -C three --detach --metrics-port 0
-logctl up --data source --port {port} --detach
+logctl up --port {port} --data source --detach
 logctl topic create events -b 127.0.0.1:{port}
 logctl mirror run --from 127.0.0.1:{port} --to three --detach --metrics-port 0
 logctl topic create clicks -C three
@@ -44,12 +42,11 @@ def logctl(line):
     return done
 
 
-def blocks_on_free_ports():
-    """The page's scripts with their outputs. The nodes also get a store, so that the tier has series."""
-    ports = {port: free_ports_in_a_row(3) for port in ("19092", "19404", "19308", "19090")}
-    page = re.sub("|".join(ports), lambda port: str(ports[port[0]]), PAGE)
-    page = page.replace("--nodes 3", "--nodes 3 --tier archive")
-    return re.findall(r"(?ms)^```sh\n(.*?)^```\n(?:\n```text\n(.*?)^```)?", page)
+def missing_output(shell, block):
+    """Run a block, and return the lines that it shows but does not print. Nodes get a store, for the tier's series."""
+    done = shell.run(block.text.replace("--nodes 3", "--nodes 3 --tier archive"))
+    assert done.returncode == 0, done.stdout
+    return unprinted(shell.with_free_ports(block.shown), done.stdout)
 
 
 def panels_without_data(prometheus):
@@ -117,28 +114,30 @@ def check_other_local_setups():
 
 
 @pytest.fixture
-def folder(tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
-    yield tmp_path
-    run_command("service", "stop", "--all", "--force")
-    for data in ("source", "three"):
-        run_command("down", "--data", data)
+def shell(tmp_path, monkeypatch):
+    """A new user's shell. Commands that run in this process use the same folders."""
+    with new_user(tmp_path) as shell:
+        monkeypatch.chdir(shell.folder)
+        for kind in ("DATA", "STATE", "CONFIG"):
+            monkeypatch.setenv(f"XDG_{kind}_HOME", shell.environment[f"XDG_{kind}_HOME"])
+        yield shell
 
 
 @needs_prometheus
 @pytest.mark.timeout(900)
-def test_from_nothing_to_a_firing_alert(folder):
-    start, setup, (server, _), lag, stop_node, alert, clean_up = blocks_on_free_ports()
-    assert unprinted(*start, folder) == unprinted(*setup, folder) == []
-    printed = logctl(setup[0].removeprefix("logctl ")).out
+def test_from_nothing_to_a_firing_alert(shell):
+    start, setup, serve, lag, stop_node, alert, clean_up, _ = blocks("guides/monitoring.md")
+    server = shell.with_free_ports(serve.text)
+    assert missing_output(shell, start) == missing_output(shell, setup) == []
+    printed = logctl(setup.text.removeprefix("logctl ")).out
     assert printed.rpartition(":")[0] == server.rpartition(":")[0]
 
-    with running_prometheus(server, folder) as prometheus:
-        run_block(MIRROR_AND_QUERY.format(port=free_port()), folder)
-        logctl(f"{setup[0].removeprefix('logctl ')} --strimzi-labels")
+    with running_prometheus(server, shell.folder) as prometheus:
+        assert shell.run(MIRROR_AND_QUERY.format(port=free_port())).returncode == 0
+        logctl(f"{setup.text.removeprefix('logctl ')} --strimzi-labels")
         settles(lambda: alerts_without_data(prometheus), [], PATIENCE_S)
         settles(lambda: panels_without_data(prometheus) - EMPTY_WHILE_HEALTHY, set(), PATIENCE_S)
-        wait_until(lambda: not unprinted(*lag, folder), "the lag", PATIENCE_S)
+        wait_until(lambda: not missing_output(shell, lag), "the lag", PATIENCE_S)
         check_format(prometheus)
         check_values(prometheus)
         check_commands(prometheus)
@@ -146,15 +145,15 @@ def test_from_nothing_to_a_firing_alert(folder):
         settles(lambda: active_alerts(prometheus), set(), PATIENCE_S)
         assert {rule["health"] for rule in prometheus.api("rules")["groups"][0]["rules"]} == {"ok"}
 
-        assert unprinted(*stop_node, folder) == []
-        wait_until(lambda: not unprinted(*alert, folder), "the alert", PATIENCE_S)
+        assert missing_output(shell, stop_node) == []
+        wait_until(lambda: not missing_output(shell, alert), "the alert", PATIENCE_S)
         settles(lambda: panels_without_data(prometheus) & EMPTY_WHILE_HEALTHY, set(), PATIENCE_S)
         assert {
             "summary": "Node 3 does not answer scrapes (cluster three)",
             "command": "logctl cluster health -C 'three'",
         } in [one["annotations"] for one in prometheus.alerts() if one["state"] == "firing"]
 
-    with_stopped_node = logctl(f"{setup[0].removeprefix('logctl ')} --strimzi-labels")
+    with_stopped_node = logctl(f"{setup.text.removeprefix('logctl ')} --strimzi-labels")
     assert "unchanged monitoring/targets/three.yml" in with_stopped_node.err
     logctl("service stop sql mirror --force")
-    assert unprinted(*clean_up, folder) == []
+    assert missing_output(shell, clean_up) == []

@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import random
-import re
 import threading
-from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -25,18 +23,11 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded
 from logctl.common.metrics.exposition import render
 from logctl.common.metrics.partition_lines import PartitionLines
-from logctl.services.exporter.model.names import EXPORTED
 from logctl.services.exporter.model.scope import name_filter
 from logctl.services.exporter.server import worker
 from logctl.services.exporter.server.group_families import lag_families, member_families, time_lag_families
 from logctl.services.exporter.server.group_offsets import GroupCommits, lags_of
 from logctl.services.exporter.server.time_lag import TimeLagReader
-
-
-def test_the_page_lists_every_metric_with_its_labels() -> None:
-    page = (Path(__file__).parents[4] / "docs/reference/metrics-exporter.md").read_text(encoding="utf-8")
-    listed = dict(re.findall(r"^\| `((?:kafka|logctl)_\w+)` \| ([\w, ]*) \|", page, re.MULTILINE))
-    assert listed == {name: ", ".join(labels) for name, (labels, _) in EXPORTED.items()}
 
 
 @pytest.mark.parametrize(
