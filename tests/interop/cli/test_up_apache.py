@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import re
 import subprocess
 from pathlib import Path
@@ -11,6 +12,7 @@ from typing import Any
 import pytest
 from support.clusters.apache import classpath, quick_environment
 from support.fixtures.cli import command, environment, run
+from support.manual import new_user
 from support.ports import free_ports_in_a_row
 from support.shared.cli_up_apache import data, up
 from support.waiting import wait_until
@@ -172,3 +174,14 @@ def test_a_folder_changes_engines_and_an_orphan_is_found(data: Path) -> None:
     assert "from Apache Kafka to logctl's own broker" in done.err
     assert run("record", "consume", "orders", "-n", "2", bootstrap=address).out == "one\ntwo\n"
     assert status(data)[1]["engine"] == "logctl"
+
+
+@pytest.mark.timeout(400)
+def test_the_guide_prints_what_it_shows(tmp_path: Path) -> None:
+    jar = Path(classpath().split(os.pathsep)[0])
+    installed = next(folder for folder in jar.parents if folder.parts[-2:] == ("logctl", "apache"))
+    with new_user(tmp_path) as shell:
+        (folder := Path(shell.environment["XDG_DATA_HOME"], "logctl")).mkdir(parents=True)
+        (folder / "apache").symlink_to(installed)
+        shell.environment |= quick_environment()
+        shell.follow("guides/apache-kafka.md")

@@ -15,7 +15,7 @@ PATIENCE_S = 300
 PARTITIONS = 3
 FOR_APACHE_LEADERS = {"max.in.flight.requests.per.connection": "1"}
 """With more requests in flight, librdkafka can write a batch twice when an Apache broker becomes leader
-(docs/guides/apache-kafka.md). `tests/unit/engine/broker/test_refused_batches.py` has the case for a logctl node."""
+(docs/reference/nodes.md). `tests/unit/engine/broker/test_refused_batches.py` has the case for a logctl node."""
 
 
 @contextmanager

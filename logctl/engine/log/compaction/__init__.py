@@ -1,1 +1,1 @@
-"""Log compaction: of each key the newest record stays. docs/guides/compaction.md describes what can be set."""
+"""Log compaction: of each key the newest record stays. docs/reference/compaction.md describes the settings."""

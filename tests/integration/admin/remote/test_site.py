@@ -3,19 +3,25 @@
 from __future__ import annotations
 
 import os
+import shlex
 import socket
 import ssl
+import subprocess
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+import yaml
 from support.clusters.ssh_server import SshServer
 from support.clusters.ssh_site import CLUSTER, SshSite
 from support.command_runner import run_command
+from support.manual import Shell, blocks
 from support.waiting import wait_until
 
 from logctl.admin.changes.history import read_history
 from logctl.admin.changes.journal import Journal
+from logctl.admin.contexts.contexts import path
 from logctl.admin.remote.site_security import SiteSecurity
 from logctl.security import authority
 
@@ -111,6 +117,24 @@ def test_a_secured_cluster_is_installed_extended_and_renewed(site: SshSite) -> N
     refused = site.install("k3")
     assert (refused.code, "the cluster has data on k0, k1, k2" in refused.err) == (1, True), refused.err
     assert not (site.folder / "k3").exists()
+
+
+@pytest.mark.timeout(600)
+def test_the_guide_prints_what_it_shows(site: SshSite) -> None:
+    """The machines of the page are folders behind one sshd, and their services run as the present user."""
+    page = "guides/remote.md"
+    texts = {block.language: block.text for block in blocks(page)}
+    for node in yaml.safe_load(texts["yaml"])["contexts"]["prod"]["nodes"].values():
+        site.add(node["node_id"], rack=node["rack"])
+
+    class SiteShell(Shell):
+        def run(self, script: str) -> subprocess.CompletedProcess[str]:
+            return super().run(script.replace("--executable dist/logctl", shlex.join(site.flags)))
+
+    shell = SiteShell(site.folder / "operator")
+    shell.environment["XDG_CONFIG_HOME"] = str(path().parents[1])
+    shell.follow(page)
+    assert "RemoteDone(" in shell.run(shlex.join([sys.executable, "-c", texts["python"]])).stdout
 
 
 def test_a_ca_that_expires_soon_is_named_in_a_warning(site: SshSite, monkeypatch: pytest.MonkeyPatch) -> None:
