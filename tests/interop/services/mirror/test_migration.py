@@ -58,7 +58,7 @@ RIGHTS = {
         "--transactional-id=logctl-mirror.apache. --pattern=prefixed": ("write",),
     },
 }
-"""As docs/reference/mirror.md lists them."""
+"""As docs/reference/rights.md lists them."""
 
 
 class MigratedCluster(NamedTuple):
