@@ -17,7 +17,7 @@ from logctl.common.durations import parse_duration_s
 from logctl.common.errors import UsageError
 from logctl.common.files import yaml_text
 
-MANUAL: Final = "see docs/guides/playbooks.md, or run `logctl playbook show NAME` for an example playbook"
+MANUAL: Final = "see docs/reference/playbooks.md, or run `logctl playbook show NAME` for an example playbook"
 _LARGEST: Final = 1_000_000
 _DEEPEST: Final = 40
 _WHOLE: Final = re.compile(r"[-+]?(0|[1-9][0-9]{0,17})")

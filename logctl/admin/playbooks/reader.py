@@ -12,7 +12,7 @@ together: unknown fields, changes that there are not, arguments of another type,
       - change: topic alter
         with: {topic: "${topic}", replication_factor: 3}
 
-docs/guides/playbooks.md describes the fields, docs/schemas/playbook.json states them for editors.
+docs/reference/playbooks.md describes the fields, docs/schemas/playbook.json states them for editors.
 """
 
 from __future__ import annotations

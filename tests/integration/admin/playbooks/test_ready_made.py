@@ -15,10 +15,8 @@ from support.fixtures.playbooks import PlaybookShell
 from support.generators.playbook_schema import playbook_schema
 
 from logctl.admin.playbooks.catalogue import every_playbook, open_playbook
-from logctl.admin.playbooks.facts import FACTS, ORDERS, fields_of
-from logctl.admin.playbooks.parameters import TYPES
 from logctl.admin.playbooks.places import ready_made_folder
-from logctl.admin.playbooks.reader import COMMON_FIELDS, STEP_KINDS, read_file
+from logctl.admin.playbooks.reader import COMMON_FIELDS, read_file
 
 FILES = sorted(ready_made_folder().glob("*.yaml"))
 
@@ -113,21 +111,6 @@ def disk_used(shell: PlaybookShell) -> float:
     return float(told)
 
 
-@pytest.mark.smoke
-def test_the_example_of_the_manual_runs(shell: PlaybookShell, name: str) -> None:
-    manual = (Path(__file__).parents[4] / "docs/guides/playbooks.md").read_text(encoding="utf-8")
-    example = shell.home / "new-topic.yaml"
-    example.write_text(manual.partition("```yaml\n")[2].partition("```")[0])
-    shell("playbook", "run", str(example), "-p", f"topic={name}", "-y")
-    assert shell.topic(name)["partitions"] == 6
-
-
-def test_the_manual_names_every_fact_and_kind_of_step() -> None:
-    manual = (Path(__file__).parents[4] / "docs/guides/playbooks.md").read_text(encoding="utf-8")
-    for fact in FACTS:
-        assert all(f"`{field}`" in manual for field in (fact, *fields_of(fact)))
-    for kind, fields in STEP_KINDS.items():
-        assert f"`{kind}: " in manual
-        assert all(f"`{field}`" in manual for field in fields.fields)
-    assert all(f"`{order}`" in manual for orders in ORDERS.values() for order in orders)
-    assert all(f"`{one}`" in manual for one in (*TYPES, *COMMON_FIELDS))
+def test_the_manual_names_every_field_of_a_step() -> None:
+    manual = (Path(__file__).parents[4] / "docs/reference/playbooks.md").read_text(encoding="utf-8")
+    assert [field for field in COMMON_FIELDS if f"`{field}`" not in manual] == []

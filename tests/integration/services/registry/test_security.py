@@ -19,7 +19,7 @@ PERMISSIONS = {
     "--transactional-id logctl-registry-_schemas --operation Write": "Read, Write and DescribeConfigs on topic",
     "--topic _schemas --operation Write": None,
 }
-"""Those of docs/reference/registry.md, each with the right that a start lacks after it."""
+"""Those of docs/reference/rights.md, each with the right that a start lacks after it."""
 
 
 def test_secured_instances_on_a_secured_cluster_forward_with_the_clients_login(tmp_path: Path) -> None:

@@ -26,6 +26,7 @@ from support.clusters.services import (
     wait_for_states,
 )
 from support.command_runner import run_command
+from support.manual import blocks, unprinted
 from support.ports import free_port, free_ports_in_a_row
 from support.waiting import wait_until
 
@@ -33,7 +34,7 @@ from logctl.local import local_nodes, services
 
 pytestmark = pytest.mark.timeout(900)
 
-PAGE = Path(__file__).parents[4] / "docs/guides/connect.md"
+PAGE = "guides/connect.md"
 AT_ONCE = "-c", "group.initial.rebalance.delay.ms=0"
 
 
@@ -86,8 +87,8 @@ def test_two_workers_with_tls_copy_a_file_through_a_secured_cluster(folder: Path
 
 
 def block_of(language: str) -> str:
-    """The first block of the manual in that language."""
-    return PAGE.read_text(encoding="utf-8").partition(f"```{language}\n")[2].partition("```")[0]
+    """The guide's blocks in that language, joined."""
+    return "".join(block.text for block in blocks(PAGE) if block.language == language)
 
 
 def change_rows(postgres: Postgres, turn: int) -> None:
@@ -144,6 +145,7 @@ def test_a_postgresql_table_is_copied_although_the_worker_and_a_node_are_killed(
         wait_for_equal_tables(postgres)
 
         wait_until(lambda: run_command(*list_connectors).out.lower().count("running") == 2, "both states", PATIENCE_S)
+        assert unprinted("".join(block.shown for block in blocks(PAGE)), logctl(*list_connectors).out) == []
         seen = scrape(service_named("connect").metrics_url)
         assert seen.value("logctl_connect_connectors") == 2
         assert seen.value("kafka_connect_connector_status", connector="orders-source", status="running") == 1

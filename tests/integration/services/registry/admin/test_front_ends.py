@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from pathlib import Path
 
 import pytest
@@ -10,7 +9,16 @@ from support.clusters.node import running_node
 from support.clusters.subjects import logctl, order_file
 from support.dashboard import dashboard
 
-PAGE = Path(__file__).parents[5] / "docs/guides/schemas.md"
+PLAYBOOK = """\
+name: publish-order
+description: Register the order schema.
+steps:
+  - change: schema compatibility
+    with: {level: FULL, subjects: [orders-value]}
+  - change: schema register
+    with: {subject: orders-value, file: order.avsc}
+  - check: subjects.exists(s, s.name == "orders-value")
+"""
 SUBJECT = "[red]orders, eu"
 
 
@@ -20,10 +28,10 @@ def node(tmp_path_factory):
         yield running
 
 
-def test_the_playbook_of_the_manual_registers_a_schema_once(node, registry, tmp_path, monkeypatch):
+def test_a_playbook_registers_a_schema_once(node, registry, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     order_file(tmp_path, id="int")
-    Path("publish-order.yaml").write_text(re.findall(r"(?s)```yaml\n(.*?)```", PAGE.read_text())[0])
+    Path("publish-order.yaml").write_text(PLAYBOOK)
     for _ in range(2):
         logctl("playbook", "run", "./publish-order.yaml", "-b", node.address, "-y", "--timeout", "60s")
         assert registry.get("/subjects/orders-value/versions") == [1]
