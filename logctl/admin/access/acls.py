@@ -27,7 +27,11 @@ from logctl.common.errors import LogctlError, OperationFailed, UsageError
 EVERY: Final = Resource("acl", "*")
 """Looking at it shows every rule: {'rules': [{'principal': ..., ...}]}."""
 
-_NO_AUTHORIZER: Final = "the brokers run without authorizer.class.name, so all access is allowed"
+_NO_AUTHORIZER: Final = (
+    "the brokers run without authorizer.class.name, so all access is allowed; "
+    "`logctl up --secure --data NEW-FOLDER` starts a local cluster with ACLs, and "
+    "`logctl playbook run secure-running-cluster -p data=FOLDER` secures running local nodes"
+)
 
 
 class RulesArguments(TypedDict):

@@ -274,6 +274,8 @@ def test_a_cluster_without_an_authorizer_is_reported_with_a_hint() -> None:
         with pytest.raises(OperationFailed, match="SECURITY_DISABLED") as refused:
             ask(scripted, lambda cluster, deadline: list_rules(cluster, Filter(), deadline))
         assert "authorizer.class.name" in refused.value.hint
+        assert "`logctl up --secure" in refused.value.hint
+        assert "`logctl playbook run secure-running-cluster" in refused.value.hint
 
 
 def test_a_cluster_that_keeps_no_acls_is_named_as_such() -> None:
