@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 from support.generators.cli_page import commands
+from support.manual import blocks
 
 BEHAVIOUR_TESTS = Path(__file__).parents[1] / "interop" / "behaviour"
 OF_THIS_MACHINE = "it is about nodes and files of this machine: "
@@ -103,9 +104,10 @@ def used() -> set[str]:
     for path in BEHAVIOUR_TESTS.glob("test_*.py"):
         for words in words_in(ast.parse(path.read_text(encoding="utf-8"))):
             found |= {" ".join(words[:count]) for count in (1, 2, 3)}
-    page = (Path(__file__).parents[2] / "docs/getting-started/tutorial.md").read_text(encoding="utf-8")
-    for line in page.splitlines():
-        words = line.partition("logctl ")[2].split() if line.startswith("$ ") else []
+    pages = ("getting-started/install.md", "getting-started/tutorial.md")  # test_tutorial.py follows them
+    scripts = [block.text for page in pages for block in blocks(page) if block.language == "sh"]
+    for line in "".join(scripts).splitlines():
+        words = line.partition("logctl ")[2].split()
         found |= {" ".join(words[:count]) for count in (1, 2, 3)}
     return found
 
