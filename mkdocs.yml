@@ -1,0 +1,94 @@
+site_name: logctl
+site_description: A Kafka broker and an administration suite for any Kafka cluster
+site_dir: build/site
+use_directory_urls: false # the site also opens from a folder
+
+# The theme that comes with MkDocs, without its highlighter, which the browser would fetch from another host.
+theme:
+  name: mkdocs
+  highlightjs: false
+  color_mode: auto
+  user_color_mode_toggle: true
+extra_css: [site.css]
+
+validation:
+  omitted_files: warn
+  unrecognized_links: warn
+  anchors: warn
+
+# Their index pages list these.
+not_in_nav: |
+  /reference/cli/*.md
+  /internals/decisions/0*.md
+
+nav:
+  - Home: index.md
+  - Getting started:
+      - getting-started/install.md
+      - getting-started/first-cluster.md
+      - getting-started/tutorial.md
+      - getting-started/dashboard.md
+  - Guides:
+      - guides/existing-cluster.md
+      - The six duties:
+          - guides/topics.md
+          - guides/moving-data.md
+          - guides/quotas.md
+          - guides/acls.md
+          - guides/compaction.md
+          - guides/lag.md
+      - Automation:
+          - guides/playbooks.md
+          - guides/state-files.md
+          - guides/testing.md
+      - Running clusters:
+          - guides/clusters.md
+          - guides/remote.md
+          - guides/security.md
+          - guides/monitoring.md
+          - guides/upgrading.md
+          - guides/apache-kafka.md
+          - guides/tiered-storage.md
+          - guides/mirror.md
+      - The platform:
+          - guides/transactions.md
+          - guides/streams.md
+          - guides/schemas.md
+          - guides/connect.md
+          - guides/sql.md
+          - guides/flink.md
+          - guides/services.md
+  - Reference:
+      - reference/cli.md
+      - reference/guarantees.md
+      - reference/limits.md
+      - reference/rights.md
+      - reference/performance.md
+      - Administration:
+          - reference/contexts.md
+          - reference/dashboard.md
+          - reference/health.md
+          - reference/reassignment.md
+          - reference/compaction.md
+          - reference/playbooks.md
+          - reference/apache-scripts.md
+      - Nodes:
+          - reference/nodes.md
+          - reference/settings.md
+          - reference/security.md
+          - reference/tiered-storage.md
+          - reference/metrics.md
+          - reference/files.md
+          - reference/protocol.md
+      - The platform:
+          - reference/services.md
+          - reference/mirror.md
+          - reference/schemas.md
+          - reference/connect.md
+          - reference/sql-adhoc.md
+          - reference/ksql.md
+  - Internals:
+      - internals/architecture.md
+      - internals/fault-testing.md
+      - internals/benchmarks.md
+      - internals/decisions/README.md
