@@ -1,12 +1,12 @@
 site_name: logctl
 site_description: A Kafka broker and an administration suite for any Kafka cluster
 site_dir: build/site
-use_directory_urls: false # the site also opens from a folder
 
 # The theme that comes with MkDocs, without its highlighter, which the browser would fetch from another host.
 theme:
   name: mkdocs
   highlightjs: false
+  nav_style: dark
   color_mode: auto
   user_color_mode_toggle: true
 extra_css: [site.css]
