@@ -406,7 +406,11 @@ def clone(
     return CloneFrom(wanted, elsewhere)
 
 
-@change(actions="log.trim", risk=Risk.DESTRUCTIVE, example={"topics": ["orders"], "before": "2026-01-31T12:00:00Z"})
+@change(
+    actions="log.trim log.allow_trim log.restore_policy",
+    risk=Risk.DESTRUCTIVE,
+    example={"topics": ["orders"], "before": "2026-01-31T12:00:00Z"},
+)
 def trim(
     topics: Places = (),
     *,
@@ -423,7 +427,8 @@ def trim(
     """Delete the oldest records of topics: before an offset, before a time, or all records.
 
     The preview shows the number of records and their approximate size. Deletion cannot be undone, so it needs
-    confirmation or -y. Replaces kafka-delete-records.
+    confirmation or -y. A compacted topic gets the policy `delete`, without retention limits, for the time of the
+    deletion. Replaces kafka-delete-records.
     """
     from logctl.admin.topics.delete_records import TrimAsListed, TrimBefore, cut_of, read_cuts
     from logctl.admin.topics.partitions import parse_places

@@ -16,7 +16,8 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterable, Mapping
-from typing import Any, Final, NamedTuple, TypedDict
+from types import MappingProxyType
+from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
@@ -24,10 +25,11 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.topics.partition_files import read_partition_file, whole_number
 from logctl.admin.topics.partitions import parse_place, place_text, unknown_partition
 from logctl.admin.topics.tier_status import remote_parts
+from logctl.admin.topics.trim_policy import OwnSettings, allow_trim, around, compacted_topics, restore_policy
 from logctl.admin.wording import counted, listed_plain
 from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.admin.partitions import delete_records, no_leader
-from logctl.client.deadline import Deadline
+from logctl.client.deadline import Backoff, Deadline
 from logctl.client.link import NotOffered
 from logctl.client.names import unknown_topics
 from logctl.client.positions import (
@@ -50,10 +52,12 @@ Wanted = Mapping[str, tuple[int, ...] | None]
 """Topics and their partitions, None for all of them."""
 
 _NAMED_AT_MOST: Final = 5
+_POLICY_WAIT_S: Final = 5.0
 
 
 class TrimArguments(TypedDict):
     cuts: list[list[Any]]  # [topic, partition, first offset that stays]
+    follows_policy_change: NotRequired[bool]
 
 
 class OffsetBeyondEnd(OperationFailed):
@@ -61,9 +65,11 @@ class OffsetBeyondEnd(OperationFailed):
 
 
 class Trim(NamedTuple):
-    """Delete every record before the offset named, in each of these partitions."""
+    """Delete every record before the offset named, in each of these partitions. `compacted`: the topics whose
+    policy must allow deletion for that time."""
 
     cuts: Mapping[TopicPartition, int]
+    compacted: Mapping[str, OwnSettings] = MappingProxyType({})
 
     def check(self) -> None:
         """Check the arguments without a request to the cluster. Raises UsageError."""
@@ -89,17 +95,24 @@ class Trim(NamedTuple):
                 so.append(f"partition {place_text(place)} already starts at offset {state['start']}")
             else:
                 cuts[place] = offset, state
+        topics = list(dict.fromkeys(topic for topic, _ in cuts))
         return Plan(
             title,
             tuple(Change(_log(place), {"start": seen["start"]}, {"start": cut}) for place, (cut, seen) in cuts.items()),
-            tuple(_step(topic, cuts) for topic in dict.fromkeys(topic for topic, _ in cuts)),
+            tuple(step for topic in topics for step in self._steps(topic, _step(topic, cuts))),
             tuple(so)
             if len(so) <= _NAMED_AT_MOST
             else (f"the logs of {len(so)} partitions already start at or after the requested offset",),
             _emptied([one for one, (cut, seen) in cuts.items() if cut == seen["end"]]),
             snapshot.cluster_id,
-            SnapshotRequest(resources=tuple(_log(place) for place in cuts)),
-        )
+            SnapshotRequest(tuple(name for name in topics if name in self.compacted), resources=tuple(map(_log, cuts))),
+        ).with_implied_changes()
+
+    def _steps(self, topic: str, step: Step) -> tuple[Step, ...]:
+        if topic not in self.compacted:
+            return (step,)
+        waiting = step._replace(arguments={**step.arguments, "follows_policy_change": True})
+        return around(waiting, topic, self.compacted[topic])
 
 
 def _emptied(places: list[TopicPartition]) -> tuple[str, ...]:
@@ -173,7 +186,8 @@ class TrimBefore(NamedTuple):
 
     def resolve(self, session: Session) -> Trim:
         """Raises OperationFailed, with near names, for a topic or partition that does not exist."""
-        return trim_before(session.cluster, self.places, self.cut, session.deadline)
+        trim = trim_before(session.cluster, self.places, self.cut, session.deadline)
+        return trim._replace(compacted=compacted_topics(session, self.places))
 
 
 class TrimAsListed(NamedTuple):
@@ -191,7 +205,8 @@ class TrimAsListed(NamedTuple):
         _places(session.cluster, wanted, session.deadline)
         open_ends = {place: LATEST for place, offset in self.cuts.items() if offset == LATEST}
         ends = list_offsets(session.cluster, open_ends, False, session.deadline) if open_ends else {}
-        return Trim({place: ends.get(place, offset) for place, offset in self.cuts.items()})
+        cuts = {place: ends.get(place, offset) for place, offset in self.cuts.items()}
+        return Trim(cuts, compacted_topics(session, wanted))
 
 
 def trim_before(cluster: Cluster, wanted: Wanted, cut: Position, deadline: Deadline) -> Trim:
@@ -309,9 +324,15 @@ def trim(session: Session, arguments: TrimArguments, dry: bool) -> dict[Any, Any
     if dry:
         return {}
     before = {(topic, number): offset for topic, number, offset in arguments["cuts"]}
-    return {
-        _log(partition): error for partition, error in delete_records(session.cluster, before, session.deadline).items()
-    }
+    outcomes = delete_records(session.cluster, before, session.deadline)
+    # A leader learns of the new policy a moment after the broker that was asked.
+    wait, backoff = session.deadline.at_most(_POLICY_WAIT_S if arguments.get("follows_policy_change") else 0), Backoff()
+    while not wait.expired and (
+        refused := [place for place, error in outcomes.items() if error and error.kafka_name == "POLICY_VIOLATION"]
+    ):
+        backoff.pause(wait)
+        outcomes |= delete_records(session.cluster, {place: before[place] for place in refused}, session.deadline)
+    return {_log(partition): error for partition, error in outcomes.items()}
 
 
-ACTIONS: Final = {"trim": trim}
+ACTIONS: Final = {"trim": trim, "allow_trim": allow_trim, "restore_policy": restore_policy}
