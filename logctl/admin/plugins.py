@@ -56,6 +56,8 @@ class ResourceKind(NamedTuple):
     """The `snapshot.Observer` of such resources. A name without a module lies in the module of the actions."""
     shown_by: str = "config list"
     """The command that shows such a resource."""
+    consequences: tuple[str, ...] = ()
+    """The functions that compute what follows from a change of such resources (`consequences.assessment.Assessor`)."""
     needs_broker: bool = True
     service: str = ""
     """The HTTP service that holds the resources, which then need no broker."""

@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from logctl.admin.changes.events import Event, HandedOver, ItemFailed, Progressed, Unjournalled
 from logctl.admin.changes.executor import Recorder, execute, raise_refusal
 from logctl.admin.changes.guard import Facts, GuardVerdict, Ruling, rule
-from logctl.admin.changes.operation import Operation, Plan, Risk, Unresolved, refuse_other_services
+from logctl.admin.changes.operation import Operation, Plan, Unresolved, refuse_other_services
 from logctl.admin.changes.snapshot import Resource, observe
 from logctl.admin.changes.state_check import Remaining, refuse_other_cluster, remaining
 from logctl.admin.contexts.session import Session
@@ -71,26 +71,14 @@ class ChangeRun:
     def rehearse(self) -> None:
         """Have the cluster check the steps without doing them, where it can. Raises what it would refuse."""
         raise_refusal(self.whole_plan, self.session, self._left)
-        self.assess_impact()
+        self.assess()
 
-    def assess_impact(self) -> None:
-        """Add `impact` to the plan, for a preview."""
-        if self.plan.impact:
-            return
-        from logctl.admin.topics.service_topics import service_impact
+    def assess(self) -> None:
+        """Add the consequences to the plan, for a preview."""
+        if self.plan.consequences is None:
+            from logctl.admin.consequences.assessment import consequences_of
 
-        began_s = time.monotonic()
-        impact = service_impact(self.plan, self.plan.cluster_id)
-        if self.plan.risk is Risk.DESTRUCTIVE:
-            from logctl.admin.impact import impact_of
-
-            impact += impact_of(self.plan, self.session.cluster)
-        if any(change.resource.kind == "tier" for change in self.plan.changes):
-            from logctl.admin.retention_impact import local_retention_impact
-
-            impact += local_retention_impact(self.plan, self.session.cluster)
-        self.plan = self.plan._replace(impact=tuple(impact))
-        self.session.deadline.extend(time.monotonic() - began_s)
+            self.plan = self.plan._replace(consequences=consequences_of(self.plan, self.session))
 
     def ruling(self, answer: Answer) -> Ruling:
         """Whether the change may run, must be confirmed first, or is refused."""

@@ -11,6 +11,7 @@ from collections.abc import Mapping, Sequence
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple, Protocol, runtime_checkable
 
+from logctl.admin.changes.consequence import Consequence
 from logctl.admin.changes.risk import Risk
 from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
@@ -63,9 +64,9 @@ class Step(NamedTuple):
 
 class Plan(NamedTuple):
     """Changes and the steps that bring them about. No steps: it is already so, and `notes` say why. `summary`: what all
-    steps together amount to, where that is not plain from them. `impact`: current figures of what the steps destroy,
-    for the preview only. `services`: the URLs of the services that it was planned against, and `service_ids`
-    their identities."""
+    steps together amount to, where that is not plain from them. `consequences`: None until they were computed for a
+    preview; they hold current figures, so a plan that is read from a file gets new ones. `services`: the URLs of the
+    services that it was planned against, and `service_ids` their identities."""
 
     title: str
     changes: tuple[Change, ...] = ()
@@ -75,7 +76,7 @@ class Plan(NamedTuple):
     cluster_id: str | None = None
     wants: SnapshotRequest = SnapshotRequest()
     summary: tuple[str, ...] = ()
-    impact: tuple[str, ...] = ()
+    consequences: tuple[Consequence, ...] | None = None
     services: Mapping[str, str] = MappingProxyType({})
     service_ids: Mapping[str, Mapping[str, str]] = MappingProxyType({})
 
@@ -112,6 +113,7 @@ class Plan(NamedTuple):
                 "warnings": self.warnings,
                 "wants": _wants_document(self.wants),
                 **({"summary": self.summary} if self.summary else {}),
+                **({"consequences": [entry.document() for entry in self.consequences]} if self.consequences else {}),
                 **({"services": self.services} if self.services else {}),
                 **({"service_ids": self.service_ids} if self.service_ids else {}),
             }

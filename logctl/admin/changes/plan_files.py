@@ -36,7 +36,10 @@ def plan_from(document: object, where: str) -> Plan:
         node.refuse("the file is not a plan: the field logctl_plan is missing")
     if version != PLAN_VERSION:
         node.refuse(f"logctl_plan: plan format {version!r} is not supported; this logctl reads format {PLAN_VERSION}")
-    node.only("logctl_plan title cluster_id changes steps notes warnings wants summary services service_ids command")
+    node.only(
+        "logctl_plan title cluster_id changes steps notes warnings wants summary consequences services service_ids "
+        "command"
+    )
     identities = node["service_ids"]
     return Plan(
         title=node["title"].text(),

@@ -44,7 +44,7 @@ def preview(plan: Plan) -> Preview:
     for step in plan.steps:
         steps[len(lines)] = step
         lines += [step_line(step), *diff_lines(step), *_files(step)]
-    lines += plan.impact
+    lines += [consequence.message for consequence in plan.consequences or ()]
     rows: dict[str, list[Mapping[str, Any]]] = {}
     named = {word.rstrip(",:") for step in plan.steps for word in step.sentence.split()}
     for change in plan.changes:

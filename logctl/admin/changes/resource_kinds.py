@@ -7,8 +7,26 @@ from typing import Final
 
 from logctl.admin.plugins import ResourceKind, plugins
 
+
+def _assessors(*names: str) -> tuple[str, ...]:
+    return tuple(f"logctl.admin.consequences.{name}" for name in names)
+
+
 _KAFKA: Final = (
-    ResourceKind("topic", "logctl.admin.topics.changes", shown_by="topic describe"),
+    ResourceKind(
+        "topic",
+        "logctl.admin.topics.changes",
+        shown_by="topic describe",
+        consequences=_assessors(
+            "service_topics:of_service_topics",
+            "deletions:of_deleted_topics",
+            "retention:of_retention",
+            "retention:of_disabled_tiering",
+            "topics:of_write_tolerance",
+            "topics:of_added_partitions",
+            "compaction:of_compaction",
+        ),
+    ),
     ResourceKind("config", "logctl.admin.configs.changes"),
     ResourceKind(
         "broker", "logctl.admin.nodes.decommission", "logctl.admin.nodes.nodes:observe_brokers", shown_by="node list"
@@ -16,7 +34,13 @@ _KAFKA: Final = (
     ResourceKind("feature", "logctl.admin.nodes.features", "observe_features", shown_by="cluster features"),
     ResourceKind("partition", "logctl.admin.topics.elections", "observe_partitions", shown_by="partition list"),
     ResourceKind("hidden-topics", observe="logctl.admin.topics.hidden:observe_hidden_topics"),
-    ResourceKind("log", "logctl.admin.topics.delete_records", "observe_logs", shown_by="partition list"),
+    ResourceKind(
+        "log",
+        "logctl.admin.topics.delete_records",
+        "observe_logs",
+        shown_by="partition list",
+        consequences=_assessors("service_topics:of_service_topics", "deletions:of_trimmed_logs"),
+    ),
     ResourceKind("group", "logctl.admin.groups.changes", "observe_groups", shown_by="group describe"),
     ResourceKind("member", "logctl.admin.groups.members", "observe_members", shown_by="group members"),
     ResourceKind("user", "logctl.admin.access.users", "observe_users", shown_by="user list"),
@@ -43,8 +67,19 @@ _KAFKA: Final = (
     ResourceKind("throttle-claims", observe="logctl.admin.moves.leftovers:observe_claims"),
     ResourceKind("replica-dir", "logctl.admin.moves.log_dir_moves", "observe_replica_dirs", shown_by="logdir describe"),
     ResourceKind("move", "logctl.admin.moves.cancel", "observe_move"),
-    ResourceKind("compaction", "logctl.admin.topics.compaction", "observe_compaction"),
-    ResourceKind("tier", "logctl.admin.tier.settings", "observe_tiers", shown_by="tier status"),
+    ResourceKind(
+        "compaction",
+        "logctl.admin.topics.compaction",
+        "observe_compaction",
+        consequences=_assessors("compaction:of_compaction"),
+    ),
+    ResourceKind(
+        "tier",
+        "logctl.admin.tier.settings",
+        "observe_tiers",
+        shown_by="tier status",
+        consequences=_assessors("retention:of_retention", "retention:of_local_retention"),
+    ),
     ResourceKind("tier-stores", observe="logctl.admin.tier.settings:observe_stores"),
     ResourceKind("node", "logctl.admin.nodes.decommission", "observe_directories", shown_by="node status"),
     ResourceKind("restart", "logctl.admin.nodes.restart", "observe_restarts", name_ends_at="@"),

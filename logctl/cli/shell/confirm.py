@@ -25,7 +25,7 @@ def confirm(run: ChangeRun, *, yes: bool, name: str | None = None) -> Answer:
     refuse(found)
     if found.verdict is GuardVerdict.GO:
         return answer
-    run.assess_impact()
+    run.assess()
     _show(run.plan)
     if found.verdict is GuardVerdict.ASK_NAME:
         _ask_name(found.name, run.session.label)
@@ -86,8 +86,8 @@ def _show(plan: Plan) -> None:
             note(line)
     if len(plan.steps) > _STEPS_SHOWN:
         note(f"and {len(plan.steps) - _STEPS_SHOWN} more steps of the plan; --dry-run shows all steps")
-    for line in plan.impact:
-        note(line)
+    for consequence in plan.consequences or ():
+        note(consequence.message)
 
 
 def agreed(question: str) -> bool:

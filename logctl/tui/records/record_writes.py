@@ -42,7 +42,7 @@ class WriteRun(ChangeRun):
             steps=(Step("record.produce", sentence, {}),),
             warnings=(_TOMBSTONE,) if record.value is None else (),
             cluster_id=session.cluster.cluster_id,
-            impact=(*_described(record), *(f"  {note}" for note in notes)),
+            summary=(*_described(record), *(f"  {note}" for note in notes)),
         )
         super().__init__(session, plan)
         self._record = record

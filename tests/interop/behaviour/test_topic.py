@@ -316,13 +316,15 @@ def test_a_file_for_kafka_delete_records_works_for_both(
 
 
 @ONE_NODE
-def test_a_compacted_topic_keeps_its_records(logctl: Logctl, fresh: Fresh) -> None:
+def test_a_compacted_topic_is_trimmed_and_keeps_its_settings(logctl: Logctl, fresh: Fresh) -> None:
     name = fresh("compacted")
-    logctl("topic", "create", name, "--config", "cleanup.policy=compact")
+    logctl("topic", "create", name, "--config", "cleanup.policy=compact", "--config", "retention.ms=1")
     logctl("record", "produce", name, "-K", ":", stdin="a:1\nb:2\n")
-    done = logctl("topic", "trim", name, "--before-offset", "1", "-y", code=1)
-    assert f"cannot delete records from partition {name}:0: POLICY_VIOLATION" in done.err
-    assert "add 'delete' to its cleanup.policy" in done.err
+    assert "cleanup.policy=compact,delete" in logctl("topic", "trim", name, "--before-offset", "1", "--dry-run").out
+    logctl("topic", "trim", name, "--before-offset", "1", "-y")
+    assert logctl("record", "consume", name).out == "2\n"
+    [topic] = logctl("topic", "describe", name, "-o", "json").json["topics"]
+    assert topic["configs"] == {"cleanup.policy": "compact", "retention.ms": "1"}
 
 
 # -- delete ----------------------------------------------------------------------------------------------------------
@@ -368,13 +370,12 @@ def test_the_clusters_own_topics_are_safe(logctl: Logctl, internal: str, referen
     assert internal in reference.admin.list_topics()
 
 
-def test_the_preview_of_a_deletion_names_size_and_readers_but_the_plan_does_not(logctl: Logctl, fresh: Fresh) -> None:
+def test_the_preview_of_a_deletion_names_size_and_readers(logctl: Logctl, fresh: Fresh) -> None:
     name, group = fresh("orders"), fresh("billing")
     logctl("topic", "create", name, "--partitions", "1")
-    plan = logctl("topic", "delete", name, "--dry-run", "-o", "json").json
-    impact = f"topic {name} holds 0 B; no consumer group visible to you reads it"
-    assert impact in logctl("topic", "delete", name, "--dry-run").out
     logctl("record", "produce", name, stdin="x" * 2000)
     logctl("group", "reset", group, "--topic", name, "--to-earliest", "-y")
-    assert f"topic {name} holds 2.0 KiB; read by {group} (idle)" in logctl("topic", "delete", name, "--dry-run").out
-    assert logctl("topic", "delete", name, "--dry-run", "-o", "json").json == plan
+    [deleted] = logctl("topic", "delete", name, "--dry-run", "-o", "json").json["consequences"]
+    assert (deleted["kind"], deleted["severity"]) == ("topic-deleted", "warning")
+    assert (deleted["fields"]["records"], deleted["fields"]["unread"]) == (1, {group: 1})
+    assert deleted["fields"]["size_bytes"] > 2000

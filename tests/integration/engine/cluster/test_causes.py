@@ -134,7 +134,7 @@ def test_deleted_records_are_not_counted_as_skipped(folder):
     folder.admin("record", "produce", "trimmed", stdin=b"a\nb\nc\n")
     folder.admin("group", "reset", "behind", "--topic", "trimmed", "--to-earliest", "-y")
     preview = folder.admin("config", "set", "retention.bytes=1", "--topic", "trimmed", "--dry-run").out
-    assert "not yet read by group behind (about 3 records)" in preview
+    assert "not yet read by group behind (3 records)" in preview
     folder.admin("topic", "trim", "trimmed", "--before-offset", 2, "-y")
     with open_session(ClusterTarget(folder.address), 30) as session:
         assert offset_effect(session, {"behind": {("trimmed", 0): 2}}).skipped == 0

@@ -1,0 +1,45 @@
+"""One consequence of a plan, as data. `admin/consequences` computes them."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from enum import IntEnum
+from types import MappingProxyType
+from typing import Any, NamedTuple
+
+
+class Severity(IntEnum):
+    NOTE = 0
+    WARNING = 1
+    """The change does harm that its command does not state: data, access or availability is lost."""
+
+
+class Consequence(NamedTuple):
+    """`kind` and `fields` are stable and meant for programs: 'records-deleted', {'topic': 'orders', 'records': 40}.
+
+    `message` says the same in one sentence, `advice` how to avoid the consequence. Consequences with a `label`, such as
+    'Loses access', are shown as aligned rows.
+    """
+
+    kind: str
+    severity: Severity
+    message: str
+    fields: Mapping[str, Any] = MappingProxyType({})
+    advice: str = ""
+    label: str = ""
+
+    def document(self) -> dict[str, Any]:
+        return {**self._asdict(), "severity": self.severity.name.lower(), "fields": dict(self.fields)}
+
+
+def warning(kind: str, message: str, advice: str = "", **fields: Any) -> Consequence:
+    return Consequence(kind, Severity.WARNING, message, fields, advice)
+
+
+def note(kind: str, message: str, advice: str = "", **fields: Any) -> Consequence:
+    return Consequence(kind, Severity.NOTE, message, fields, advice)
+
+
+def unknown(message: str, **fields: Any) -> Consequence:
+    """Return the statement that a consequence could not be computed, and why."""
+    return Consequence("unknown", Severity.NOTE, message, fields)

@@ -1,0 +1,37 @@
+"""Computes all consequences of a plan."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from typing import Final
+
+from logctl.admin.changes.consequence import Consequence, unknown
+from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.resource_kinds import resource_kind
+from logctl.admin.contexts.session import Session
+from logctl.admin.plugins import load
+from logctl.client.deadline import Deadline
+from logctl.common.errors import LogctlError
+
+Assessor = Callable[[Plan, Session], Iterable[Consequence]]
+"""Gets the whole plan, once, and a session with a deadline of its own. It only reads."""
+
+_TIMEOUT_S: Final = 5.0
+
+
+def consequences_of(plan: Plan, session: Session) -> tuple[Consequence, ...]:
+    """Return the consequences, warnings first. What cannot be read is named as unknown, and never stops the change.
+    The time that this takes does not count against the session's deadline."""
+    kinds = [change.resource.kind for change in plan.changes] + [step.action.partition(".")[0] for step in plan.steps]
+    names = dict.fromkeys(name for kind in dict.fromkeys(kinds) for name in resource_kind(kind).consequences)
+    consequences = [consequence for name in names if plan.steps for consequence in _assessed(load(name), plan, session)]
+    return tuple(sorted(consequences, key=lambda consequence: -consequence.severity))
+
+
+def _assessed(assess: Assessor, plan: Plan, session: Session) -> Iterator[Consequence]:
+    deadline = Deadline(_TIMEOUT_S, whole=session.deadline)
+    try:
+        yield from assess(plan, session._replace(deadline=deadline))
+    except LogctlError as error:
+        yield unknown(f"some consequences could not be computed: {error.message}")
+    session.deadline.extend(deadline.elapsed_s)

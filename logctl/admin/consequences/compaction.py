@@ -1,0 +1,119 @@
+"""What compaction can remove now, what it must leave, and which groups will miss tombstones."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final
+
+from logctl.admin.changes.consequence import Consequence, note, unknown, warning
+from logctl.admin.changes.operation import Plan
+from logctl.admin.consequences.readers import GroupPositions
+from logctl.admin.contexts.session import Session
+from logctl.admin.listings.units import duration_text
+from logctl.admin.topics.superseded import sample_keys
+from logctl.admin.wording import counted, listed
+from logctl.client.admin.configs import topic_configs
+from logctl.client.deadline import now_ms
+from logctl.client.positions import TopicPartition, list_offsets, ranges
+
+_POLICY: Final = "cleanup.policy"
+_LAG: Final = "min.compaction.lag.ms"
+_TOMBSTONE_AGE: Final = "delete.retention.ms"
+_TOPICS_ASSESSED: Final = 5
+
+
+def of_compaction(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield the consequences for topics that are compacted now or from now on, or that keep tombstones for less."""
+    triggered: dict[str, list[int]] = {}
+    for step in plan.steps:
+        if step.action in ("compaction.trigger", "compaction.hurry"):
+            for topic, number in step.arguments["places"]:
+                triggered.setdefault(topic, []).append(number)
+    changed = {
+        resource.name: after["configs"]
+        for resource, before, after in plan.changes
+        if resource.kind == "topic" and before and after and {_POLICY, _TOMBSTONE_AGE} & {*after.get("configs", ())}
+    }
+    if not (topics := [*triggered, *changed]):
+        return
+    cluster, positions = session.cluster, GroupPositions(session)
+    metadata = cluster.refresh(session.deadline, topics[:_TOPICS_ASSESSED])
+    described, _ = topic_configs(cluster, topics[:_TOPICS_ASSESSED], session.deadline, [_POLICY, _LAG, _TOMBSTONE_AGE])
+    for topic in metadata.topics:
+        present = {entry.name: entry.value for entry in described.get(topic.name, ())}
+        settings = present | {name: value for name, value in changed.get(topic.name, {}).items() if value is not None}
+        if not present or "compact" not in settings.get(_POLICY, ""):
+            continue
+        partitions = [(topic.name, number) for number in triggered.get(topic.name, range(len(topic.partitions)))]
+        if topic.name in triggered or "compact" not in present.get(_POLICY, ""):
+            yield _removable(session, partitions)
+            yield from _held(session, partitions, settings)
+        yield from _missed_tombstones(session, partitions, settings, positions)
+    if rest := topics[_TOPICS_ASSESSED:]:
+        yield unknown(f"the effect on the compaction of {listed(rest)} was not estimated", topics=rest)
+
+
+def _removable(session: Session, partitions: Sequence[TopicPartition]) -> Consequence:
+    topic = partitions[0][0]
+    sample = sample_keys(session.cluster, topic, [number for _, number in partitions])
+    if sample is None:
+        return unknown(f"the records of topic {topic} cannot be read, so what compaction removes is unknown")
+    message = (
+        f"in a sample of the {counted(sample.records, 'newest record')} of topic {topic}, "
+        f"{sample.superseded:,} can be removed, because a later record has the same key"
+    )
+    if not sample.records:
+        message = f"the newest records of topic {topic} include none with a key, so compaction has nothing to compare"
+    return note("compaction-removes", message, topic=topic, sampled=sample.records, superseded=sample.superseded)
+
+
+def _held(session: Session, partitions: Sequence[TopicPartition], settings: Mapping[str, str]) -> Iterator[Consequence]:
+    topic, cluster = partitions[0][0], session.cluster
+    whole, stable = (ranges(cluster, partitions, committed, session.deadline) for committed in (False, True))
+    if behind := sum(whole[partition].end - stable[partition].end for partition in partitions):
+        message = f"{counted(behind, 'record')} of topic {topic} cannot be compacted until open transactions end"
+        yield note("compaction-waits", message, topic=topic, records=behind, cause="last stable offset")
+    if lag_ms := _whole_number(settings.get(_LAG)):
+        young = _offsets_at_age(session, partitions, lag_ms)
+        if records := sum(whole[partition].end - offset for partition, offset in young.items() if offset >= 0):
+            age = f"are younger than {_LAG} ({duration_text(lag_ms)})"
+            message = f"{counted(records, 'record')} of topic {topic} {age}, and cannot be compacted yet"
+            yield note("compaction-waits", message, topic=topic, records=records, cause=_LAG)
+
+
+def _missed_tombstones(
+    session: Session, partitions: Sequence[TopicPartition], settings: Mapping[str, str], positions: GroupPositions
+) -> Iterator[Consequence]:
+    """Yield the groups whose next record is older than the time for which tombstones are kept."""
+    topic, age_ms = partitions[0][0], _whole_number(settings.get(_TOMBSTONE_AGE))
+    if age_ms is None or not positions.of_topic(topic):
+        return
+    young = _offsets_at_age(session, partitions, age_ms)
+    groups = sorted(
+        group
+        for group, entries in positions.of_topic(topic).items()
+        if any(
+            entry.lag
+            and entry.committed
+            and ((first := young.get((topic, entry.partition), 0)) < 0 or entry.committed < first)
+            for entry in entries
+        )
+    )
+    if groups:
+        message = (
+            f"{'group' if len(groups) == 1 else 'groups'} {listed(groups, 5)} can miss tombstones of topic {topic} and "
+            f"keep deleted keys: the next record to read is older than {_TOMBSTONE_AGE} ({duration_text(age_ms)})"
+        )
+        advice = f"let the readers catch up first, or raise {_TOMBSTONE_AGE}"
+        yield warning("tombstones-missed", message, advice, topic=topic, groups=groups)
+
+
+def _offsets_at_age(
+    session: Session, partitions: Sequence[TopicPartition], age_ms: int
+) -> Mapping[TopicPartition, int]:
+    """Return the first offset of each partition that is younger than this; negative where no record is."""
+    return list_offsets(session.cluster, dict.fromkeys(partitions, max(0, now_ms() - age_ms)), False, session.deadline)
+
+
+def _whole_number(text: str | None) -> int | None:
+    return int(text) if text and text.isdecimal() else None

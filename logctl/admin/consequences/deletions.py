@@ -1,0 +1,118 @@
+"""The records that deleting or trimming topics destroys, and the groups that have not read them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from logctl.admin.changes.consequence import Consequence, Severity, note
+from logctl.admin.changes.operation import Plan
+from logctl.admin.consequences.readers import GroupPositions, reason_of
+from logctl.admin.consequences.retention import remote_only_text
+from logctl.admin.contexts.session import Session
+from logctl.admin.listings.units import size_text
+from logctl.admin.topics.partitions import parse_place
+from logctl.admin.topics.sizes import topic_sizes
+from logctl.admin.topics.topics import TopicSelection
+from logctl.admin.wording import counted, listed
+from logctl.client.admin.partition_offsets import edges
+from logctl.client.positions import TopicPartition
+from logctl.common.errors import LogctlError
+
+_TOPICS_SHOWN: Final = 20
+_READERS_SHOWN: Final = 5
+
+_Spans = dict[TopicPartition, tuple[int, int]]
+
+
+def of_deleted_topics(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield the contents and the readers of each deleted topic; of very many topics, those with readers first."""
+    topics = [str(step.arguments["name"]) for step in plan.steps if step.action == "topic.delete"]
+    if not topics:
+        return
+    positions = GroupPositions(session)
+    topics.sort(key=lambda topic: not positions.of_topic(topic))
+    shown, rest = topics[:_TOPICS_SHOWN], topics[_TOPICS_SHOWN:]
+    sizes, spans = _sizes(session, shown), _held(session, shown)
+    for topic in shown:
+        yield _deleted_topic(topic, *sizes[topic], spans.get(topic), positions)
+    if rest:
+        read = [topic for topic in rest if positions.of_topic(topic)]
+        message = f"the plan also deletes {counted(len(rest), 'topic')}, {len(read):,} of them read by consumer groups"
+        yield note("more-topics-deleted", message, topics=rest, topics_with_readers=read)
+
+
+def of_trimmed_logs(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield the number of records that each topic loses, and the groups that have not read them."""
+    by_topic: dict[str, _Spans] = {}
+    for resource, before, after in plan.changes:
+        if resource.kind == "log" and before and after:
+            partition = parse_place(resource.name)
+            by_topic.setdefault(partition[0], {})[partition] = before["start"], after["start"]
+    positions = GroupPositions(session)
+    for topic, spans in by_topic.items():
+        records, unread = sum(end - first for first, end in spans.values()), positions.unread(spans)
+        yield Consequence(
+            "records-deleted",
+            Severity.WARNING if unread.by_group else Severity.NOTE,
+            f"topic {topic} loses up to {counted(records, 'record')}; {unread.text}",
+            {"topic": topic, "records": records, "unread": unread.by_group},
+        )
+
+
+def _deleted_topic(
+    topic: str, size_bytes: int | None, size: str, spans: _Spans | None, positions: GroupPositions
+) -> Consequence:
+    records = None if spans is None else sum(end - first for first, end in spans.values())
+    unread = positions.unread(spans or {}).by_group
+    members = {
+        group: len({entry.member.member_id for entry in partitions if entry.member})
+        for group, partitions in positions.of_topic(topic).items()
+    }
+    readers = [
+        f"{group} ({counted(running, 'member') if running else 'idle'}"
+        + (f", {unread[group]:,} unread)" if group in unread else ")")
+        for group, running in sorted(members.items(), key=lambda item: (not item[1], item[0]))
+    ]
+    read_by = "no consumer group visible to you reads it"
+    if readers:
+        read_by = f"read by {listed(readers, _READERS_SHOWN)}"
+    elif positions.doubt:
+        read_by = f"the groups that read it are unknown ({positions.doubt})"
+    count = f", up to {counted(records, 'record')}" if records else ""
+    return Consequence(
+        "topic-deleted",
+        Severity.WARNING if unread or any(members.values()) else Severity.NOTE,
+        f"topic {topic} {size}{count}; {read_by}",
+        {"topic": topic, "records": records, "size_bytes": size_bytes, "members": members, "unread": unread},
+    )
+
+
+def _held(session: Session, topics: Sequence[str]) -> dict[str, _Spans]:
+    """Return the first and end offsets of the topics whose partitions all report them."""
+    described = session.cluster.refresh(session.deadline, topics).topics
+    numbers = {topic.name: range(len(topic.partitions)) for topic in described if topic.partitions}
+    offsets = edges(session.cluster, numbers, session.deadline)
+    held = {}
+    for topic, partitions in numbers.items():
+        pairs = enumerate(zip(offsets.first.of(topic), offsets.end.of(topic), strict=False))
+        spans = {(topic, n): (first, end) for n, (first, end) in pairs if first is not None and end is not None}
+        if len(spans) == len(partitions):
+            held[topic] = spans
+    return held
+
+
+def _sizes(session: Session, topics: Sequence[str]) -> dict[str, tuple[int | None, str]]:
+    """Return the bytes of each topic on its leaders, and the words for them."""
+    try:
+        sizes = topic_sizes(session.cluster, TopicSelection(tuple(topics), missing_ok=True), session.deadline)
+    except LogctlError as error:
+        return dict.fromkeys(topics, (None, f"has an unknown size ({reason_of([error])})"))
+    unknown = f"has an unknown size ({reason_of(list(sizes.failures.values()))})"
+    by_topic: dict[str, tuple[int | None, str]] = dict.fromkeys(topics, (None, unknown))
+    for topic in sizes.topics:
+        text = unknown if topic.leader_bytes is None else f"holds {size_text(topic.leader_bytes)}"
+        if topic.tier is not None:
+            text += f" on disk, and {remote_only_text(topic.tier)} only in remote storage"
+        by_topic[topic.name] = topic.leader_bytes, text
+    return by_topic

@@ -1,0 +1,223 @@
+"""What a lower retention or the end of tiered storage deletes now, and which groups have not read those records; also
+what a lower local retention moves off the disks.
+
+The figures are estimates for a preview: brokers delete whole segments, and the protocol does not show them. Records are
+taken to be of equal size.
+"""
+
+from __future__ import annotations
+
+import math
+import time
+from collections.abc import Iterator, Mapping
+from typing import Final, NamedTuple
+
+from logctl.admin.changes.consequence import Consequence, Severity, note, unknown, warning
+from logctl.admin.changes.operation import Plan, Risk
+from logctl.admin.configs.losses import deleted_bytes, inherited
+from logctl.admin.consequences.readers import GroupPositions
+from logctl.admin.contexts.session import Session
+from logctl.admin.listings.units import size_text
+from logctl.admin.topics.tier_status import PartitionTier, TopicTier, is_true, remote_parts, tier_status
+from logctl.admin.wording import counted, listed
+from logctl.client.admin.configs import Entity, describe_each, topic_configs
+from logctl.client.admin.log_dirs import describe_log_dirs
+from logctl.client.deadline import Deadline
+from logctl.client.positions import TopicPartition, list_offsets, ranges
+from logctl.client.routing import Cluster
+from logctl.common.errors import LogctlError
+from logctl.tier.names import TOPIC_SWITCH
+
+_LIMITS: Final = ("retention.bytes", "retention.ms")
+_POLICY: Final = "cleanup.policy"
+_TOPICS_ASSESSED: Final = 5
+
+
+class _Cut(NamedTuple):
+    """A partition of `size_bytes` loses `deleted_bytes`: the records from `first` up to `offset`."""
+
+    size_bytes: int
+    deleted_bytes: int
+    first: int
+    offset: int
+
+
+def of_retention(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield what a shorter retention deletes now, and the groups that have not read those records."""
+    if plan.risk is not Risk.DESTRUCTIVE:
+        return
+    positions, wanted = GroupPositions(session), _new_limits(plan, "", session)
+    for topic, limits in list(wanted.items())[:_TOPICS_ASSESSED]:
+        try:
+            yield _deletion(session, topic, limits, positions)
+        except LogctlError as error:
+            yield unknown(f"topic {topic}: cannot estimate how much data the new retention deletes ({error.message})")
+    if rest := list(wanted)[_TOPICS_ASSESSED:]:
+        yield unknown(f"what the new retention deletes of {listed(rest)} was not estimated", topics=rest)
+
+
+def of_local_retention(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield what a shorter local retention moves off the disks."""
+    cluster, deadline = session.cluster, session.deadline
+    for topic, limits in list(_new_limits(plan, "local.", session).items())[:_TOPICS_ASSESSED]:
+        try:
+            sizes, tiered = _sizes(cluster, topic, deadline), _remote_parts(cluster, topic, deadline)
+            starts = {place: partition.local_start_offset or 0 for place, partition in tiered.items()}
+            moved = sum(cut.deleted_bytes for cut in _cuts(cluster, topic, limits, sizes, starts, deadline).values())
+        except LogctlError as error:
+            yield unknown(f"topic {topic}: cannot estimate how much data the local retention removes ({error.message})")
+            continue
+        effect = f"up to {size_text(moved)} are deleted locally, in whole segments, after upload to remote storage"
+        held = f"topic {topic} holds {size_text(sum(sizes.values()))} on disk, not counting replication"
+        message = f"{held}; with the new local retention, {effect if moved else 'nothing is deleted locally yet'}"
+        yield note("local-retention", message, topic=topic, removed_bytes=moved)
+
+
+def of_disabled_tiering(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield the records that are lost when tiered storage is switched off. Any replica may lead next, so the replica
+    with the shortest local log counts."""
+    topics = [
+        resource.name
+        for resource, before, after in plan.changes
+        if resource.kind == "topic" and is_true((before or {}).get("configs", {}).get(TOPIC_SWITCH))
+        if not is_true((after or {}).get("configs", {}).get(TOPIC_SWITCH, "true"))
+    ]
+    try:
+        tiered = list(tier_status(session.cluster, topics, session.deadline).topics.values()) if topics else []
+    except LogctlError as error:
+        yield unknown(f"cannot count the records that are only in remote storage ({error.message})")
+        return
+    tiered = [tier._replace(partitions=tuple(one.on_shortest_replica() for one in tier.partitions)) for tier in tiered]
+    positions = GroupPositions(session)
+    yield from (_remote_loss(tier, positions) for tier in tiered)
+    if any(one.shortest is None for tier in tiered for one in tier.partitions):
+        yield unknown(
+            "some followers do not report where their local log starts, so disabling tiered storage may lose more "
+            "records than estimated if a follower with a shorter local log becomes the leader"
+        )
+
+
+def remote_only_text(tier: TopicTier) -> str:
+    """'1,200 records (1.5 MiB)'."""
+    records, size_bytes = tier.total("remote_only_records"), tier.total("remote_only_bytes")
+    if records is None:
+        return "an unknown number of records"
+    return f"{counted(records, 'record')} ({'size not reported' if size_bytes is None else size_text(size_bytes)})"
+
+
+def _remote_loss(tier: TopicTier, positions: GroupPositions) -> Consequence:
+    records = tier.total("remote_only_records")
+    if records == 0:
+        message = f"topic {tier.name} loses no record by disabling tiered storage now: all are on the brokers' disks"
+        return note("records-deleted", message, topic=tier.name, records=0, unread={})
+    message = f"if tiered storage is disabled, topic {tier.name} loses {remote_only_text(tier)}"
+    message += ", which some replicas have only in remote storage"
+    if records is None:
+        return warning("records-deleted", message, topic=tier.name, records=None, unread={})
+    spans = {one.place: (one.start_offset or 0, one.local_start_offset or 0) for one in tier.partitions}
+    unread = positions.unread(spans)
+    message += f"; {unread.text}"
+    return warning("records-deleted", message, topic=tier.name, records=records, unread=unread.by_group)
+
+
+def _new_limits(plan: Plan, prefix: str, session: Session) -> dict[str, dict[str, int]]:
+    """Return the limits of the topics whose limits or policy the plan changes; inherited values count too."""
+    names = [prefix + name for name in _LIMITS]
+    changes = {
+        Entity("topic", resource.name): changed
+        for resource, before, after in plan.changes
+        if resource.kind in ("topic", "tier") and before and after
+        if (
+            changed := {
+                name: value
+                for name, value in after.get("configs", {}).items()
+                if name in (*names, _POLICY) and value != before.get("configs", {}).get(name)
+            }
+        )
+    }
+    described = describe_each(session.cluster, changes, session.deadline, [*names, _POLICY]).answers
+    limits: dict[str, dict[str, int]] = {}
+    for entity, configs in described.items():
+        changed = changes[entity]
+        values = {config.name: inherited(config) if config.name in changed else config.value for config in configs}
+        values |= {name: value for name, value in changed.items() if value is not None}
+        for name in names:
+            applies = "delete" in (values.get(_POLICY) or "delete") and {name, _POLICY} & changed.keys()
+            if applies and (text := values.get(name) or "").isdecimal():
+                limits.setdefault(entity.name, {})[name.removeprefix(prefix)] = int(text)
+    return limits
+
+
+def _deletion(session: Session, topic: str, limits: Mapping[str, int], positions: GroupPositions) -> Consequence:
+    """Estimate what the limits delete. They are those of the whole log, with its remote part."""
+    cluster, deadline = session.cluster, session.deadline
+    sizes, tiered = _sizes(cluster, topic, deadline), _remote_parts(cluster, topic, deadline)
+    remote = {place: tiered[place].remote_only_bytes if place in tiered else 0 for place in sizes}
+    has_sizes = None not in remote.values()
+    if not has_sizes and "retention.bytes" in limits:
+        raise LogctlError("the brokers do not report the size of the records in remote storage")
+    whole = {place: size_bytes + (remote[place] or 0) for place, size_bytes in sizes.items()}
+    cuts = _cuts(cluster, topic, limits, whole if has_sizes else dict.fromkeys(sizes, 1), {}, deadline)
+    records = sum(cut.offset - cut.first for cut in cuts.values())
+    lost_bytes = sum(cut.deleted_bytes for cut in cuts.values()) if has_sizes else None
+    held = f"topic {topic} holds {size_text(sum(whole.values()))}"
+    held += "" if has_sizes else " on disk (its size in remote storage is unknown)"
+    fields = {"topic": topic, "records": records, "size_bytes": lost_bytes, "unread": {}}
+    if not (records or lost_bytes):
+        return Consequence("records-deleted", Severity.NOTE, f"{held}; the new retention deletes nothing now", fields)
+    unread = positions.unread({place: (cut.first, cut.offset) for place, cut in cuts.items()})
+    lost = counted(records, "record")
+    lost = lost if lost_bytes is None else f"{size_text(lost_bytes)} (about {lost})"
+    message = f"{held}; the new retention deletes up to {lost}, in whole segments; {unread.text}"
+    return Consequence("records-deleted", Severity.WARNING, message, fields | {"unread": unread.by_group})
+
+
+def _cuts(
+    cluster: Cluster,
+    topic: str,
+    limits: Mapping[str, int],
+    sizes: Mapping[TopicPartition, int],
+    starts: Mapping[TopicPartition, int],
+    deadline: Deadline,
+) -> dict[TopicPartition, _Cut]:
+    """`sizes`: of the records from `starts` on, or from the first offset."""
+    segment_bytes, held = _segment_bytes(cluster, topic, deadline), ranges(cluster, list(sizes), False, deadline)
+    kept: Mapping[TopicPartition, int] = {}
+    if "retention.ms" in limits:
+        oldest_ms = max(0, int(time.time() * 1000) - limits["retention.ms"])
+        kept = list_offsets(cluster, dict.fromkeys(sizes, oldest_ms), False, deadline)
+    cuts = {}
+    for place, size_bytes in sizes.items():
+        first = max(held[place].first, starts.get(place, 0))
+        records = max(1, held[place].end - first)
+        by_size = deleted_bytes(size_bytes, limits.get("retention.bytes", math.inf), segment_bytes)
+        expired = records if kept.get(place, first) < 0 else kept.get(place, first) - first
+        share = max(by_size / max(1, size_bytes), expired / records) if size_bytes else 0.0
+        cuts[place] = _Cut(size_bytes, round(share * size_bytes), first, first + round(share * records))
+    return cuts
+
+
+def _sizes(cluster: Cluster, topic: str, deadline: Deadline) -> dict[TopicPartition, int]:
+    """Of the largest replica of each partition."""
+    described = cluster.refresh(deadline, [topic]).topics
+    numbers = [entry.partition_index for found in described for entry in found.partitions]
+    directories = describe_log_dirs(cluster, deadline, topics={topic: numbers})
+    replicas = [replica for directory in directories.found for replica in directory.replicas if replica.topic == topic]
+    if len({replica.partition for replica in replicas}) < len(numbers):
+        raise LogctlError("the brokers did not report the size of every partition")
+    replicas.sort(key=lambda replica: replica.size_bytes)
+    return {(topic, replica.partition): replica.size_bytes for replica in replicas}
+
+
+def _remote_parts(cluster: Cluster, topic: str, deadline: Deadline) -> dict[TopicPartition, PartitionTier]:
+    """No request about tiered storage is sent for a topic that is not tiered."""
+    return remote_parts(cluster, [topic], deadline) if is_true(_setting(cluster, topic, TOPIC_SWITCH, deadline)) else {}
+
+
+def _segment_bytes(cluster: Cluster, topic: str, deadline: Deadline) -> int:
+    return int(_setting(cluster, topic, "segment.bytes", deadline) or 1 << 30)
+
+
+def _setting(cluster: Cluster, topic: str, name: str, deadline: Deadline) -> str | None:
+    described, _ = topic_configs(cluster, [topic], deadline, [name])
+    return next((entry.value for entry in described.get(topic, ()) if entry.name == name), None)

@@ -1,0 +1,99 @@
+"""What the shape of a topic means for its clients: the brokers that may fail, and the keys that change partition."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator
+from typing import Final
+
+from logctl.admin.changes.consequence import Consequence, Severity, note
+from logctl.admin.changes.operation import Change, Plan
+from logctl.admin.changes.snapshot import topics_of
+from logctl.admin.configs.losses import inherited
+from logctl.admin.contexts.session import Session
+from logctl.admin.topics.superseded import sample_keys
+from logctl.admin.wording import counted, listed
+from logctl.client.admin.configs import Config, Entity, describe_each
+
+_MIN_ISR: Final = "min.insync.replicas"
+_DEFAULT_FACTOR: Final = "default.replication.factor"
+_TOPICS_SAMPLED: Final = 3
+
+
+def of_write_tolerance(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield how many brokers may fail before writes stop, for new topics and for a new min.insync.replicas. Topics
+    with the same numbers share a consequence."""
+    topic_changes = [change for change in plan.changes if change.resource.kind == "topic" and change.after is not None]
+    created = [change for change in topic_changes if change.before is None]
+    altered = [change for change in topic_changes if change.before is not None and _MIN_ISR in _configs(change)]
+    by_numbers: dict[tuple[int, int], list[str]] = {}
+    for topic, factor, minimum in (*_of_new_topics(created, session), *_of_altered_topics(altered, session)):
+        by_numbers.setdefault((factor, minimum), []).append(topic)
+    for (factor, minimum), topics in by_numbers.items():
+        is_harmful = minimum > factor or factor == minimum > 1
+        if is_harmful or len(session.cluster.brokers) > 1:
+            yield Consequence(
+                "write-tolerance",
+                Severity.WARNING if is_harmful else Severity.NOTE,
+                f"{'topic' if len(topics) == 1 else 'topics'} {listed(topics)}: {_tolerance_text(factor, minimum)}",
+                {"topics": topics, "replication_factor": factor, "min_insync_replicas": minimum},
+                f"keep {_MIN_ISR} below the replication factor" if is_harmful else "",
+            )
+
+
+def of_added_partitions(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield the share of keys whose new records go to another partition. Topics without keys have none."""
+    grown = [
+        (resource.name, before["partitions"], after["partitions"])
+        for resource, before, after in plan.changes
+        if resource.kind == "topic" and before and after and after.get("partitions", 0) > before.get("partitions", 0)
+    ]
+    for index, (topic, old, new) in enumerate(grown):
+        sample = sample_keys(session.cluster, topic, range(old)) if index < _TOPICS_SAMPLED else None
+        if sample is None or sample.records:
+            share = 1 - old / math.lcm(old, new)  # a hash h stays where h % old == h % new
+            message = f"with {new} partitions instead of {old}, about {share:.0%} of the keys of topic {topic} move"
+            advice = f"with {2 * old} partitions, half of the keys stay" if new < 2 * old else ""
+            yield note("keys-move", f"{message} to another partition", advice, topic=topic, share=round(share, 4))
+
+
+def _tolerance_text(factor: int, minimum: int) -> str:
+    numbers = f"with replication factor {factor} and {_MIN_ISR}={minimum}"
+    if minimum > factor:
+        return f"{numbers}, Apache Kafka before 4.0 refuses all writes with acks=all, and no broker may stop"
+    if factor == 1:
+        return "with replication factor 1, a partition is offline while its broker is down"
+    if factor == minimum:
+        return f"{numbers}, one stopped broker blocks writes with acks=all"
+    return f"{numbers}, {counted(factor - minimum, 'broker')} may fail before writes with acks=all stop"
+
+
+def _configs(change: Change) -> dict[str, str | None]:
+    return dict((change.after or {}).get("configs") or {})
+
+
+def _of_new_topics(changes: list[Change], session: Session) -> Iterator[tuple[str, int, int]]:
+    """Yield topic, replication factor and min.insync.replicas, where the plan or a broker's defaults give them."""
+    if not changes:
+        return
+    broker = Entity("broker", str(min(session.cluster.refresh(session.deadline, ()).brokers)))
+    described = describe_each(session.cluster, [broker], session.deadline, (_MIN_ISR, _DEFAULT_FACTOR))
+    defaults = {config.name: config.value for config in described.answers.get(broker, ())}
+    for change in changes:
+        factor = (change.after or {}).get("replication_factor", defaults.get(_DEFAULT_FACTOR))
+        minimum = _configs(change).get(_MIN_ISR, defaults.get(_MIN_ISR))
+        if str(factor).isdecimal() and str(minimum).isdecimal():
+            yield change.resource.name, int(str(factor)), int(str(minimum))
+
+
+def _of_altered_topics(changes: list[Change], session: Session) -> Iterator[tuple[str, int, int]]:
+    if not changes:
+        return
+    cluster, names = session.cluster, [change.resource.name for change in changes]
+    topics, _ = topics_of(cluster, cluster.refresh(session.deadline, names))
+    described = describe_each(cluster, [Entity("topic", name) for name in names], session.deadline, [_MIN_ISR])
+    for name, change in zip(names, changes, strict=True):
+        configs: list[Config] = described.answers.get(Entity("topic", name), [])
+        minimum = _configs(change)[_MIN_ISR] or next(map(inherited, configs), None)
+        if name in topics and str(minimum).isdecimal():
+            yield name, min(len(partition.replicas) for partition in topics[name].partitions), int(str(minimum))

@@ -1,0 +1,115 @@
+"""The consequences of changes to topics, as the JSON of a dry run gives them; and trimming a compacted topic."""
+
+from __future__ import annotations
+
+import json
+import time
+
+import pytest
+from confluent_kafka import Producer
+from support.fixtures.cli import lines, make_topic
+
+from logctl.client.partitioner import murmur2
+
+DAY_MS = 86_400_000
+
+
+def consequences(logctl, *words):
+    done = logctl(*words, "--dry-run", "-o", "json")
+    assert done.code == 0, done.err
+    return {entry["kind"]: entry for entry in json.loads(done.out).get("consequences", ())}
+
+
+def write_old_records(bootstrap, topic, keys, age_ms):
+    producer = Producer({"bootstrap.servers": bootstrap})
+    for key in keys:
+        producer.produce(topic, key=key, value="v", timestamp=int(time.time() * 1000) - age_ms)
+    assert producer.flush(30) == 0
+
+
+def commit(logctl, group, topic, offset):
+    assert logctl("group", "reset", group, "--topic", topic, "--to-offset", str(offset), "-y").code == 0
+
+
+def own_settings(logctl, topic):
+    return json.loads(logctl("topic", "describe", topic, "-o", "json").out)["topics"][0]["configs"]
+
+
+def test_a_trim_counts_the_records_that_each_group_has_not_read(logctl, topic):
+    logctl("record", "produce", topic, stdin=lines(range(40)))
+    commit(logctl, f"{topic}-behind", topic, 10)
+    commit(logctl, f"{topic}-ahead", topic, 35)
+    deleted = consequences(logctl, "topic", "trim", topic, "--before-offset", "30")["records-deleted"]
+    assert deleted["severity"] == "warning"
+    assert deleted["fields"] == {"topic": topic, "records": 30, "unread": {f"{topic}-behind": 20}}
+    assert consequences(logctl, "topic", "trim", topic, "--before-offset", "5")["records-deleted"]["severity"] == "note"
+
+
+@pytest.mark.parametrize(
+    ("setting", "change"),
+    [
+        ("retention.ms=-1", ("set", "retention.ms=1d")),
+        ("retention.ms=-1", ("unset", "retention.ms")),
+        ("cleanup.policy=compact", ("set", "cleanup.policy=delete")),
+    ],
+)
+def test_a_retention_that_is_set_inherited_or_switched_on_deletes_old_records(logctl, bootstrap, name, setting, change):
+    make_topic(logctl, name, "--config", setting)
+    write_old_records(bootstrap, name, "abc", 30 * DAY_MS)
+    deleted = consequences(logctl, "config", change[0], "--topic", name, change[1])["records-deleted"]
+    assert (deleted["severity"], deleted["fields"]["records"]) == ("warning", 3)
+
+
+def test_the_share_of_keys_that_move_is_that_of_the_partitioner(logctl, name):
+    make_topic(logctl, name, "--partitions", "4")
+    logctl("record", "produce", name, stdin="no key\n")
+    assert consequences(logctl, "topic", "alter", name, "--partitions", "6") == {}
+    logctl("record", "produce", name, "-K", ":", stdin="a:1\n")
+    hashes = [murmur2(b"key %d" % number) & 0x7FFFFFFF for number in range(5000)]
+    moved = sum(value % 4 != value % 6 for value in hashes) / len(hashes)
+    share = consequences(logctl, "topic", "alter", name, "--partitions", "6")["keys-move"]["fields"]["share"]
+    assert share == pytest.approx(moved, abs=0.03)
+
+
+def test_a_minimum_of_replicas_that_the_topic_lacks_is_a_warning(logctl, topic):
+    for words in (
+        ("config", "set", "--topic", topic, "min.insync.replicas=2"),
+        ("topic", "create", f"{topic}-new", "--config", "min.insync.replicas=2"),
+    ):
+        tolerance = consequences(logctl, *words)["write-tolerance"]
+        assert tolerance["severity"] == "warning"
+        assert (tolerance["fields"]["replication_factor"], tolerance["fields"]["min_insync_replicas"]) == (1, 2)
+
+
+def test_compaction_names_what_goes_what_waits_and_who_misses_tombstones(logctl, bootstrap, name):
+    make_topic(logctl, name, "--config", "cleanup.policy=compact", "--config", "min.compaction.lag.ms=1h")
+    write_old_records(bootstrap, name, "aab", 3 * DAY_MS)
+    write_old_records(bootstrap, name, "ac", 0)
+    commit(logctl, f"{name}-behind", name, 1)
+    commit(logctl, f"{name}-current", name, 3)
+    commit(logctl, f"{name}-new", name, 0)
+    found = consequences(logctl, "compact", "trigger", name)
+    assert found["compaction-removes"]["fields"] == {"topic": name, "sampled": 5, "superseded": 2}
+    assert found["compaction-waits"]["fields"] == {"topic": name, "records": 2, "cause": "min.compaction.lag.ms"}
+    assert found["tombstones-missed"]["fields"]["groups"] == [f"{name}-behind"]
+
+
+def test_a_compacted_topic_is_emptied_and_keeps_its_settings(logctl, name):
+    make_topic(logctl, name, "--partitions", "2", "--config", "cleanup.policy=compact")
+    logctl("record", "produce", name, "-K", ":", stdin=lines([f"{number}:v" for number in range(40)]))
+    assert logctl("topic", "trim", name, "--to-latest", "-y").code == 0
+    assert logctl("record", "consume", name, "--count").out == "0\n"
+    assert own_settings(logctl, name) == {"cleanup.policy": "compact"}
+
+
+def test_a_saved_trim_does_not_restore_settings_that_were_changed_since(logctl, name, tmp_path):
+    make_topic(logctl, name, "--config", "cleanup.policy=compact")
+    logctl("record", "produce", name, "-K", ":", stdin="a:1\n")
+    plan = tmp_path / "plan.json"
+    plan.write_text(logctl("topic", "trim", name, "--to-latest", "--dry-run", "-o", "json").out)
+    logctl("config", "set", "--topic", name, "retention.ms=90d", "-y")
+    assert logctl("topic", "trim", "--plan", str(plan), "-y").code == 9
+    assert own_settings(logctl, name) == {"cleanup.policy": "compact", "retention.ms": str(90 * DAY_MS)}
+    logctl("config", "unset", "--topic", name, "retention.ms", "-y")
+    assert logctl("topic", "trim", "--plan", str(plan), "-y").code == 0
+    assert own_settings(logctl, name) == {"cleanup.policy": "compact"}
