@@ -3,6 +3,8 @@
 An action of a screen takes the items chosen there: the marked ones, or the one under the cursor. One that changes the
 cluster names its change in `admin/changes/registry`, which makes its form, its plan and its shell command; where
 nothing may be changed, footer and help leave it out, and its key names the reason.
+
+A letter has one meaning in all views: `tests/unit/tui/test_actions.py` lists the meanings. A rare action needs no key.
 """
 
 from __future__ import annotations

@@ -155,7 +155,7 @@ ACTIONS: Final[Sequence[Action]] = (
         "V",
         hint=False,
     ),
-    Action("unmark", "Unmark all", _table(lambda table: table.unmark()), "U", hint=False),
+    Action("unmark", "Unmark all", _table(lambda table: table.unmark()), hint=False),
     Action("sort-next", "Sort by the next column", _table(_sort(1)), ">", hint=False),
     Action("sort-before", "Sort by the previous column", _table(_sort(-1)), "<", hint=False),
     Action("sort-flip", "Reverse the sort order", _table(_flip), "o", hint=False),

@@ -20,7 +20,7 @@ EVERYWHERE: Final = (
     ("1-9", "go to a tab"), ("tab", "next panel or page"),
     (":", "open the command prompt"), ("/", "filter rows, e.g. lag>100"),
     ("j k", "next row, previous row"), ("g G", "first row, last row"),
-    ("space", "mark the table row"), ("V U", "mark all rows, unmark all"),
+    ("space", "mark the table row"), ("V", "mark or unmark all rows"),
     ("d", "show all fields of the row"), ("v", "show or hide detail pane"),
     ("< >", "previous, next sort column"), ("o", "reverse the sort order"),
     ("z", "show only unhealthy rows"), ("i", "internal topics, groups"),

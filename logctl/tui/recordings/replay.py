@@ -150,8 +150,8 @@ def _share(share: Callable[[float], float]) -> Callable[[Dashboard, Sequence[Ite
 
 ACTIONS: Final = (
     Action("replay.play", "Play, pause", _replay(lambda app: app.player.play(not app.player.playing)), "p"),
-    Action("replay.next-finding", "Next finding", _finding(1), "f"),
-    Action("replay.finding-before", "Previous finding", _finding(-1), "F", hint=False),
+    Action("replay.next-finding", "Next finding", _finding(1), "'"),
+    Action("replay.finding-before", "Previous finding", _finding(-1), ";", hint=False),
     Action("replay.back", "Back 10 s", _step(-_STEP_S), "left|,"),
     Action("replay.on", "Forward 10 s", _step(_STEP_S), "right|."),
     Action("replay.far-back", "Back 5 min", _step(-_LONG_STEP_S), "{", hint=False),

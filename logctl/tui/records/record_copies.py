@@ -19,7 +19,7 @@ def json_lines(topic: str, records: Iterable[BrowsedRecord]) -> str:
     chosen = list(records)
     if any(one.is_cut for one in chosen) or sum(one.size_bytes for one in chosen) > COPIED_BYTES_MAX:
         raise UsageError(
-            "the selected records are too large for the clipboard", "press E to export the records to a file"
+            "the selected records are too large for the clipboard", "press ctrl+e to export the records to a file"
         )
     return b"".join(as_json(topic, one.partition, one.record) for one in chosen).decode()
 

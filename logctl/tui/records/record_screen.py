@@ -222,7 +222,7 @@ class RecordScreen(Dialog[tuple[int, bool]]):
         if self._document is None:
             self._set_status([("cannot copy yet: the record is still loading", ALERT)])
         elif len(self._document.value) > COPIED_BYTES_MAX:
-            self._set_status([("record value too large for the clipboard: press esc, then E to export", ALERT)])
+            self._set_status([("record value too large for the clipboard: press esc, then ctrl+e to export", ALERT)])
         else:
             self.app.copy_to_clipboard(self._document.value)
             self._set_status([("copied the value", GOOD)])

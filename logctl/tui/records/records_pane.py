@@ -203,5 +203,5 @@ def _where(browsing: TopicBrowsing) -> str:
     if page.is_first and page.is_last:
         return "all readable records" if page.offline else "all records"
     if page.is_last:
-        return "newest records shown; press b for older ones"
-    return "oldest records shown; press N for newer ones" if page.is_first else "press b for older records, N for newer"
+        return "newest records shown; press O for older ones"
+    return "oldest records shown; press N for newer ones" if page.is_first else "press O for older records, N for newer"

@@ -76,7 +76,7 @@ class AuditView(ResourceView):
     actions = (
         Action("audit.show", "Show the plan's steps", _show, "enter", ONE),
         Action("audit.undo", "Undo", _undo, "u", ONE, ("audit", "undo")),
-        Action("audit.resume", "Resume", _resume, "R", ONE, ("audit", "resume")),
+        Action("audit.resume", "Resume", _resume, "U", ONE, ("audit", "resume")),
     )
 
     def __init__(self, store: ReadingStore, argument: str = "") -> None:

@@ -148,7 +148,7 @@ def load_columns(brokers: Callable[[], Sequence[Item]], cells: int) -> list[Tabl
 
 
 START: Final = changes(
-    "brokers.start", "Start", ("node", "start"), lambda items: {"nodes": [items[0]["id"]]}, "S", ONE, review=True
+    "brokers.start", "Start", ("node", "start"), lambda items: {"nodes": [items[0]["id"]]}, "U", ONE, review=True
 )
 BALANCE: Final = changes(
     "brokers.balance", "Balance", ("reassign", "execute"), lambda items: {"balance": "bytes"}, "b", NOTHING
@@ -180,7 +180,7 @@ class Brokers(ResourceView):
         START,
         BALANCE,
         ELECT,
-        opens("brokers.logdirs", "Log directories", "logdirs", "L", "id"),
+        opens("brokers.logdirs", "Log directories", "logdirs", "I", "id"),
         opens_row("brokers.configs", "Settings", lambda item: ("configs", f"broker {item['id']}"), "s"),
         changes("brokers.drain", "Drain", ("node", "drain"), _node(batch=None, throttle=None), "D", ONE),
         changes(
@@ -196,7 +196,7 @@ class Brokers(ResourceView):
             "Unregister a stopped broker",
             ("node", "decommission"),
             _node(),
-            "u",
+            "",
             ONE,
             hint=False,
         ),

@@ -16,7 +16,7 @@ from logctl.tui.widgets.columns import ALERT, GOOD, MUTED, STRONG, WARNING, Tabl
 from logctl.tui.widgets.header import seconds_text
 from logctl.tui.widgets.styled import KEY, Line, wrapped
 
-REMEDY_KEYS: Final = ("enter", "f", "F")
+REMEDY_KEYS: Final = ("enter", "h", "H")
 _MARKS: Final = {"critical": ("●", ALERT), "warning": ("▲", WARNING), "info": ("○", MUTED), "good": ("●", GOOD)}
 _VIEWS_OF_COMMANDS: Final = {
     "logdir list": "logdirs", "reassign status": "reassignments", "partition list": "partitions", "group lag": "groups",

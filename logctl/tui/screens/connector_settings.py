@@ -48,7 +48,7 @@ class ConnectorSettingsView(ReadView):
     actions = (
         changes("connector-settings.set", "Edit", ("connector", "set"), _to_edit, "e", ONE),
         changes("connector-settings.unset", "Remove", ("connector", "set"), _to_remove, "ctrl+d"),
-        Action("connector-settings.traces", "Stack traces", _show_traces, "T"),
+        Action("connector-settings.traces", "Stack traces", _show_traces, "I"),
     )
 
     def __init__(self, store: ReadingStore, argument: str = "") -> None:

@@ -56,10 +56,10 @@ class ConnectorsView(ReadView):
     source = CONNECTORS
     actions = (
         opens("connectors.settings", "Settings", "connector-settings", "enter"),
-        changes("connectors.restart", "Restart", ("connector", "restart"), _to_restart, "R"),
-        changes("connectors.pause", "Pause", ("connector", "pause"), names("connectors"), "P"),
+        changes("connectors.restart", "Restart", ("connector", "restart"), _to_restart, "ctrl+r"),
+        changes("connectors.pause", "Pause", ("connector", "pause"), names("connectors"), "Z"),
         changes("connectors.resume", "Resume", ("connector", "resume"), names("connectors"), "U"),
-        changes("connectors.stop", "Stop", ("connector", "stop"), names("connectors"), "X"),
+        changes("connectors.stop", "Stop", ("connector", "stop"), names("connectors"), "x"),
         changes("connectors.set", "Edit", ("connector", "set"), _to_edit, "e", ONE),
         changes("connectors.apply", "Apply file", ("connector", "apply"), key="n", takes=NOTHING),
         changes("connectors.delete", "Delete", ("connector", "delete"), names("connectors"), "ctrl+d"),
@@ -77,7 +77,7 @@ class ConnectorsView(ReadView):
         failed = [item for item in self.items() if item["failed"]]
         if not failed:
             return ()
-        hint = "; select one and press R to restart failed tasks"
+        hint = "; select one and press ctrl+r to restart failed tasks"
         return [[(f"{counted(len(failed), 'connector')} with failures", ALERT), (hint, MUTED)]]
 
     def detail(self, item: Item, width: int) -> Detail:

@@ -137,7 +137,7 @@ class GroupsView(ResourceView):
         opens("groups.lag", "Partitions", "lag", "enter"),
         STUCK_RECORD,
         changes("groups.reset", "Reset offsets", ("group", "reset"), _reset, "R"),
-        opens("groups.members", "Members", "members", "M"),
+        opens("groups.members", "Members", "members", "W"),
         changes("groups.delete", "Delete", ("group", "delete"), names("groups"), "ctrl+d"),
         changes(
             "groups.remove-members",
@@ -152,7 +152,7 @@ class GroupsView(ResourceView):
             "Delete offsets",
             ("group", "delete-offsets"),
             lambda items: {"group": items[0]["name"], "topic": None},
-            "f",
+            "",
             ONE,
         ),
         changes(

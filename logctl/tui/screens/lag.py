@@ -58,7 +58,7 @@ class LagView(ReadView):
     read = "group lag"
     actions = (
         opens_row("lag.messages", "Next record", next_record, "enter|m"),
-        opens("lag.members", "Members", "members", "M", "group"),
+        opens("lag.members", "Members", "members", "W", "group"),
         changes("lag.reset", "Reset offsets", ("group", "reset"), _reset, "R"),
         changes(
             "lag.delete-offsets",

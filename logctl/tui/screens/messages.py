@@ -179,7 +179,7 @@ def _edit(dashboard: Dashboard, items: Sequence[Item]) -> None:
 
     app, browsing, browsed = cast("DashboardApp", dashboard), _browsing(dashboard), items[0]["record"]
     if len(items) > 1:
-        raise UsageError("only one record can be edited at a time", "press U to deselect all marked records")
+        raise UsageError("only one record can be edited at a time", "press esc to deselect all marked records")
 
     def read_whole() -> str:
         whole = _whole(app, browsing)(browsed)
@@ -196,7 +196,9 @@ def _produce(dashboard: Dashboard, items: Sequence[Item]) -> None:
     from logctl.tui.records.write_actions import write_copy
 
     if len(items) > 1:
-        raise UsageError("only one record at a time can be copied to a topic", "press E to export the marked records")
+        raise UsageError(
+            "only one record at a time can be copied to a topic", "press ctrl+e to export the marked records"
+        )
     write_copy(cast("DashboardApp", dashboard), _browsing(dashboard), items[0]["record"])
 
 
@@ -236,19 +238,19 @@ class Messages(TopicPage):
         Action("messages.open", "Open", _open, "enter|d|y", ONE),
         Action("messages.seek", "Go to", _seek, "t", NOTHING),
         Action("messages.follow", "Follow", _on_browsing(lambda browsing: browsing.follow()), "f"),
-        Action("messages.columns", "Columns", _choose_column, "a"),
+        Action("messages.columns", "Columns", _choose_column, "T"),
         Action("messages.new", "New", _new, "n", NOTHING, _WRITES),
         _EDIT,
-        Action("messages.older", "Older records", _on_browsing(_older), "b", hint=False),
+        Action("messages.older", "Older records", _on_browsing(_older), "O", hint=False),
         Action("messages.newer", "Newer records", _on_browsing(lambda browsing: browsing.newer()), "N", hint=False),
-        Action("messages.export", "Export", _export, "E", SOME),
+        Action("messages.export", "Export", _export, "ctrl+e", SOME),
         Action("messages.copy", "Copy as JSON", _copy, "c", SOME),
-        Action("messages.produce", "Copy record to a topic", _produce, "P", ONE, _WRITES),
-        Action("messages.no-columns", "Reset the columns", lambda app, items: _show_fields(app, ()), "A", hint=False),
+        Action("messages.produce", "Copy record to a topic", _produce, "K", ONE, _WRITES),
+        Action("messages.no-columns", "Reset the columns", lambda app, items: _show_fields(app, ()), "", hint=False),
         Action("messages.configs", "Settings", _open_settings, "s", hint=False),
         Action("messages.stop", "Stop reading", _on_browsing(lambda browsing: browsing.stop()), "x", hint=False),
         Action("messages.again", "Reload records", _on_browsing(lambda browsing: browsing.again()), "r", hint=False),
-        Action("messages.search-help", "Search syntax", _search_help, "H", hint=False),
+        Action("messages.search-help", "Search syntax", _search_help, "I", hint=False),
     )
 
     def __init__(self, store: ReadingStore, argument: str = "") -> None:

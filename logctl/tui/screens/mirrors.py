@@ -35,9 +35,9 @@ class MirrorsView(ReadView):
     interval_s = 3.0
     actions = (
         opens("mirrors.partitions", "Partitions", "mirror-partitions", "enter"),
-        opens("mirrors.groups", "Groups", "mirror-groups", "O"),
+        opens("mirrors.groups", "Groups", "mirror-groups", "l"),
         changes("mirrors.failover", "Fail over", ("mirror", "failover"), _named, "F", ONE),
-        Action("mirrors.verify", "Copy verify command", _copy_verify, "V", ONE),
+        Action("mirrors.verify", "Copy verify command", _copy_verify, "", ONE),
         changes("mirrors.delete", "Delete", ("mirror", "delete"), _named, "ctrl+d", ONE),
     )
 

@@ -80,7 +80,7 @@ class PlaybooksView(ResourceView):
     local = True
     actions = (
         Action("playbooks.run", "Plan and run", _run, "enter", ONE),
-        Action("playbooks.show", "Show", _show, "s", ONE),
+        Action("playbooks.show", "Show", _show, "I", ONE),
     )
 
     def sources(self) -> Sequence[PolledSource]:

@@ -32,9 +32,9 @@ class QueriesView(ReadView):
     actions = (
         opens_row("queries.result", "Result", lambda item: ("sql", first_rows(item["sink"])), "S"),
         opens("queries.lag", "Lag", "lag", "l", of="group"),
-        changes("queries.pause", "Pause", ("query", "pause"), names("queries"), "P"),
+        changes("queries.pause", "Pause", ("query", "pause"), names("queries"), "Z"),
         changes("queries.resume", "Resume", ("query", "resume"), names("queries"), "U"),
-        changes("queries.restart", "Restart", ("query", "restart"), _to_restart, "R", ONE),
+        changes("queries.restart", "Restart", ("query", "restart"), _to_restart, "ctrl+r", ONE),
         changes("queries.apply", "New", ("query", "apply"), lambda items: {"statement": None}, "n", NOTHING),
         changes("queries.terminate", "Terminate", ("query", "terminate"), names("queries"), "ctrl+d"),
     )

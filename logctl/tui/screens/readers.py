@@ -69,7 +69,7 @@ class ReadersView(TopicPage):
     actions = (
         opens("readers.lag", "Open the group", "lag", "enter"),
         opens_row("readers.messages", "Next record", lambda item: next_record(item["partitions"][0]), "m"),
-        opens("readers.members", "Members", "members", "M"),
+        opens("readers.members", "Members", "members", "W"),
         changes("readers.reset", "Reset offsets", ("group", "reset"), _reset, "R"),
     )
 

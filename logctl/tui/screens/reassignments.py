@@ -55,14 +55,14 @@ class Reassignments(ResourceView):
         changes("reassignments.cancel", "Cancel", ("reassign", "cancel"), names("partitions"), "ctrl+d"),
         changes("reassignments.move", "Move partitions", ("partition", "move"), key="n", takes=NOTHING),
         changes("reassignments.execute", "Drain or balance", ("reassign", "execute"), key="b", takes=NOTHING),
-        changes("reassignments.throttle", "Change the throttle", ("reassign", "throttle set"), key="t", takes=NOTHING),
+        changes("reassignments.throttle", "Change the throttle", ("reassign", "throttle set"), key="L", takes=NOTHING),
         changes("reassignments.rollback", "Roll back", ("reassign", "rollback"), key="B", takes=NOTHING),
         changes(
             "reassignments.unthrottle",
             "Remove throttles",
             ("reassign", "throttle clear"),
             lambda items: {"everything": True},
-            "T",
+            "ctrl+t",
             NOTHING,
         ),
     )
@@ -108,7 +108,7 @@ class Reassignments(ResourceView):
 
     def notice(self) -> str:
         if self.store.items(THROTTLES.name):
-            return "no reassignment is running; a throttle is still set: press T to remove it"
+            return "no reassignment is running; a throttle is still set: press ctrl+t to remove it"
         return "no partition is being moved; press n to move partitions, b to balance or drain"
 
     def command(self) -> str:

@@ -88,7 +88,7 @@ class SqlView(ResourceView):
         Action("sql.again", "Run again", _ask_again, "r"),
         Action("sql.stop", "Stop", lambda dashboard, items: _last_run(dashboard).stop(), "x"),
         Action("sql.copy", "Copy as JSON", _copy, "c", SOME),
-        Action("sql.messages", "Show the SQL statement and warnings", _show_messages, "M", hint=False),
+        Action("sql.messages", "Show the SQL statement and warnings", _show_messages, "I", hint=False),
     )
     draft = ""
     """The last statement that was submitted here, also if it was refused."""
@@ -155,7 +155,7 @@ class SqlView(ResourceView):
         texts = [line[:_DETAIL_CHARACTERS_MAX] for text in _messages(run) for line in text.split("\n") if line.strip()]
         messages = [line for text in texts[: _MESSAGE_LINES_MAX + 1] for line in wrapped([(text, role)], width)]
         if len(messages) > _MESSAGE_LINES_MAX:
-            messages[_MESSAGE_LINES_MAX - 1 :] = [[("press M for all of the query's warnings and errors", MUTED)]]
+            messages[_MESSAGE_LINES_MAX - 1 :] = [[("press I for all of the query's warnings and errors", MUTED)]]
         return [[(" ".join(run.text[:_DETAIL_CHARACTERS_MAX].split()), ACCENT)], _state(run), *messages]
 
     def notice(self) -> str:

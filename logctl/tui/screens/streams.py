@@ -29,7 +29,7 @@ class StreamsView(ReadView):
     interval_s = 5.0
     actions = (
         opens("streams.lag", "Partitions", "lag", "enter"),
-        opens("streams.members", "Members", "members", "M"),
+        opens("streams.members", "Members", "members", "W"),
         changes("streams.reset", "Reset", ("stream", "reset"), _reset, "R", ONE),
     )
 

@@ -54,7 +54,7 @@ class VersionsView(ReadView):
     read = "schema versions"
     actions = (
         Action("versions.text", "Schema", _show_text, "enter", ONE),
-        Action("versions.diff", "Diff", _show_diff, "D", SOME),
+        Action("versions.diff", "Diff", _show_diff, "=", SOME),
         changes(
             "versions.register",
             "New version",

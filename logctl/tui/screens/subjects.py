@@ -81,8 +81,8 @@ class SubjectsView(ReadView):
             "e",
             ONE,
         ),
-        changes("subjects.level", "Level", ("schema", "compatibility"), lambda items: _to_set("level", items), "L"),
-        changes("subjects.mode", "Mode", ("schema", "mode"), lambda items: _to_set("mode", items), "M"),
+        changes("subjects.level", "Level", ("schema", "compatibility"), lambda items: _to_set("level", items), ""),
+        changes("subjects.mode", "Mode", ("schema", "mode"), lambda items: _to_set("mode", items), ""),
         changes("subjects.delete", "Delete", ("schema", "delete"), names("subjects"), "ctrl+d"),
     )
 

@@ -92,7 +92,7 @@ def _to_terminate(items: Sequence[Item]) -> Mapping[str, Any]:
     if item["state"] == HANGS:
         raise UsageError(
             "the selected transaction is hanging: no coordinator can terminate it",
-            "press A to abort the selected hanging transaction",
+            "press x to abort the selected hanging transaction",
         )
     return {"transactional_id": item["name"]}
 
@@ -111,7 +111,7 @@ class Transactions(ResourceView):
     title = "Transactions"
     actions = (
         changes("transactions.terminate", "End", ("txn", "terminate"), _to_terminate, "ctrl+d", ONE),
-        changes("transactions.abort", "Abort hanging transaction", ("txn", "abort"), _to_abort, "A", ONE),
+        changes("transactions.abort", "Abort hanging transaction", ("txn", "abort"), _to_abort, "x", ONE),
     )
 
     def sources(self) -> Sequence[PolledSource]:

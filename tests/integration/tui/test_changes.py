@@ -55,7 +55,7 @@ def test_an_interrupted_change_is_resumed(node):
     recording.ended(INTERRUPTED, None)
     with dashboard(node.address, "audit") as dash:
         dash.wait_for("interrupted")
-        dash.press("R")
+        dash.press("U")
         dash.wait_for("go ahead")
         dash.press("y")
         assert "created topic late" in dash.wait_for("u undo")

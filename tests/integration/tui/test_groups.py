@@ -59,7 +59,7 @@ def test_partitions_and_members_of_a_group_are_opened(node):
         dash.press("enter", "enter")
         dash.wait_for("Lag of returns")
         dash.wait_for("no member")
-        dash.press("M")
+        dash.press("W")
         dash.wait_for("the group has no members")
         dash.press("escape", "escape")
         dash.wait_for("Groups")

@@ -44,7 +44,7 @@ def test_it_fits_a_small_terminal(node):
 def test_older_and_newer_pages(node):
     with dashboard(node.address, "messages", "orders:1") as dash:
         dash.wait_for("newest records shown")
-        dash.press("b")
+        dash.press("O")
         dash.wait_for("oldest records shown; press N for newer ones")
         dash.press("N")
         dash.wait_for("newest records shown")
@@ -139,7 +139,7 @@ def test_what_is_masked_is_neither_shown_nor_found_nor_exported(node, tmp_path):
         screen = dash.wait_for("2999")
         assert "4111-" not in screen
         assert '"card":"***"' in screen
-        dash.press("E")
+        dash.press("ctrl+e")
         dash.wait_for("Export")
         dash.press("ctrl+u")
         dash.type(str(path))
@@ -158,7 +158,7 @@ def test_a_file_is_replaced_only_when_that_is_confirmed(node, tmp_path):
     path.write_text("kept")
     with dashboard(node.address, "messages", "orders") as dash:
         dash.wait_for("newest records shown")
-        dash.press("space", "E")
+        dash.press("space", "ctrl+e")
         dash.wait_for("Export 1 marked record")
         dash.press("ctrl+u")
         dash.type(str(path))
@@ -187,7 +187,7 @@ def test_a_record_in_its_forms(node):
 def test_a_copy_is_written_after_a_preview(node):
     with dashboard(node.address, "messages", "orders") as dash:
         dash.wait_for("newest records shown")
-        dash.press("P")
+        dash.press("K")
         dash.wait_for("Write a copy of orders")
         dash.press("ctrl+u")
         dash.type("copies")
@@ -203,7 +203,7 @@ def test_a_copy_is_written_after_a_preview(node):
 def test_a_read_only_context_browses_and_writes_no_copy(node):
     with dashboard(node.address, "messages", "orders", read_only=True) as dash:
         dash.wait_for("order-2999")
-        dash.press("P")
+        dash.press("K")
         dash.wait_for("Copy record to a topic: the dashboard was started with --read-only")
 
 

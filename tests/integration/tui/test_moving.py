@@ -31,7 +31,7 @@ def run(nodes, *words):
 def test_a_move_is_begun_watched_and_cancelled(nodes):
     with dashboard(nodes[1].address, "partitions") as dash:
         dash.wait_for("orders:0")
-        dash.press("R")
+        dash.press("M")
         dash.wait_for("--to 1,2")
         dash.type("1,3")
         dash.press("tab")
@@ -123,8 +123,8 @@ def test_a_stopped_move_goes_on_and_can_be_resumed_and_cancelled(nodes):
 def test_a_throttle_that_is_left_is_removed(nodes):
     run(nodes, "config", "set", "--broker", "2", "follower.replication.throttled.rate=1048576", "-y")
     with dashboard(nodes[1].address, "reassignments", size=(80, 24)) as dash:
-        dash.wait_for("a throttle is still set: press T to remove it")
-        dash.press("T")
+        dash.wait_for("a throttle is still set: press ctrl+t to remove it")
+        dash.press("ctrl+t")
         dash.wait_for("logctl reassign throttle clear --all")
         dash.press("enter")
         dash.wait_for("y go ahead")

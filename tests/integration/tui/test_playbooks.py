@@ -35,7 +35,7 @@ def test_a_playbook_is_chosen_filled_in_and_run(node):
     (folder / "a-trial.yaml").write_text(TRIAL)
     with dashboard(node.address, "playbooks") as dash:
         dash.wait_for("raise-replication-factor")
-        dash.press("s")
+        dash.press("I")
         dash.wait_for("what it is called".capitalize())
         dash.press("escape", "enter")
         dash.wait_for("logctl playbook run a-trial")

@@ -104,11 +104,11 @@ def test_the_end_of_a_large_or_deep_document_is_found(node):
 def test_a_field_of_the_record_becomes_a_column_and_is_removed_again(node):
     with dashboard(node.address, "messages", "orders", size=(80, 24)) as dash:
         dash.wait_for("order-1499")
-        dash.press("a")
+        dash.press("T")
         dash.wait_for("header:trace")
         dash.burst(*"tot", "enter")
         assert "$.total" in dash.wait_for("order-1498  0.10")
-        dash.press("a")
+        dash.press("T")
         dash.wait_for("[x] $.total")
         dash.press("enter")
         dash.wait_until_gone("$.total")
@@ -227,10 +227,10 @@ def test_another_record_at_the_shown_offset_is_neither_copied_nor_opened_nor_exp
         dash.press("enter")
         dash.wait_for("now has a different record")
         dash.press("escape")
-        dash.burst("E", "ctrl+u", *str(tmp_path / "out"), "enter")
+        dash.burst("ctrl+e", "ctrl+u", *str(tmp_path / "out"), "enter")
         dash.wait_until_gone("Export 1")
         dash.wait_for("now has a different record")
-        dash.burst("P", "enter")
+        dash.burst("K", "enter")
         dash.wait_until(lambda: dash.app.jobs and dash.app.jobs[-1].state.over, "the copy to fail")
         assert "| logctl record produce" not in dash.wait_for("now has a different record")
     assert not list(tmp_path.iterdir())
@@ -247,7 +247,7 @@ def test_nothing_is_written_read_only_or_from_a_masked_record(node):
         dash.wait_for("order-1499")
         dash.press("e")
         dash.wait_for("a record changed by a masking rule cannot be edited")
-        dash.press("P")
+        dash.press("K")
         assert "Write a copy" not in dash.wait_for("a record changed by a masking rule cannot be copied")
         assert not dash.app.jobs
 
@@ -256,7 +256,7 @@ def test_the_command_of_a_copy_writes_the_same_copy(node):
     fill(node.address, "copies", [], partitions=11)
     with dashboard(node.address, "messages", "orders:1@3") as dash:
         dash.wait_for("key      order-7")
-        dash.press("P")
+        dash.press("K")
         dash.wait_for("Write a copy")
         dash.burst("ctrl+u", *"copies", "enter")
         in_shell(confirm(dash, "to topic copies"))
@@ -270,7 +270,7 @@ def test_the_command_of_a_copy_writes_the_same_copy(node):
     ("keys", "shown"),
     [
         ((), "newest records shown"),
-        (("t", *"30", "enter"), "press b for older records, N for newer"),
+        (("t", *"30", "enter"), "press O for older records, N for newer"),
         (("/", *'$.id<40 !"er-1"', "enter"), "29 match"),
     ],
     ids=["end", "seek", "search"],

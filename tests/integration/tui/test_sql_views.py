@@ -98,7 +98,7 @@ def test_a_query_is_listed_paused_and_its_result_is_opened(address):
     with dashboard(address, "queries", size=(140, 40)) as dash:
         dash.wait_for("WHERE amount > 10")
         assert [(row["SINK"], row["STATE"], row["LAG"]) for row in dash.rows()] == [("LARGE", "unassigned", "2")]
-        dash.press("P")
+        dash.press("Z")
         dash.wait_for("logctl query pause")
         dash.press("enter")
         dash.wait_for("go ahead")

@@ -238,7 +238,7 @@ def test_the_screens_show_a_recording(recorded):
     try:
         dash.wait_for("here  HEALTHY   3 brokers · 1 topic")
         dash.wait_for("1970-01-01 00:16:40")
-        dash.press("f")
+        dash.press("'")
         dash.wait_for("topic orders: is wrong")
         dash.wait_for("clicks")
         dash.press("left")

@@ -167,9 +167,9 @@ def test_a_stop_is_shown_by_verify_and_health_and_is_resumed_in_the_dashboard(pa
         dash.wait_for("source cluster id")
         dash.burst(*"/lossy", "enter")
         dash.wait_for("─ lossy ─")
-        dash.press("V")
+        dash.press(":", *"mirrors.verify", "enter")
         assert dash.app.clipboard.startswith("logctl mirror verify lossy")
-        dash.press("O")
+        dash.press("l")
         dash.wait_for("in_sync")
         assert [(row["GROUP"], row["TARGET-OFFSET"]) for row in dash.rows()] == [("billing", "3")]
         dash.press("tab")

@@ -55,7 +55,7 @@ def test_the_dashboard_shows_schemas_and_diffs_and_deletes_a_version(node, regis
         dash.press("enter")
         dash.wait_for("changes since version 1")
         dash.wait_for('-    {"name": "id", "type": "int"}')
-        dash.press("D")
+        dash.press("=")
         dash.wait_for("version 1 to 2")
         dash.press("escape")
         dash.wait_until_gone("version 1 to 2")
