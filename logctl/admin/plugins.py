@@ -71,6 +71,8 @@ class ResourceKind(NamedTuple):
     """The kinds that change along with this kind, and that a confirmation does not name."""
     applies_despite_failure: bool = False
     """A failed step may have taken effect, so an undo includes the step."""
+    not_restored: tuple[str, ...] = ()
+    """The fields of the state that the undo of a deletion cannot set, such as the type of a group."""
 
     @property
     def observer(self) -> str:

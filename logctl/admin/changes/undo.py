@@ -37,6 +37,7 @@ class TakeBack(NamedTuple):
         """Raises StalePlan when something is neither as it was nor as the plan left it, and OperationFailed when
         nothing that was done can be undone, UsageError on another cluster."""
         plan = self.record.plan()
+        plan = plan._replace(changes=tuple(map(_restorable, plan.changes)))
         refuse_other_cluster(plan.cluster_id, snapshot.cluster_id, f"plan {self.record.plan_id}")
         refuse_other_services(plan, snapshot, f"plan {self.record.plan_id}")
         sent = [number for number, step in enumerate(plan.steps) if _may_have_effect(step, self.record.step(number))]
@@ -79,6 +80,14 @@ class TakeBack(NamedTuple):
                 moved.append((change._replace(before=left), seen))
         if moved:
             raise stale(moved)
+
+
+def _restorable(change: Change) -> Change:
+    """Return a deletion without the fields that its undo cannot bring back; any other change as it is."""
+    if change.before is None or change.after is not None:
+        return change
+    lost = resource_kind(change.resource.kind).not_restored
+    return change._replace(before={name: value for name, value in change.before.items() if name not in lost})
 
 
 def _may_have_effect(step: Step, record: StepRecord) -> bool:

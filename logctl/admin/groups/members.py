@@ -119,8 +119,7 @@ class RemoveMembers(NamedTuple):
             changes.append(Change(resource, state, None))
             steps.append(Step("member.remove", sentence, arguments, Risk.DISRUPTIVE, (resource,)))
         notes = () if steps else (f"group {self.group} has no members",)
-        warnings = ("a removed consumer that is still running will rejoin the group",) if steps else ()
-        return Plan(title, tuple(changes), tuple(steps), notes, warnings, snapshot.cluster_id, self.wants())
+        return Plan(title, tuple(changes), tuple(steps), notes, (), snapshot.cluster_id, self.wants())
 
     def _chosen(self) -> list[Member]:
         return [

@@ -139,8 +139,6 @@ class ResetGroups(NamedTuple):
             change, step = moving(name, state, new, f"reset the offsets of group {name}: {moves_text(current, new)}")
             if self.remove_members and state is not None:
                 change, step = with_removal(change, step, state)
-            if self.remove_members and is_live(state):
-                warnings.append(f"the consumers of group {name} will rejoin and may process some records twice")
             changes.append(change)
             steps.append(step)
         wants = SnapshotRequest(resources=tuple(change.resource for change in changes))

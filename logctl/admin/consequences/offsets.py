@@ -1,0 +1,185 @@
+"""What groups skip, read again or lose when their committed offsets are set or deleted, or their members removed."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from typing import Final, NamedTuple
+
+from logctl.admin.changes.consequence import Consequence, note, unknown, warning
+from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.snapshot import State
+from logctl.admin.contexts.session import Session
+from logctl.admin.groups.changes import Offsets, observe_groups
+from logctl.admin.groups.groups import GroupSelection
+from logctl.admin.groups.lag import GroupLag, lag_of_groups
+from logctl.admin.groups.operations import positions
+from logctl.admin.groups.peek import records_between
+from logctl.admin.wording import counted, listed
+from logctl.client.admin.partition_offsets import edges
+from logctl.client.positions import TopicPartition, by_topic
+
+_GROUPS_SHOWN: Final = 20
+
+
+class _Log(NamedTuple):
+    """The first offset of a partition, and its last stable offset."""
+
+    first: int
+    end: int
+
+    def unread(self, offset: int) -> int:
+        return max(0, self.end - max(offset, self.first))
+
+    def read(self, offset: int) -> int:
+        return max(0, min(offset, self.end) - self.first)
+
+
+_Logs = Mapping[TopicPartition, _Log]
+
+
+def of_offsets(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield the consequences for each group whose offsets the plan sets or deletes."""
+    wanted: dict[str, dict[TopicPartition, int | None]] = {}
+    deleted, emptied = set(), set()
+    for step in plan.steps:
+        if step.action in ("group.set_offsets", "group.delete"):
+            group = step.arguments["group"]
+            offsets = {(topic, number): offset for topic, number, offset in step.arguments.get("offsets", ())}
+            wanted.setdefault(group, {}).update(offsets)
+            if step.action == "group.delete":
+                deleted.add(group)
+            if step.arguments.get("remove_members"):
+                emptied.add(group)
+    yield from of_new_offsets(session, wanted, deleted, emptied)
+
+
+def of_new_offsets(
+    session: Session, wanted: Mapping[str, Offsets], deleted: Collection[str] = (), emptied: Collection[str] = ()
+) -> Iterator[Consequence]:
+    """Yield the consequences of these offsets by group; None deletes an offset. The groups in `deleted` lose all their
+    offsets, those in `emptied` their members. Of very many groups, the first are assessed and the rest is counted."""
+    shown, rest = list(wanted)[:_GROUPS_SHOWN], list(wanted)[_GROUPS_SHOWN:]
+    if not shown:
+        return
+    observed = observe_groups(session, tuple(shown))
+    before = {group: positions(observed.states.get(group)) for group in shown}
+    logs, doubtful = _logs(session, {partition for group in shown for partition in (*before[group], *wanted[group])})
+    for group in shown:
+        old = before[group]
+        new: Offsets = dict.fromkeys(old) if group in deleted else wanted[group]
+        if group in emptied:
+            yield from _rejoining(group, observed.states.get(group), old, new, logs)
+        if group in observed.failures or doubtful.intersection(new):
+            yield unknown(f"the records that group {group} skips or reads again could not be counted", group=group)
+            continue
+        if moved := {at: offset for at, offset in new.items() if offset is not None and at in logs}:
+            yield _moved(session, group, old, moved, logs, is_whole=doubtful.isdisjoint(old))
+        if lost := {at: old[at] for at, offset in new.items() if offset is None and at in old and at in logs}:
+            yield _lost(group, lost, logs)
+    if rest:
+        yield note("more-groups-changed", f"the plan also changes {counted(len(rest), 'more group')}", groups=rest)
+
+
+def _logs(session: Session, partitions: Collection[TopicPartition]) -> tuple[_Logs, set[TopicPartition]]:
+    """Return the offsets of the partitions that exist, and the partitions that exist but did not report them."""
+    numbers = by_topic(partitions)
+    topics = session.cluster.refresh(session.deadline, sorted(numbers)).topics
+    existing = {(topic.name, entry.partition_index) for topic in topics for entry in topic.partitions}
+    offsets = edges(session.cluster, numbers, session.deadline)
+    logs = {
+        (topic, number): _Log(first, end)
+        for topic in numbers
+        for number, (first, end) in enumerate(zip(offsets.first.of(topic), offsets.stable.of(topic), strict=False))
+        if first is not None and end is not None
+    }
+    return logs, existing.intersection(partitions) - logs.keys()
+
+
+def _moved(
+    session: Session,
+    group: str,
+    old: Mapping[TopicPartition, int],
+    new: Mapping[TopicPartition, int],
+    logs: _Logs,
+    *,
+    is_whole: bool,
+) -> Consequence:
+    """The lag is that of all partitions of the group, and is left out unless all of them have reported."""
+
+    def lag(offsets: Mapping[TopicPartition, int]) -> int | None:
+        return sum(logs[at].unread(offset) for at, offset in offsets.items() if at in logs) if is_whole else None
+
+    moves = [(at, old[at], offset) for at, offset in new.items() if at in old]
+    forward = [(at, max(before, logs[at].first), after) for at, before, after in moves]
+    skipped = records_between(session.cluster, forward, session.deadline)
+    repeated = sum(max(0, logs[at].read(before) - logs[at].read(after)) for at, before, after in moves)
+    lag_before, lag_after = lag(old) if old else None, lag({**old, **new})
+    parts = [f"skips {counted(skipped, 'record')}"] if skipped else []
+    parts += [f"reads {counted(repeated, 'record')} again"] if repeated else []
+    if started := len(new) - len(moves):
+        parts.append(f"gets its first offset in {counted(started, 'partition')}")
+    message = f"group {group} {' and '.join(parts) or 'neither skips nor repeats a record'}"
+    if lag_after is not None:
+        message += (
+            f", lag {lag_after:,}" if lag_before in (None, lag_after) else f", lag {lag_before:,} -> {lag_after:,}"
+        )
+    return note(
+        "offsets-moved", message, group=group, skipped=skipped, repeated=repeated, lag_before=lag_before,
+        lag_after=lag_after,
+    )  # fmt: skip
+
+
+def _lost(group: str, offsets: Mapping[TopicPartition, int], logs: _Logs) -> Consequence:
+    unread = sum(logs[at].unread(offset) for at, offset in offsets.items())
+    read = sum(logs[at].read(offset) for at, offset in offsets.items())
+    topics = sorted({topic for topic, _ in offsets})
+    message = f"group {group} loses its position in {listed(topics)}"
+    outcomes = [f"skips {counted(unread, 'unread record')} with auto.offset.reset=latest"] if unread else []
+    outcomes += [f"reads {counted(read, 'record')} again with auto.offset.reset=earliest"] if read else []
+    if outcomes:
+        message += f": a consumer that returns {', or '.join(outcomes)}"
+    return note("offsets-lost", message, group=group, topics=topics, partitions=len(offsets), unread=unread, read=read)
+
+
+def _rejoining(
+    group: str, state: State, old: Mapping[TopicPartition, int], new: Offsets, logs: _Logs
+) -> Iterator[Consequence]:
+    """Only commits are visible. A member may have read up to the end, and then even a skip moves the member back."""
+    if not state or not state["members"]:
+        return
+    resumed = {at: max(old.get(at, 0), new.get(at) or 0) for at in (*old, *new) if at in logs}
+    at_most = sum(logs[at].unread(offset) for at, offset in resumed.items())
+    members = len(state["members"])
+    message = f"group {group} loses {counted(members, 'member')}; running consumers rejoin at the new offsets"
+    if at_most:
+        message += f", which rewinds a consumer that has read past its commit by up to {counted(at_most, 'record')}"
+    yield warning("members-removed", message, group=group, members=members, remaining=0, repeated_at_most=at_most)
+
+
+def of_removed_members(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield, for each group, where the partitions of its removed members go, and what may be read again."""
+    removed: dict[str, set[str]] = {}
+    for step in plan.steps:
+        if step.action == "member.remove":
+            removed.setdefault(step.arguments["group"], set()).add(step.arguments["member"])
+    if removed:
+        lags = lag_of_groups(session.cluster, GroupSelection(tuple(removed)), session.deadline, times=False)
+        yield from (_removed(lag, removed[lag.group.name]) for lag in lags.groups if lag.group.name in removed)
+
+
+def _removed(lag: GroupLag, member_ids: Iterable[str]) -> Consequence:
+    present = {member.member_id for member in lag.group.members}
+    leaving = present.intersection(member_ids)
+    owned = [entry for entry in lag.partitions if entry.member and entry.member.member_id in leaving]
+    remaining, at_most = len(present) - len(leaving), sum(entry.lag or 0 for entry in owned)
+    message = f"group {lag.group.name} loses {len(leaving):,} of {counted(len(present), 'member')}"
+    if owned:
+        fate = f"reassigned to {counted(remaining, 'member')}" if remaining else "left without a reader"
+        message += f", with {counted(len(owned), 'partition')} {fate}"
+    if at_most:
+        message += f"; up to {counted(at_most, 'uncommitted record')} may be read again"
+    return warning(
+        "members-removed", f"{message}; a removed consumer that is still running will rejoin the group",
+        group=lag.group.name, members=len(leaving), remaining=remaining, partitions=len(owned),
+        repeated_at_most=at_most,
+    )  # fmt: skip
