@@ -18,7 +18,7 @@ steps:
   - for_each: broker
     where: broker.disk_used != null && broker.disk_used >= full
     steps:
-      - tell: "the disk of broker ${broker.id} is ${int(broker.disk_used * 100.0)}% full"
+      - tell: "the disk of broker ${broker.id} is ${int(broker.disk_used * 100.0 + 0.5)}% full"
   - name: delete records of ${topic} that are older than ${keep}
     change: topic trim
     with: {topics: ["${topic}"], before: "${keep}"}

@@ -11,7 +11,7 @@ steps:
     steps:
       - tell: >-
           Broker ${broker.id}: leads ${broker.leaders} partitions, holds ${broker.replicas} replicas,
-          disk ${broker.disk_used == null ? 'unknown' : string(int(broker.disk_used * 100.0)) + '% full'}
+          disk ${broker.disk_used == null ? 'unknown' : string(int(broker.disk_used * 100.0 + 0.5)) + '% full'}
   - for_each: topic
     order: largest first
     where: topic.size_bytes != null && topic.size_bytes > 100000000

@@ -16,7 +16,7 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import hooks
-from logctl.admin.wording import counted_plain
+from logctl.admin.wording import counted
 from logctl.client.admin.acls import RANGES_SINCE, create_acls, delete_acls, describe_acls, is_range, range_support
 from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
@@ -215,7 +215,7 @@ def _rules_text(rules: Sequence[Rule]) -> str:
 
 
 def _count(rules: Sequence[Rule]) -> str:
-    return counted_plain(len(rules), "ACL")
+    return counted(len(rules), "ACL")
 
 
 def _state(rule: Rule) -> dict[str, Any]:

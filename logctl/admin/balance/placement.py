@@ -81,7 +81,7 @@ class _Placer:
         candidates = [broker for broker in reversed(replicas) if broker not in self._goal.excluded]
         if not candidates:
             raise Declined(
-                f"cannot remove a replica of {partition.place[0]}-{partition.place[1]}: "
+                f"cannot remove a replica of {partition.place[0]}:{partition.place[1]}: "
                 "every broker that holds a replica is excluded from the reassignment, by --exclude or because all its "
                 "log directories are cordoned or have failed"
             )

@@ -7,6 +7,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.causes.model import LEVELS, Level
+from logctl.admin.listings.cells import subject_text
 from logctl.admin.nodes.findings import HealthFinding, HealthThresholds
 from logctl.admin.nodes.health import ClusterView
 from logctl.admin.wording import counted, listed
@@ -170,4 +171,4 @@ def topic_of(finding: HealthFinding) -> str:
 
 
 def finding_text(finding: HealthFinding) -> str:
-    return finding.sentence if finding.subject == "cluster" else f"{finding.subject}: {finding.sentence}"
+    return finding.sentence if finding.subject == "cluster" else f"{subject_text(finding.subject)}: {finding.sentence}"

@@ -182,7 +182,7 @@ def _reset(label: str, backlog: Backlog, topics: list[str], **target: object) ->
 
 
 def _name(entry: PartitionLag) -> str:
-    return f"{entry.topic}-{entry.partition}"
+    return f"{entry.topic}:{entry.partition}"
 
 
 # -- retention ---------------------------------------------------------------------------------------------------------

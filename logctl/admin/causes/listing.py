@@ -6,7 +6,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, TypedDict
 
 from logctl.admin.causes.model import Cause
-from logctl.admin.listings.columns import USEFUL, plain
+from logctl.admin.listings.cells import subject_text
+from logctl.admin.listings.columns import USEFUL, Column, plain
 from logctl.admin.listings.listing import Listing, Nested, OfCluster, View
 from logctl.admin.listings.text import neutral
 from logctl.admin.wording import counted
@@ -54,7 +55,7 @@ HEALTH = Listing(
     (
         plain("SEVERITY", "severity"),
         plain("CHECK", "check", spare=USEFUL),
-        plain("SUBJECT", "subject"),
+        Column("SUBJECT", lambda finding: subject_text(finding["subject"]), value=lambda finding: finding["subject"]),
         plain("FINDING", "sentence", prose=True),
         plain("HINT", "hint", wide=True, prose=True),
     ),

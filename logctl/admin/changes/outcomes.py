@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from logctl.admin.changes.config_values import unset_value_term
 from logctl.admin.changes.events import Progressed, Verified
+from logctl.admin.listings.cells import place_cell
 from logctl.admin.listings.units import duration_text, rate_text, size_text, time_text
 from logctl.admin.wording import counted
 from logctl.local.node_engines import ENGINE_NAMES
@@ -130,8 +131,8 @@ def _described(event: Verified) -> str:
 
 
 def _offsets_and_limits(after: Mapping[str, Any]) -> list[str]:
-    """A few of the many that a group's or a quota's change decides: ['orders-0=5', 'no producer_byte_rate']."""
-    pairs = {**after.get("offsets", {}), **after.get("limits", {})}
+    """A few of the many that a group's or a quota's change decides: ['orders:0=5', 'no producer_byte_rate']."""
+    pairs = {place_cell(name): offset for name, offset in after.get("offsets", {}).items()} | after.get("limits", {})
     texts = [f"no {name}" if value is None else f"{name}={value}" for name, value in pairs.items()]
     return texts[:_FEW] + ([f"and {len(texts) - _FEW} more"] if len(texts) > _FEW else [])
 

@@ -9,7 +9,7 @@ from logctl.admin.listings.columns import DETAIL, USEFUL, count, duration, frequ
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import count_text, duration_text, rate_count_text
-from logctl.admin.wording import counted_plain
+from logctl.admin.wording import counted
 
 if TYPE_CHECKING:
     from logctl.admin.groups.groups import FoundGroups
@@ -250,7 +250,7 @@ def _headline(item: Mapping[str, Any]) -> str:
             else []
         ),
         *(
-            [f"lag unknown for {counted_plain(unknown_count, 'partition')} (no committed or end offset)"]
+            [f"lag unknown for {counted(unknown_count, 'partition')} (no committed or end offset)"]
             if unknown_count
             else []
         ),

@@ -40,7 +40,7 @@ from functools import lru_cache
 from itertools import pairwise
 from typing import Final, Literal, NamedTuple
 
-from logctl.admin.wording import counted_plain
+from logctl.admin.wording import counted
 
 Word = Literal["ok", "warning", "rewinding", "stalled", "stopped"]
 
@@ -175,7 +175,7 @@ def _word(points: _Whole, known: LagFacts, lag: int, patience_s: float) -> tuple
         were = "was" if gone == 1 else "were"
         return (
             "warning",
-            f"{counted_plain(gone, 'record')} from offset {last.committed} on {were} deleted before being read",
+            f"{counted(gone, 'record')} from offset {last.committed} on {were} deleted before being read",
         )
     if known.log_end is not None and last.committed > known.log_end:
         return (
@@ -187,9 +187,9 @@ def _word(points: _Whole, known: LagFacts, lag: int, patience_s: float) -> tuple
     if not known.read and not _is_self_assigned(points, patience_s):
         return (
             "stopped",
-            f"no member owns the partition, and {counted_plain(lag, 'record')} {'is' if lag == 1 else 'are'} unread",
+            f"no member owns the partition, and {counted(lag, 'record')} {'is' if lag == 1 else 'are'} unread",
         )
-    unread = f"{counted_plain(lag, 'record')} unread"
+    unread = f"{counted(lag, 'record')} unread"
     highest = max(point.committed for point in points)
     still_s = _still_s(points)
     moved = still_s < points[-1].at_s - points[0].at_s
@@ -208,7 +208,7 @@ def _word(points: _Whole, known: LagFacts, lag: int, patience_s: float) -> tuple
 def _keeps_up(points: _Whole, lag: int) -> tuple[Word | None, str]:
     commit_rate, produce_rate = _rates(points)
     if commit_rate is None or produce_rate is None:
-        return None, f"{counted_plain(lag, 'record')} unread; a lag trend needs more samples"
+        return None, f"{counted(lag, 'record')} unread; a lag trend needs more samples"
     if _is_within_commits(points, lag, produce_rate):
         return "ok", "the group keeps up: its lag is at most the records produced in two of its commit intervals"
     empty = sum(point.lag == 0 for point in points)
@@ -217,10 +217,10 @@ def _keeps_up(points: _Whole, lag: int) -> tuple[Word | None, str]:
     middle = len(points) // 2
     earlier, later = (min(point.lag for point in half) for half in (points[:middle], points[middle:]))
     if later < earlier and commit_rate > produce_rate:
-        return "ok", f"the group's lag fell from {earlier} to {counted_plain(later, 'record')}"
+        return "ok", f"the group's lag fell from {earlier} to {counted(later, 'record')}"
     if len(points) < 3:
-        return None, f"{counted_plain(lag, 'record')} unread; a lag trend needs more samples"
-    return "warning", f"the group is consuming, but its lag of {counted_plain(lag, 'record')} is not shrinking"
+        return None, f"{counted(lag, 'record')} unread; a lag trend needs more samples"
+    return "warning", f"the group is consuming, but its lag of {counted(lag, 'record')} is not shrinking"
 
 
 def _is_within_commits(points: _Whole, lag: int, produce_rate: float | None) -> bool:

@@ -84,7 +84,7 @@ class Window:
             self._judge_one(known, number, entry, _circumstances(entry, entry.topic in topics))
             for number, entry in enumerate(group.partitions)
         )
-        names = (f"{entry.topic}-{entry.partition}" for entry in group.partitions)
+        names = (f"{entry.topic}:{entry.partition}" for entry in group.partitions)
         lags = [entry.lag for entry in group.partitions]
         whole = judge_group(zip(names, verdicts, strict=True), lags)
         if group.held_back:
@@ -131,7 +131,7 @@ def _with_held_back(verdict: LagVerdict, partitions: Iterable[PartitionLag]) -> 
     count = sum(entry.held_back for entry in held)
     named = sorted({str(entry.waits_for) for entry in held if entry.waits_for is not None}) or ["a transaction"]
     more = f" and {len(named) - 1} more" if len(named) > 1 else ""
-    records = "1 newer record" if count == 1 else f"{count} newer records"
+    records = "1 newer record" if count == 1 else f"{count:,} newer records"
     return verdict._replace(reason=f"{verdict.reason}; {records} cannot be read before the end of {named[0]}{more}")
 
 

@@ -16,6 +16,7 @@ from logctl.admin.changes.snapshot import Resource
 from logctl.admin.groups.committed import key, offsets_by_key
 from logctl.admin.groups.groups import unknown_group
 from logctl.admin.groups.lag import positions_of
+from logctl.admin.topics.partitions import place_text
 from logctl.client.admin.group_kinds import Group
 from logctl.client.admin.groups import describe
 from logctl.client.admin.offsets import remove_members_and_commit
@@ -81,7 +82,7 @@ def _outcomes(name: str, wanted: Offsets, committed: Offsets) -> ExplainedOutcom
     resource = Resource("group", name)
     outcomes = ExplainedOutcomes([resource])
     outcomes.seen[resource] = {"offsets": {key(at): offset for at, offset in committed.items()}}
-    if passed := [key(at) for at in wanted if at not in committed]:
+    if passed := [place_text(at) for at in wanted if at not in committed]:
         others = "; the offsets of the other partitions were set" if committed else ""
         outcomes.sentences[resource] = (
             f"the committed offset was not reset in {', '.join(passed)}: the consumers of group {name} have already "

@@ -15,7 +15,8 @@ from logctl.admin.changes.snapshot import Resource, Snapshot, SnapshotRequest, S
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.committed import key, place
 from logctl.admin.groups.groups import group_names, unknown_group
-from logctl.admin.wording import listed, listed_plain
+from logctl.admin.topics.partitions import place_text
+from logctl.admin.wording import listed
 from logctl.client.admin.group_kinds import IDLE_STATES, SHARE
 from logctl.client.names import or_near, refuse_patterns
 from logctl.client.positions import TopicPartition
@@ -100,14 +101,14 @@ def _arguments(group: str, kind: str | None, offsets: Mapping[TopicPartition, in
 
 
 def moves_text(current: Mapping[TopicPartition, int], offsets: Mapping[TopicPartition, int]) -> str:
-    """'orders-0 5 -> 0 (-5), orders-1 no offset -> 0', the first few of them."""
+    """'orders:0 5 -> 0 (-5), orders:1 no offset -> 0', the first few of them."""
     parts = []
     for at, offset in offsets.items():
         if at in current:
-            parts.append(f"{key(at)} {current[at]} -> {offset} ({offset - current[at]:+})")
+            parts.append(f"{place_text(at)} {current[at]} -> {offset} ({offset - current[at]:+})")
         else:
-            parts.append(f"{key(at)} no offset -> {offset}")
-    return listed_plain(parts, _NAMED)
+            parts.append(f"{place_text(at)} no offset -> {offset}")
+    return listed(parts, _NAMED)
 
 
 # -- copying -----------------------------------------------------------------------------------------------------------
@@ -204,8 +205,8 @@ class DeleteOffsets(NamedTuple):
         if read:
             reader = state["reads"][key(read[0])]
             raise OperationFailed(
-                f"group {self.group} reads partition {key(read[0])} ({reader}), so the partition's committed offset "
-                "cannot be deleted",
+                f"group {self.group} reads partition {place_text(read[0])} ({reader}), so the partition's "
+                "committed offset cannot be deleted",
                 "stop the group's consumers, then repeat the command",
             )
         notes = tuple(self._absent(current))
@@ -225,7 +226,7 @@ class DeleteOffsets(NamedTuple):
             "group.set_offsets", f"restore the deleted offsets of group {self.group}",
             _arguments(self.group, kind, {at: current[at] for at in gone}), Risk.DISRUPTIVE,
         )  # fmt: skip
-        partitions = listed_plain(map(key, gone), _NAMED)
+        partitions = listed(map(place_text, gone), _NAMED)
         step = Step(
             "group.set_offsets", f"delete the committed offsets of group {self.group} in {partitions}",
             _arguments(self.group, kind, dict.fromkeys(gone)), Risk.DESTRUCTIVE, (resource,),
@@ -245,7 +246,7 @@ class DeleteOffsets(NamedTuple):
                 yield or_near(f"group {self.group} has no committed offset in topic {topic}", [topic], topics)
             for number in numbers or ():
                 if (topic, number) not in current:
-                    yield f"group {self.group} has no committed offset in partition {topic}-{number}"
+                    yield f"group {self.group} has no committed offset in partition {topic}:{number}"
 
     def _check_whole_topics(self, current: Mapping[TopicPartition, int], gone: Sequence[TopicPartition]) -> None:
         for topic in {at[0] for at in gone}:

@@ -112,5 +112,5 @@ def _headers(headers: list[PeekedHeader]) -> str | None:
 
 def _headline(item: Mapping[str, Any]) -> str:
     offsets = f"offset {item['committed']}, end offset {item['end']}"
-    line = f"{item['name']}: group {item['group']} is at {offsets}, lag {item['lag']}"
+    line = f"{item['topic']}:{item['partition']}: group {item['group']} is at {offsets}, lag {item['lag']:,}"
     return neutral(line) + "\n"

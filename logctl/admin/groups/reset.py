@@ -22,7 +22,6 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, State
 from logctl.admin.groups.changes import group_states
-from logctl.admin.groups.committed import key
 from logctl.admin.groups.groups import unknown_group
 from logctl.admin.groups.operations import (
     group_resource,
@@ -33,6 +32,7 @@ from logctl.admin.groups.operations import (
     positions,
     state_of_group,
 )
+from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import counted
 from logctl.client.admin.group_kinds import SHARE
 from logctl.client.admin.offsets import pending_offsets
@@ -154,12 +154,12 @@ class ResetGroups(NamedTuple):
         for at in self._places(name, state, current):
             if at not in self.held:
                 doubts.append(
-                    f"partition {key(at)} no longer exists: the committed offset of group {name} is not changed"
+                    f"partition {place_text(at)} no longer exists: the committed offset of group {name} is not changed"
                 )
                 continue
             asked = self._asked(name, at, current)
             offsets[at] = self._within(at, asked, doubts)
-        if pending := [key(at) for at in offsets if (name, at) in self.pending]:
+        if pending := [place_text(at) for at in offsets if (name, at) in self.pending]:
             doubts.append(
                 f"an open transaction has pending offsets of group {name} in {', '.join(pending)}, and its commit may "
                 "undo the reset: wait until the transaction has ended, or end it with `logctl txn terminate`"
@@ -192,7 +192,7 @@ class ResetGroups(NamedTuple):
                 return self.filed[name][at]
             case ResetTo.SHIFT:
                 if at not in current:
-                    sentence = f"group {name} has no committed offset in partition {key(at)} to shift from"
+                    sentence = f"group {name} has no committed offset in partition {place_text(at)} to shift from"
                     raise OperationFailed(sentence, "use --to-earliest or --to-latest instead of --shift-by")
                 return current[at] + value
 
@@ -200,13 +200,13 @@ class ResetGroups(NamedTuple):
         held = self.held[at]
         if offset < held.first:
             doubts.append(
-                f"partition {key(at)} begins at offset {held.first}: resetting the group to {held.first}, "
+                f"partition {place_text(at)} begins at offset {held.first}: resetting the group to {held.first}, "
                 f"not the requested {offset}"
             )
             return held.first
         if offset > held.end:
             doubts.append(
-                f"partition {key(at)} ends at offset {held.end}: resetting the group to {held.end}, "
+                f"partition {place_text(at)} ends at offset {held.end}: resetting the group to {held.end}, "
                 f"not the requested {offset}"
             )
             return held.end
@@ -244,7 +244,7 @@ def prepare(
         there = _existing(cluster, asked, deadline)
         for at in asked:
             if at not in there:
-                raise OperationFailed(f"partition {key(at)} in the offsets file does not exist")
+                raise OperationFailed(f"partition {place_text(at)} in the offsets file does not exist")
         places = tuple(asked)
         of_group = {name: list(offsets) for name, offsets in filed.items()}
     elif scope.topics is not None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
@@ -48,6 +49,16 @@ def address_text(node: Mapping[str, Any]) -> str | None:
 def leader_text(partition: Mapping[str, Any]) -> object:
     """The `leader` of an item; 'none' where a partition has none."""
     return "none" if partition["leader"] is None else partition["leader"]
+
+
+def place_cell(name: str) -> str:
+    """Return 'orders:0' for 'orders-0', which is how some JSON fields and the states of groups name a partition."""
+    return ":".join(name.rsplit("-", 1))
+
+
+def subject_text(subject: str) -> str:
+    """Return the subject of a health finding for people: 'partition orders:0 on broker 2'."""
+    return re.sub(r"^(partition \S+)-(\d+)(?= |$)", r"\1:\2", subject)
 
 
 def places_text(assignment: Mapping[str, Sequence[int]] | None) -> str | None:

@@ -26,7 +26,7 @@ from logctl.admin.moves.leftovers import (
 from logctl.admin.moves.limits import check_gates
 from logctl.admin.moves.reassignments import MOVES, TargetReplicas, arguments_of, move_state
 from logctl.admin.topics.partitions import parse_place, place_text
-from logctl.admin.wording import counted_plain
+from logctl.admin.wording import counted
 from logctl.client.admin.partitions import alter_reassignments, under_way
 from logctl.client.capabilities import need
 from logctl.common.errors import UsageError
@@ -66,7 +66,7 @@ class CancelMoves(NamedTuple):
         warnings += foreign_throttle_warnings(snapshot)
         changes = tuple(Change(_move(one), dict(moving[place_text(one.place)]), None) for one in chosen)
         cancelled = Plan("", changes, (_step(chosen),) if chosen else (), warnings=warnings)
-        title = f"cancel {counted_plain(len(chosen), 'reassignment')}"
+        title = f"cancel {counted(len(chosen), 'reassignment')}"
         plan = joined_plans(title, (cancelled, self._restoration(snapshot, chosen)), snapshot.cluster_id)
         if not plan.steps:
             return plan._replace(notes=("no selected partition is being reassigned",))

@@ -13,7 +13,7 @@ from logctl.admin.moves.held import HeldPartition, listed
 from logctl.admin.moves.limits import ONLY_WARNED, MoveLimits
 from logctl.admin.topics.min_isr import UNREADABLE
 from logctl.admin.topics.partitions import place_text
-from logctl.admin.wording import counted_plain
+from logctl.admin.wording import counted
 from logctl.common.errors import Declined
 
 
@@ -88,7 +88,7 @@ def write_warnings(moves: Wave, min_isr: Mapping[str, int]) -> Iterator[str]:
         their = "its" if len(blocked) == 1 else "their"
         topics = sorted({move.place[0] for move in blocked})
         yield (
-            f"{counted_plain(len(blocked), 'partition')} will refuse writes with acks=all until "
+            f"{counted(len(blocked), 'partition')} will refuse writes with acks=all until "
             f"{their} new replicas are in sync; to avoid that, first set min.insync.replicas="
             f"{min(len(move.before) for move in blocked)} on topic{'s' * (len(topics) > 1)} {listed(topics)}"
         )

@@ -13,7 +13,7 @@ from logctl.admin.changes.snapshot import Snapshot
 from logctl.admin.moves.facts import MoveFacts, facts_of, room_bytes
 from logctl.admin.moves.held import HeldPartition, every_partition, listed, refuse_leaderless
 from logctl.admin.moves.reassignments import MOVES, TargetReplicas
-from logctl.admin.wording import counted, counted_plain
+from logctl.admin.wording import counted
 from logctl.client.names import check_name, unknown_topics
 from logctl.common.errors import Declined, OperationFailed, UsageError
 
@@ -24,8 +24,7 @@ def unevenness_warnings(reasons: Mapping[str, str]) -> tuple[str, ...]:
     for name, reason in reasons.items():
         topics.setdefault(reason, []).append(name)
     return tuple(
-        f"{counted_plain(len(names), 'topic')} will no longer be spread evenly over the brokers "
-        f"({listed(names)}): {reason}"
+        f"{counted(len(names), 'topic')} will no longer be spread evenly over the brokers ({listed(names)}): {reason}"
         for reason, names in topics.items()
     )
 

@@ -10,7 +10,7 @@ from logctl.admin import wording
 from logctl.admin.changes.snapshot import Partition, Snapshot
 from logctl.admin.moves.reassignments import MOVES
 from logctl.admin.topics.partitions import place_text, unknown_partition
-from logctl.admin.wording import counted_plain
+from logctl.admin.wording import counted
 from logctl.client.names import unknown_topics
 from logctl.client.positions import TopicPartition
 from logctl.common.errors import Declined, OperationFailed
@@ -89,8 +89,7 @@ def refuse_leaderless(held: list[HeldPartition]) -> None:
     stuck = [place_text(one.place) for one in held if one.partition.leader is None]
     if stuck:
         raise Declined(
-            f"{counted_plain(len(stuck), 'partition')} without a leader cannot be copied to other brokers: "
-            f"{listed(stuck)}",
+            f"{counted(len(stuck), 'partition')} without a leader cannot be copied to other brokers: {listed(stuck)}",
             "start the brokers that hold the offline partitions, or delete those partitions' topics if not needed",
         )
 
@@ -99,7 +98,7 @@ def summary(held: list[HeldPartition]) -> str:
     """'12 replicas of 2 topics: orders (8), payments (4)'."""
     by_topic = Counter(one.place[0] for one in held)
     names = [f"{name} ({count})" for name, count in sorted(by_topic.items())]
-    return f"{counted_plain(len(held), 'replica')} of {counted_plain(len(by_topic), 'topic')}: {listed(names)}"
+    return f"{counted(len(held), 'replica')} of {counted(len(by_topic), 'topic')}: {listed(names)}"
 
 
 def listed(names: Iterable[str]) -> str:

@@ -12,7 +12,7 @@ from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.moves.reassignments import TargetReplicas
 from logctl.admin.moves.schedule import resources_for, schedule
 from logctl.admin.topics.partitions import place_text
-from logctl.admin.wording import counted_plain
+from logctl.admin.wording import counted
 from logctl.client.positions import by_topic
 from logctl.common.errors import UsageError
 
@@ -43,7 +43,7 @@ class MovePartitions(NamedTuple):
         snapshot.raise_any_failure()
         chosen = chosen_partitions(snapshot, self.places or by_topic(one.place for one in self.listed))
         targets = self.listed or [TargetReplicas(one.place, _turned(self.brokers, at)) for at, one in enumerate(chosen)]
-        plan = schedule(targets, snapshot, self.pace).plan(f"move {counted_plain(len(targets), 'partition')}")
+        plan = schedule(targets, snapshot, self.pace).plan(f"move {counted(len(targets), 'partition')}")
         note = f"{listed(place_text(one.place) for one in chosen)}: the replicas are already on the target brokers"
         return plan if plan.steps else plan._replace(notes=(note,))
 

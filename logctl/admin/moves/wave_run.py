@@ -34,7 +34,7 @@ from logctl.admin.moves.owned_throttles import WaveThrottle
 from logctl.admin.moves.reassignments import MoveArguments, MoveCancelled, held, partitions_now, targets_in
 from logctl.admin.topics.elections import elect
 from logctl.admin.topics.partitions import place_text
-from logctl.admin.wording import counted_plain
+from logctl.admin.wording import counted
 from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.admin.partitions import alter_reassignments, under_way
 from logctl.client.capabilities import need
@@ -163,7 +163,7 @@ class _WaveRun:
             yield progress
 
     def _no_progress(self, stuck: str) -> DeadlineExceeded:
-        left = f"with {counted_plain(len(self._open), 'partition')} left to move{f': {stuck}' if stuck else ''}"
+        left = f"with {counted(len(self._open), 'partition')} left to move{f': {stuck}' if stuck else ''}"
         return DeadlineExceeded(
             f"the reassignment made no progress for {self._deadline.timeout_s:g} s, {left}",
             "the reassignment continues: follow it with `logctl reassign status`, or run `logctl reassign cancel`",

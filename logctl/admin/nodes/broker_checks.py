@@ -18,7 +18,7 @@ from logctl.admin.nodes.findings import (
 from logctl.admin.nodes.health import ClusterView, unanswered
 from logctl.admin.topics.disk_room import has_ample_room
 from logctl.admin.transactions.blocking import BlockingTransaction
-from logctl.admin.wording import counted, counted_plain
+from logctl.admin.wording import counted
 from logctl.client.admin.log_dirs import BrokerLogDir
 
 _USUAL_TRANSACTION_MS: Final = 60_000
@@ -32,7 +32,7 @@ def missing_brokers(view: ClusterView, limits: HealthThresholds) -> Iterator[Hea
                 holding[broker] = holding.get(broker, 0) + 1
     for broker in sorted((holding.keys() | view.fenced) - view.brokers.keys()):
         state = "the broker is fenced" if broker in view.fenced else "the broker is offline"
-        holds = f", and holds {counted_plain(holding[broker], 'replica')}" if broker in holding else ""
+        holds = f", and holds {counted(holding[broker], 'replica')}" if broker in holding else ""
         hint = f"start the broker, or remove it permanently with `logctl node decommission {broker} --drain`"
         if broker in view.storage_faults.running_fenced:
             state, hint = "the broker runs, but is fenced", "read the broker's log for the reason"
@@ -105,12 +105,12 @@ def stuck_moves(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthF
         elif move.still_s is not None and move.still_s >= limits.still_s:
             sentence = f"the reassignment to {_brokers(move.adding)} has made no progress for {move.still_s:.0f} s"
             if move.behind_records is not None:
-                sentence += f", and the new replicas lack {counted_plain(move.behind_records, 'record')} in total"
+                sentence += f", and the new replicas lack {counted(move.behind_records, 'record')} in total"
             yield finding_of(Severity.WARNING, subject, sentence, _what_holds_back(view.throttles, topic))
         elif move.still_s is None:
-            unwatched.append(f"{topic}-{number}")
+            unwatched.append(f"{topic}:{number}")
     if unwatched:
-        sentence = f"{counted_plain(len(unwatched), 'partition')} being reassigned: {first_ten(unwatched)}"
+        sentence = f"{counted(len(unwatched), 'partition')} being reassigned: {first_ten(unwatched)}"
         yield finding_of(Severity.INFO, CLUSTER, sentence, "add --watch 5s to check the reassignment's progress")
 
 
@@ -131,7 +131,7 @@ def forgotten_throttles(view: ClusterView, limits: HealthThresholds) -> Iterator
     severity = Severity.WARNING if topics and (brokers or every_broker) else Severity.INFO
     hint = "run `logctl reassign throttle clear --all` to remove all replication throttles"
     if topics:
-        named = f"{counted_plain(len(topics), 'topic')}: {first_ten([*topics])}"
+        named = f"{counted(len(topics), 'topic')}: {first_ten([*topics])}"
         sentence = f"no reassignment is running, but there are throttled replicas in {named}"
         yield finding_of(severity, CLUSTER, sentence, hint)
     if brokers:

@@ -45,7 +45,7 @@ from logctl.admin.nodes.voters import (
     voter,
 )
 from logctl.admin.topics.hidden import hidden_text, hidden_topics
-from logctl.admin.wording import counted_plain
+from logctl.admin.wording import counted
 from logctl.client.admin.cluster import unregister_broker
 from logctl.client.capabilities import need
 from logctl.client.deadline import Backoff, Deadline
@@ -152,14 +152,14 @@ class Decommission(NamedTuple):
     def _sentence(self, wave: Wave) -> str:
         leaving = [move for move in wave if self.node_id in move.before]
         further = (
-            f"{counted_plain(len(wave) - len(leaving), 'partition')} that node {self.node_id} does not hold, "
+            f"{counted(len(wave) - len(leaving), 'partition')} that node {self.node_id} does not hold, "
             "to keep topics evenly spread"
         )
         if not leaving:
             return f"reassign {further}"
         others = sorted({broker for move in leaving for broker in move.after})
         topics = {move.place[0] for move in leaving}
-        what = f"{counted_plain(len(leaving), 'replica')} of {counted_plain(len(topics), 'topic')}"
+        what = f"{counted(len(leaving), 'replica')} of {counted(len(topics), 'topic')}"
         moved = f"move {what} from node {self.node_id} to other brokers ({', '.join(map(str, others))})"
         return moved if len(leaving) == len(wave) else f"{moved}, and reassign {further}"
 

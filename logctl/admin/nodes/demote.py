@@ -14,7 +14,7 @@ from logctl.admin.changes.snapshot import Partition, Snapshot, SnapshotRequest
 from logctl.admin.moves.held import HeldPartition, every_partition, refuse_unknown
 from logctl.admin.moves.leader_transfer import reordered_and_elected
 from logctl.admin.moves.reassignments import MOVES, TargetReplicas
-from logctl.admin.wording import counted_plain
+from logctl.admin.wording import counted
 
 
 class DemoteNode(NamedTuple):
@@ -34,7 +34,7 @@ class DemoteNode(NamedTuple):
         mine = [one for one in every_partition(snapshot, snapshot.states.get(MOVES) or {}) if self._is_first(one)]
         stuck = [one for one in mine if not self._others(one.partition)]
         kept = (
-            f"broker {self.node_id} stays the leader of {counted_plain(len(stuck), 'partition')}, "
+            f"broker {self.node_id} stays the leader of {counted(len(stuck), 'partition')}, "
             "because no other replica is in sync"
         )
         warnings = (kept,) if stuck else ()

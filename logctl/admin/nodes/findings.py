@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.nodes.health import LONG_TRANSACTION_MS, RIGHTS
 from logctl.admin.topics.disk_room import FULL_SHARE
-from logctl.admin.wording import listed_plain
+from logctl.admin.wording import listed
 from logctl.client.link import NotOffered
 from logctl.common.errors import AccessDenied, LogctlError
 
@@ -91,4 +91,4 @@ def verdict(findings: Iterable[HealthFinding]) -> str:
 
 
 def first_ten(names: Sequence[object]) -> str:
-    return listed_plain(names, 10)
+    return listed(names, 10)

@@ -14,7 +14,7 @@ from logctl.admin.nodes.findings import (
 )
 from logctl.admin.nodes.health import ClusterView, missing
 from logctl.admin.nodes.rack_spread import crowded_partitions
-from logctl.admin.wording import counted, counted_plain
+from logctl.admin.wording import counted
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
 
 
@@ -72,9 +72,7 @@ def _by_topic(
         short = [entry for entry in topic.partitions if entry.leader is None or len(entry.isr) < len(entry.replicas)]
         found = [entry.number for entry in short if ill(name, entry)]
         if found:
-            summary = (
-                f"{len(found)} of {counted_plain(len(topic.partitions), 'partition')} {sentence}: {first_ten(found)}"
-            )
+            summary = f"{len(found)} of {counted(len(topic.partitions), 'partition')} {sentence}: {first_ten(found)}"
             yield finding_of(severity, f"topic {name}", summary, hint, len(found))
 
 
@@ -87,7 +85,7 @@ def preferred_leader(view: ClusterView, limits: HealthThresholds) -> Iterator[He
     for broker, leads in sorted(wanted.items()):
         if not all(leads):
             sentence = (
-                f"the broker leads {sum(leads)} of {counted_plain(len(leads), 'partition')} for which it is the "
+                f"the broker leads {sum(leads)} of {counted(len(leads), 'partition')} for which it is the "
                 "preferred leader and in sync"
             )
             hint = "run `logctl partition elect --preferred --all` to elect the preferred leaders"
@@ -102,7 +100,7 @@ def internal_topics(view: ClusterView, limits: HealthThresholds) -> Iterator[Hea
         wanted = min(factor, brokers)
         found = [one.number for one in view.topics[name].partitions if _stays(view, name, one) < wanted]
         if found:
-            count = counted_plain(len(view.topics[name].partitions), "partition")
+            count = counted(len(view.topics[name].partitions), "partition")
             goal = f"the {factor} configured" if wanted == factor else f"the cluster's {counted(brokers, 'broker')}"
             sentence = f"{len(found)} of {count} with fewer replicas than {goal}: {first_ten(found)}"
             command = f"run `logctl topic alter {name} --replication-factor {wanted}` to add the missing replicas"
@@ -113,14 +111,14 @@ def internal_topics(view: ClusterView, limits: HealthThresholds) -> Iterator[Hea
 def rack_spread(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
     hint = "run `logctl reassign execute --repair-racks`, so that a rack failure affects fewer replicas"
     for name, numbers in crowded_partitions(view):
-        sentence = f"{counted_plain(len(numbers), 'partition')} in fewer racks than possible: {first_ten(numbers)}"
+        sentence = f"{counted(len(numbers), 'partition')} in fewer racks than possible: {first_ten(numbers)}"
         yield finding_of(Severity.WARNING, f"topic {name}", sentence, hint, len(numbers))
 
 
 def group_coordinators(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
     for fault, numbers in view.coordinator_faults.items():
         severity = Severity.WARNING if fault.is_loading else Severity.CRITICAL
-        count = counted_plain(len(numbers), "partition")
+        count = counted(len(numbers), "partition")
         sentence = f"{count} {fault} (some groups have no coordinator): {first_ten(numbers)}"
         hint = f"check the server log of the {OFFSETS_TOPIC} leaders; the affected groups can neither join nor commit"
         yield finding_of(severity, f"topic {OFFSETS_TOPIC}", sentence, hint)

@@ -130,5 +130,5 @@ def _how_late(one: QuorumReplica) -> str:
     if one.behind_ms is not None:
         return f"is {one.behind_ms / 1000:.0f} s behind the quorum leader"
     if one.behind_records is not None:
-        return f"is {one.behind_records} records behind the quorum leader"
+        return f"is {one.behind_records:,} records behind the quorum leader"
     return "has not yet fetched from the current quorum leader"

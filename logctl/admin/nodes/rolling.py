@@ -26,7 +26,7 @@ from logctl.admin.changes.snapshot import Topic, topic_from
 from logctl.admin.nodes.health import look
 from logctl.admin.topics.hidden import hidden_text, hidden_topic_counts
 from logctl.admin.topics.min_isr import UNREADABLE, min_isr_for_checks
-from logctl.admin.wording import counted, counted_plain, listed
+from logctl.admin.wording import counted, listed
 from logctl.client.admin.cluster import broker_metadata, probe_brokers
 from logctl.client.admin.quorum import Quorum, describe_quorum
 from logctl.client.deadline import Backoff, Deadline
@@ -116,7 +116,7 @@ def blocked_by(
 
 def _partitions_text(found: Counter[str]) -> str:
     noun = "topic" if len(found) == 1 else "topics"
-    return f"{counted_plain(found.total(), 'partition')} of {noun} {listed(sorted(found), 5)}"
+    return f"{counted(found.total(), 'partition')} of {noun} {listed(sorted(found), 5)}"
 
 
 def _unchecked(hidden_count: int | None) -> list[str]:
@@ -330,7 +330,7 @@ class _Rejoin:
                 if not behind and self._follows_quorum(deadline.at_most(_REQUEST_S)):
                     return
                 lagging = "the node's metadata log is behind the quorum leader"
-                reason = f"{counted_plain(behind, 'replica')} not in sync" if behind else lagging
+                reason = f"{counted(behind, 'replica')} not in sync" if behind else lagging
             except LogctlError as error:
                 reason = error.message
             backoff.pause(deadline)

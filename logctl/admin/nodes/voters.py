@@ -205,7 +205,7 @@ def refuse_minority(quorum: Mapping[str, Any], node_id: int) -> None:
 
 def _warnings(quorum: Mapping[str, Any], follower: Mapping[str, Any]) -> tuple[str, ...]:
     behind = follower["behind_records"] or 0
-    sentence = f"node {follower['node_id']} is {behind} metadata records behind, and must catch up to become a voter"
+    sentence = f"node {follower['node_id']} is {behind:,} metadata records behind, and must catch up to become a voter"
     late = (sentence,) if behind > 1000 else ()
     return (*late, *tolerance(len(quorum["voters"]) + 1))
 

@@ -242,7 +242,7 @@ def read_again(scan: TopicScan, shown: BrowsedRecord) -> BrowsedRecord:
     is_same = hash(found.record) == shown.whole_hash if shown.is_cut else found.record == shown.record
     if not is_same or found.is_masked != shown.is_masked:
         raise OperationFailed(
-            f"{scan.topic}-{shown.partition} now has a different record "
+            f"{scan.topic}:{shown.partition} now has a different record "
             f"at offset {shown.record.offset} than the one in the record list",
             "the topic may have been truncated or created again; open the topic again",
         )

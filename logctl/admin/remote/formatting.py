@@ -16,7 +16,7 @@ from logctl.admin.moves.held import held_by
 from logctl.admin.remote.node_files import directories_in
 from logctl.admin.remote.survey import MachineSurvey
 from logctl.admin.topics.partitions import place_text
-from logctl.admin.wording import counted_plain, listed
+from logctl.admin.wording import counted, listed
 
 _NAMED_PARTITIONS: Final = 50
 
@@ -62,9 +62,9 @@ def with_loss(
     if only:
         names = listed([place_text(item.place) for item in only], _NAMED_PARTITIONS)
         extent = "" if machine.cluster_id is None else ", unless they are in the node's other directories"
-        loss = f"{lacks}. {counted_plain(len(only), 'partition')} had no other in-sync replica: {names}"
+        loss = f"{lacks}. {counted(len(only), 'partition')} had no other in-sync replica: {names}"
         loss += f". If the node is formatted, the records of these partitions are lost{extent}"
         return formatting._replace(risk=Risk.DESTRUCTIVE, loss=loss)
     if held:
-        lacks += f". If formatted, the node copies its {counted_plain(len(held), 'replica')} from other brokers"
+        lacks += f". If formatted, the node copies its {counted(len(held), 'replica')} from other brokers"
     return formatting._replace(risk=Risk.DISRUPTIVE, loss=lacks) if held or machine.settings_text else formatting

@@ -31,7 +31,7 @@ from logctl.admin.configs.setting_names import OF_TOPICS, settings_known
 from logctl.admin.state.files import Declared, DeclaredQuota, DeclaredTopic, DeclaredUser, Item
 from logctl.admin.topics.changes import AddPartitions, CreateTopic, DeleteTopics, merged
 from logctl.admin.topics.service_topics import service_content
-from logctl.admin.wording import counted_plain
+from logctl.admin.wording import counted
 from logctl.client.admin.configs import OF_A_MOVE, Config, Entity, Layer
 from logctl.client.admin.users import User
 from logctl.client.names import near_names
@@ -271,7 +271,7 @@ def _impossible(wanted: DeclaredTopic, topic: Topic, where: str) -> Iterator[str
     have, factor = len(topic.partitions), topic.replication_factor
     if wanted.partitions is not None and wanted.partitions < have:
         yield (
-            f"{where}: topic {topic.name} has {counted_plain(have, 'partition')}, "
+            f"{where}: topic {topic.name} has {counted(have, 'partition')}, "
             f"and the file declares {wanted.partitions}: "
             f"partitions can only be added, so declare {have} or more, or make a new topic"
         )

@@ -19,7 +19,7 @@ from logctl.admin.tier.store_access import open_named_store, reported_url
 from logctl.admin.tier.verify import TierVerifier
 from logctl.admin.tier.verify_segment import ObjectFaults, check_segment
 from logctl.admin.topics.tier_status import described_tiers
-from logctl.admin.wording import counted_plain, listed
+from logctl.admin.wording import counted, listed
 from logctl.client.admin.storage import repair_segment
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
@@ -121,7 +121,7 @@ class RepairSegments(NamedTuple):
         unread = "the content of segments that no broker has any more was not checked; --read-all reads them too"
         warnings = () if request.read_all else (unread,)
         if not self.faulty:
-            note = f"no missing or damaged object in {counted_plain(self.checked_count, 'remote segment')}"
+            note = f"no missing or damaged object in {counted(self.checked_count, 'remote segment')}"
             return Plan(title, notes=(note,), warnings=warnings, cluster_id=snapshot.cluster_id)
         held = [one.segment for one in self.faulty if one.holders]
         left = [*(_line(one) for one in self.faulty if not one.holders), *self.left]
@@ -132,7 +132,7 @@ class RepairSegments(NamedTuple):
             "left": left,
         }
         size = size_text(sum(segment.size_bytes for segment in held))
-        sentence = f"replace the faulty objects of {counted_plain(len(held), 'segment')} ({size}) in {self.shown_url}"
+        sentence = f"replace the faulty objects of {counted(len(held), 'segment')} ({size}) in {self.shown_url}"
         return Plan(
             title,
             (Change(_RESOURCE, None, {BY_STEP: True}),),
@@ -200,7 +200,7 @@ class _RepairRun:
         finally:
             self._deadline.renew()
         repaired = len(self._segments) - len(failures)
-        sentence = f"repaired {counted_plain(repaired, 'remote segment')}, and read the objects back"
+        sentence = f"repaired {counted(repaired, 'remote segment')}, and read the objects back"
         left = _shown([*failures, *self._left])
         hint = _FAILED_HINT if failures else _NO_COPY_HINT
         if left and repaired:

@@ -17,7 +17,7 @@ from logctl.admin.tier.restore_target import RestoreCheckpoint, TargetRecords, o
 from logctl.admin.tier.store_access import open_named_store
 from logctl.admin.tier.store_contents import replaced_text, segment_name
 from logctl.admin.topics.changes import CreateTopic, CreateTopicArguments, create
-from logctl.admin.wording import counted_plain, listed
+from logctl.admin.wording import counted, listed
 from logctl.client.names import check_name, near_names
 from logctl.client.positions import ranges
 from logctl.common.errors import OperationFailed, UsageError
@@ -173,11 +173,11 @@ class RestoreTopic(NamedTuple):
             "unknown_ends": sum(one.has_unknown_end for one in self.selections),
             "has_faults": any(one.faults for one in self.selections),
         }
-        segments = counted_plain(sum(len(one.ranges) for one in used), "segment")
+        segments = counted(sum(len(one.ranges) for one in used), "segment")
         size = size_text(sum(one.size_bytes for one in used))
         sentence = f"copy the records of {segments} ({size}) from {self.folder} in {self.shown_url} to topic {name}"
         if self.found_records:
-            sentence += f", after the {counted_plain(self.found_records, 'record')} that an earlier restore wrote"
+            sentence += f", after the {counted(self.found_records, 'record')} that an earlier restore wrote"
         about = (resource, Resource("topic", name)) if creation.steps else (resource,)
         return Plan(
             f"restore topic {request.topic}" + (f" as {name}" if name != request.topic else ""),
@@ -219,7 +219,7 @@ class RestoreTopic(NamedTuple):
         details = [line for one in self.selections for line in _partition_warnings(one)]
         yield from details[:_WARNINGS_SHOWN]
         if len(details) > _WARNINGS_SHOWN:
-            more = counted_plain(len(details) - _WARNINGS_SHOWN, "more warning")
+            more = counted(len(details) - _WARNINGS_SHOWN, "more warning")
             yield f"not shown: {more} about segments or transactions"
 
 
@@ -227,7 +227,7 @@ def _partition_warnings(selection: PartitionSelection) -> Iterator[str]:
     yield from (f"skipped: {fault}" for fault in selection.faults)
     if undecided := selection.undecided:
         yield (
-            f"partition {selection.number}: the records of {counted_plain(len(undecided), 'transaction')} "
+            f"partition {selection.number}: the records of {counted(len(undecided), 'transaction')} "
             "are not restored, because the remote store has no commit or abort marker for them; "
             f"first offset of each transaction: {listed(sorted(one[1] for one in undecided))}"
         )
@@ -240,7 +240,7 @@ def _partition_warnings(selection: PartitionSelection) -> Iterator[str]:
 
 def _partition_line(selection: PartitionSelection) -> str:
     start, end = selection.extent
-    transactions = counted_plain(len(set(selection.aborted)), "aborted transaction")
+    transactions = counted(len(set(selection.aborted)), "aborted transaction")
     aborted = f", except the records of {transactions}" if selection.aborted else ""
     return (
         f"partition {selection.number}: the restore copies offsets {start} to {end - 1} "

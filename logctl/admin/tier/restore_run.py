@@ -14,7 +14,7 @@ from logctl.admin.tier.restore_selection import PartitionSelection, select_recor
 from logctl.admin.tier.restore_target import RestoreCheckpoint, RestorePosition, TargetRecords, other_records
 from logctl.admin.tier.restore_writer import PartitionAppender, new_producer
 from logctl.admin.tier.store_access import open_named_store
-from logctl.admin.wording import counted_plain
+from logctl.admin.wording import counted
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import ranges
 from logctl.client.routing import Cluster
@@ -58,7 +58,7 @@ def check_target(topic: Topic, folder: str, partitions: int) -> None:
     if folder == topic_folder(topic.name, topic.topic_id):
         raise Declined(f"cannot restore into topic {topic.name}, which is the source of the segments to restore", hint)
     if len(topic.partitions) < partitions:
-        has = counted_plain(len(topic.partitions), "partition")
+        has = counted(len(topic.partitions), "partition")
         raise Declined(f"topic {topic.name} exists with {has}, but the restore needs {partitions} partitions", hint)
     configs = topic.configs or {}
     if lacking := [f"{name}={value}" for name, value in KEPT_SETTINGS.items() if configs.get(name) != value]:
@@ -70,7 +70,7 @@ def check_target(topic: Topic, folder: str, partitions: int) -> None:
 
 def refuse_faults(selections: Sequence[PartitionSelection]) -> None:
     if faults := [fault for selection in selections for fault in selection.faults]:
-        more = f"; and {counted_plain(len(faults) - 5, 'more fault')}" if len(faults) > 5 else ""
+        more = f"; and {counted(len(faults) - 5, 'more fault')}" if len(faults) > 5 else ""
         raise OperationFailed("; ".join(faults[:5]) + more, SKIP_HINT)
 
 
@@ -244,15 +244,15 @@ class _RestoreRun:
     def _sentence(self, selections: Sequence[PartitionSelection], total: int, found: int) -> str:
         offsets = sum(part.end_offset - part.start_offset for one in selections for part in one.ranges)
         damaged = sum(end - start for _, start, end in {run for source in self._sources for run in source.skipped})
-        sentence = f"restored {counted_plain(total, 'record')} to topic {self._topic}"
+        sentence = f"restored {counted(total, 'record')} to topic {self._topic}"
         if found:
             sentence += f", of which an earlier run had written {found}"
         if (unused := offsets - total - damaged) > 0:
-            sentence += f"; {counted_plain(unused, 'offset')} in the remote store had no committed record to restore"
-        lost = [counted_plain(self._lost_offsets + damaged, "offset")] if self._lost_offsets + damaged else []
+            sentence += f"; {counted(unused, 'offset')} in the remote store had no committed record to restore"
+        lost = [counted(self._lost_offsets + damaged, "offset")] if self._lost_offsets + damaged else []
         if self._unknown_ends:
             number = "an unknown number" if lost else "an unknown number of offsets"
-            lost.append(f"{number} at the end of {counted_plain(self._unknown_ends, 'partition')}")
+            lost.append(f"{number} at the end of {counted(self._unknown_ends, 'partition')}")
         if lost:
             skipped = f"the restore skipped {' and '.join(lost)}"
             return f"{sentence}; the topic is incomplete (missing or damaged remote segments): {skipped}"

@@ -9,7 +9,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from struct import Struct
 from typing import Final, NamedTuple, TypeVar
 
-from logctl.admin.wording import counted_plain
+from logctl.admin.wording import counted
 from logctl.tier import objects
 from logctl.tier.objects import IndexKind, Manifest
 from logctl.tier.segment import Epochs, RemoteSegment
@@ -233,7 +233,7 @@ def replaced_text(segments: Sequence[RemoteSegment]) -> str:
     last, first = segments[-1], min(one.start_offset for one in segments)
     return (
         f"partition {last.partition.partition} of topic {last.partition.topic} "
-        f"has {counted_plain(len(segments), 'segment')} "
+        f"has {counted(len(segments), 'segment')} "
         f"within offsets {first} to {max(one.end_offset for one in segments) - 1} whose records a later leader has "
         f"replaced; `logctl tier restore` selects them with --up-to-segment {objects.key_of(last, '')}"
     )

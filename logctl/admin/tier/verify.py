@@ -34,7 +34,7 @@ from logctl.admin.tier.store_access import open_named_store, reported_url
 from logctl.admin.tier.verify_listing import VERIFIED_TIERS, TierFinding, TierFindingKind, VerifiedTier
 from logctl.admin.tier.verify_segment import ObjectFaults, check_segment
 from logctl.admin.topics.tier_metadata import MetadataFollower
-from logctl.admin.wording import counted_plain, listed
+from logctl.admin.wording import counted, listed
 from logctl.client.names import unknown_topics
 from logctl.client.positions import list_offsets
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed
@@ -80,14 +80,14 @@ def verify_tier(
         items = verifier.verify(patterns)
     not_checked = [] if read_all else [_NOT_READ]
     if verifier.in_progress:
-        not_checked.append(f"{counted_plain(verifier.in_progress, 'segment')} with an upload or deletion in progress")
+        not_checked.append(f"{counted(verifier.in_progress, 'segment')} with an upload or deletion in progress")
     if verifier.unreadable:
         not_checked.append(f"whether the logs of {listed(verifier.unreadable)} match their segments; that needs Read")
     for sentence in not_checked:
         session.front_end.note(f"not checked: {sentence}")
     if others := verifier.other_folders:
         session.front_end.note(
-            f"the remote store {store.url} also has {counted_plain(len(others), 'folder')} for topic ids that "
+            f"the remote store {store.url} also has {counted(len(others), 'folder')} for topic ids that "
             f"are not in this cluster's metadata, possibly another cluster's: {listed(others)}"
         )
     if verifier.faulty:

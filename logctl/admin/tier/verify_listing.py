@@ -8,7 +8,7 @@ from typing import Annotated, Any, Final, Literal, TypedDict
 from logctl.admin.listings.columns import USEFUL, count, plain, size
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.units import size_text
-from logctl.admin.wording import counted_plain
+from logctl.admin.wording import counted
 
 TierFindingKind = Literal["missing", "damaged", "uncovered", "orphaned", "conflicting"]
 
@@ -49,8 +49,8 @@ class OfVerifiedStore(OfCluster):
 
 def _headline(item: Mapping[str, Any]) -> str:
     name = f"{item['name']} (deleted, id {item['topic_id']})" if item["deleted"] else item["name"]
-    verdict = counted_plain(len(item["findings"]), "finding") if item["findings"] else item["verdict"]
-    segments = counted_plain(item["segments"], "segment")
+    verdict = counted(len(item["findings"]), "finding") if item["findings"] else item["verdict"]
+    segments = counted(item["segments"], "segment")
     return f"{name}: {verdict}; checked {segments} with {size_text(item['size_bytes'])}\n"
 
 

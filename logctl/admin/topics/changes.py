@@ -14,7 +14,7 @@ from logctl.admin.configs.local_size import local_size_warnings
 from logctl.admin.configs.setting_names import OF_BROKERS, settings_known
 from logctl.admin.contexts.session import Session
 from logctl.admin.topics.topics import TopicSelection, no_match
-from logctl.admin.wording import counted_plain
+from logctl.admin.wording import counted
 from logctl.client.admin.topics import (
     PENDING_HINT,
     TopicCreation,
@@ -172,11 +172,11 @@ class CreateTopic(NamedTuple):
 
     def _sentence(self) -> str:
         if self.assignment:
-            partitions = counted_plain(len(self.assignment), "partition")
+            partitions = counted(len(self.assignment), "partition")
             return f"create topic {self.name} with {partitions} and the given replica assignment"
         partitions = "the default number of partitions"
         if self.partitions is not None:
-            partitions = counted_plain(self.partitions, "partition")
+            partitions = counted(self.partitions, "partition")
         factor = "the default replication factor"
         if self.replication_factor is not None:
             factor = f"replication factor {self.replication_factor}"
@@ -256,7 +256,7 @@ class AddPartitions(NamedTuple):
         title = f"add partitions to topic {self.name}"
         have = len(topic.partitions)
         if have == self.total:
-            note = f"topic {self.name} already has {counted_plain(have, 'partition')}"
+            note = f"topic {self.name} already has {counted(have, 'partition')}"
             return Plan(title, notes=(note,), cluster_id=snapshot.cluster_id)
         self._check_growth(have)
         if snapshot.is_logctl and self.name in _OF_COORDINATORS:
@@ -267,7 +267,7 @@ class AddPartitions(NamedTuple):
             )
         there = Resource("topic", self.name)
         change = Change(there, {"partitions": have}, {"partitions": self.total})
-        sentence = f"add {counted_plain(self.total - have, 'partition')} to topic {self.name}, which has {have}"
+        sentence = f"add {counted(self.total - have, 'partition')} to topic {self.name}, which has {have}"
         arguments = AddPartitionsArguments(name=self.name, total=self.total, assignment=[*map(list, self.assignment)])
         risk = Risk.DESTRUCTIVE if self.name in _LOST_BY_GROWTH else Risk.DISRUPTIVE
         step = Step("topic.add_partitions", sentence, arguments, risk, (there,))
@@ -287,7 +287,7 @@ class AddPartitions(NamedTuple):
             )
         if self.assignment and len(self.assignment) != self.total - have:
             raise UsageError(
-                f"--replica-assignment covers {counted_plain(len(self.assignment), 'partition')}, but the "
+                f"--replica-assignment covers {counted(len(self.assignment), 'partition')}, but the "
                 f"number of new partitions is {self.total - have}"
             )
 
@@ -360,7 +360,7 @@ class DeleteTopics(NamedTuple):
         only = self.names[0] if len(self.names) == 1 and not self._searches else None
         if only is None and len(present) == 1:
             only = present[0].name
-        return "delete " + (f"topic {only}" if only is not None else counted_plain(len(present), "topic"))
+        return "delete " + (f"topic {only}" if only is not None else counted(len(present), "topic"))
 
     def _spared(self, chosen: list[Topic], present: list[Topic]) -> list[str]:
         notes = [f"topic {topic.name} is an internal topic and is skipped" for topic in chosen if topic not in present]
@@ -378,9 +378,7 @@ def _brief(topic: Topic) -> dict[str, Any]:
 
 
 def _deletion(topic: Topic) -> Step:
-    sentence = (
-        f"delete topic {topic.name}, its {counted_plain(len(topic.partitions), 'partition')} and every record in it"
-    )
+    sentence = f"delete topic {topic.name}, its {counted(len(topic.partitions), 'partition')} and every record in it"
     return Step(
         "topic.delete", sentence, TopicArguments(name=topic.name), Risk.DESTRUCTIVE, (Resource("topic", topic.name),)
     )

@@ -28,7 +28,7 @@ from logctl.admin.configs.changes import ConfigArguments, change_settings, confi
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
 from logctl.admin.topics.superseded import KeySample, sample_keys
-from logctl.admin.wording import counted_plain
+from logctl.admin.wording import counted
 from logctl.client.admin.configs import Entity, describe_each, describe_settings
 from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.deadline import Deadline
@@ -159,7 +159,7 @@ def _why_not_smaller(topic: str, sample: KeySample | None, sizes: LogSizes) -> t
         unread = "logctl could not read records to check for repeated keys"
         return f"{unread}; the topic may be compacted already, and {_NOT_CLEANED}", None
     if not sample.superseded:
-        unique = f"logctl found no repeated key in the topic's last {counted_plain(sample.records, 'record')}"
+        unique = f"logctl found no repeated key in the topic's last {counted(sample.records, 'record')}"
         return f"{unique}, so there may be nothing to remove", None
     reason = (
         f"{sample.superseded:,} of the topic's last {sample.records:,} records are superseded by a newer record with "

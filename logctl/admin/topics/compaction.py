@@ -34,7 +34,7 @@ from logctl.admin.topics.cleaner_settings import (
     triggered,
 )
 from logctl.admin.topics.partitions import place_text
-from logctl.admin.wording import counted_plain
+from logctl.admin.wording import counted
 from logctl.client.admin.configs import Config, Entity, describe_each
 from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.admin.storage import compact_partitions, describe_compaction
@@ -269,14 +269,14 @@ class TriggerCompaction(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         topics = list(self.settings)
-        what = topics[0] if len(topics) == 1 else counted_plain(len(topics), "topic")
+        what = topics[0] if len(topics) == 1 else counted(len(topics), "topic")
         stays = tuple(
             Change(compaction_of(name), {"configs": dict(own)}, {"configs": dict(own)})
             for name, own in self.settings.items()
         )
         partitions = [list(partition) for partition in self.places]
         if self.has_request:
-            sentence = f"compact {counted_plain(len(self.places), 'partition')} now"
+            sentence = f"compact {counted(len(self.places), 'partition')} now"
             step = Step(_TRIGGER, sentence, TriggerArguments(places=partitions, waits=self.waits))
             return Plan(f"compact {what}", stays, (step,), (), (), snapshot.cluster_id, self.wants())
         temporary = ", ".join(f"{name}={value}" for name, value in TEMPORARY.items())

@@ -26,7 +26,7 @@ from logctl.admin.topics.partition_files import read_partition_file, whole_numbe
 from logctl.admin.topics.partitions import parse_place, place_text, unknown_partition
 from logctl.admin.topics.tier_status import remote_parts
 from logctl.admin.topics.trim_policy import OwnSettings, allow_trim, around, compacted_topics, restore_policy
-from logctl.admin.wording import counted, listed_plain
+from logctl.admin.wording import counted, listed
 from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.admin.partitions import delete_records, no_leader
 from logctl.client.deadline import Backoff, Deadline
@@ -160,7 +160,7 @@ def _step(topic: str, cuts: Mapping[TopicPartition, tuple[int, Mapping[str, Any]
     sizes = [_share(offset, state) for offset, state in mine.values()]
     about = "" if None in sizes else f", about {sum(filter(None, sizes)):,} bytes"
     ends = (f"partition {number} before offset {offset}" for (_, number), (offset, _) in mine.items())
-    sentence = f"delete {counted(records, 'record')} of topic {topic}{about}: {listed_plain(ends, _NAMED_AT_MOST)}"
+    sentence = f"delete {counted(records, 'record')} of topic {topic}{about}: {listed(ends, _NAMED_AT_MOST)}"
     arguments: TrimArguments = {"cuts": [[name, number, offset] for (name, number), (offset, _) in mine.items()]}
     return Step("log.trim", sentence, arguments, Risk.DESTRUCTIVE, tuple(map(_log, mine)))
 

@@ -27,7 +27,7 @@ from logctl.admin.changes.snapshot import (
 from logctl.admin.contexts.session import Session
 from logctl.admin.topics.partition_files import read_partition_file
 from logctl.admin.topics.partitions import parse_place, place_text, unknown_partition
-from logctl.admin.wording import listed_plain
+from logctl.admin.wording import listed
 from logctl.client.admin.partitions import elect_leaders
 from logctl.client.names import unknown_topics
 from logctl.client.positions import TopicPartition
@@ -159,7 +159,7 @@ def _resource(place: TopicPartition) -> Resource:
 
 
 def _listed(places: list[TopicPartition]) -> str:
-    names = listed_plain(map(place_text, places), _NAMED_AT_MOST)
+    names = listed(map(place_text, places), _NAMED_AT_MOST)
     return f"partition {names}" if len(places) == 1 else f"{len(places)} partitions: {names}"
 
 

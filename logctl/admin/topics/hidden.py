@@ -11,7 +11,7 @@ from typing import Final
 
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.contexts.session import Session
-from logctl.admin.wording import counted_plain
+from logctl.admin.wording import counted
 from logctl.client.admin.cluster import denied_topics
 from logctl.client.admin.log_dirs import describe_log_dirs
 from logctl.client.deadline import Deadline
@@ -37,7 +37,7 @@ def hidden_topic_counts(cluster: Cluster, brokers: Collection[int], deadline: De
 
 
 def hidden_text(count: int) -> str:
-    return f"{counted_plain(count, 'topic')} that the current user is not authorized to describe"
+    return f"{counted(count, 'topic')} that the current user is not authorized to describe"
 
 
 def hidden_topics(broker: int) -> Resource:

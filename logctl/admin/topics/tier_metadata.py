@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from logctl.admin.wording import counted_plain
+from logctl.admin.wording import counted
 from logctl.client.batch_reader import Batches, BatchReader
 from logctl.client.consumer import ConsumeOptions
 from logctl.client.deadline import Deadline
@@ -76,7 +76,7 @@ def deletion_refusal(cluster: Cluster, deadline: Deadline) -> Declined | None:
     if not count:
         return None
     return Declined(
-        f"topic {METADATA_TOPIC} still lists {counted_plain(count, 'remote segment')}; without the topic, "
+        f"topic {METADATA_TOPIC} still lists {counted(count, 'remote segment')}; without the topic, "
         "brokers could neither read nor delete these segments in remote storage",
         "delete the tiered topics or run `logctl tier disable --delete`, and wait until the brokers have deleted the "
         "remote segments; `logctl tier status` shows failed deletions",

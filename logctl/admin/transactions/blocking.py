@@ -39,7 +39,7 @@ class BlockedPartition(NamedTuple):
 
     @property
     def name(self) -> str:
-        return f"{self.topic}-{self.partition}"
+        return f"{self.topic}:{self.partition}"
 
     @property
     def effect(self) -> str:
@@ -73,7 +73,7 @@ class BlockingTransaction(NamedTuple):
     @property
     def subject(self) -> str:
         if self.state is None:
-            return f"partition {self.partitions[0].name}"
+            return f"partition {self.partitions[0].topic}-{self.partitions[0].partition}"
         return f"transaction {self.transactional_id}"
 
     @property

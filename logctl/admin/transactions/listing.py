@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Annotated, TypedDict
 
-from logctl.admin.listings.columns import DETAIL, duration, moment, plain
+from logctl.admin.listings.cells import place_cell, plain_cell
+from logctl.admin.listings.columns import DETAIL, Column, duration, moment, plain
 from logctl.admin.listings.listing import Listing, OfCluster
 
 if TYPE_CHECKING:
@@ -72,7 +73,12 @@ DESCRIBED = Listing(
         duration("TIMEOUT", "timeout_ms", spare=DETAIL),
         moment("STARTED", "start_ms", wide=True),
         duration("OPEN-FOR", "open_ms"),
-        plain("PARTITIONS", "partitions", prose=True),
+        Column(
+            "PARTITIONS",
+            lambda entry: ",".join(map(place_cell, entry["partitions"])) or None,
+            value=lambda entry: plain_cell(entry["partitions"]),
+            prose=True,
+        ),
     ),
     also=OfCluster,
 )

@@ -247,11 +247,11 @@ def _lines(name: str) -> Iterator[bytes]:
 def _tell(checks: Mapping[TopicPartition, PartitionCheck], result: SentResult | None) -> None:
     for (topic, number), check in checks.items():
         for finding in check.findings:
-            said = f"{topic}-{number}, offset {finding.offset}: {finding.problem}: {finding.sentence}"
+            said = f"{topic}:{number}, offset {finding.offset}: {finding.problem}: {finding.sentence}"
             output.note(said if finding.wrong else f"note: {said}")
         more = sum(check.problems.values()) - len(check.findings)
         if more:
-            output.note(f"{topic}-{number}: further verification findings, not shown: {count_text(more)}")
+            output.note(f"{topic}:{number}: further verification findings, not shown: {count_text(more)}")
     if result is None:
         return
     counts: tuple[tuple[int, str, list[int]], ...] = (

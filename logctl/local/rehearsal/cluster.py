@@ -33,7 +33,7 @@ from logctl.admin.playbooks.run import Events, PlaybookFront, PlaybookRun, Playb
 from logctl.admin.playbooks.runs import BEGUN
 from logctl.admin.runner import Answer, plan_change
 from logctl.admin.topics.changes import CombinedOperation, CreateTopic
-from logctl.admin.wording import counted, counted_plain
+from logctl.admin.wording import counted
 from logctl.client.admin.users import list_users
 from logctl.client.deadline import Backoff, Deadline
 from logctl.common.errors import DeadlineExceeded, Declined, LogctlError, Unreachable, UsageError
@@ -225,9 +225,7 @@ def _create_topics(session: Session, seen: Snapshot, reporter: Reporter) -> None
     ]
     if wanted:
         _carry_out(session, CombinedOperation(f"create {len(wanted)} topics", tuple(wanted)))
-    reporter.note(
-        f"copied {counted_plain(len(wanted), 'topic')} from the real cluster to the test cluster, without records"
-    )
+    reporter.note(f"copied {counted(len(wanted), 'topic')} from the real cluster to the test cluster, without records")
 
 
 def _create_users(session: Session, real: Session, reporter: Reporter) -> None:

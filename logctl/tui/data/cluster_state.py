@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
+from logctl.admin.listings.cells import subject_text
 from logctl.admin.wording import counted
 from logctl.common.errors import AccessDenied
 from logctl.tui.data.collect import Item
@@ -42,8 +43,11 @@ def _of_findings(findings: Sequence[Item]) -> list[Item]:
     for finding in sorted(findings, key=lambda finding: finding["check"] != "missing-brokers"):
         by_check.setdefault(finding["check"], []).append(finding)
     return [
-        plain_cause(check, first["severity"], f"{first['subject']}: {check}", first["sentence"])
-        | {"hint": first["hint"], "effects": [f"{other['subject']}: {other['sentence']}" for other in others]}
+        plain_cause(check, first["severity"], f"{subject_text(first['subject'])}: {check}", first["sentence"])
+        | {
+            "hint": first["hint"],
+            "effects": [f"{subject_text(other['subject'])}: {other['sentence']}" for other in others],
+        }
         | ({"title": f"{check}: {counted(len(others) + 1, 'finding')}"} if others else {})
         for check, (first, *others) in by_check.items()
     ]

@@ -237,7 +237,7 @@ def test_a_bit_that_flips_on_disk_is_found_with_its_offset(tmp_path: Path) -> No
         done = run("record", "verify", "orders", "-o", "json", bootstrap=node.address)
         read = run("record", "consume", "orders", bootstrap=node.address)
     assert done.code == 1
-    assert done.err == "orders-0, offset 1: checksum: A record batch does not match its checksum\n"
+    assert done.err == "orders:0, offset 1: checksum: A record batch does not match its checksum\n"
     [part] = json.loads(done.out)["partitions"]
     assert (part["batches"], part["records"], part["wrong"]) == (3, 2, 1)
     assert [(one["offset"], one["problem"]) for one in part["findings"]] == [(1, "checksum")]

@@ -124,7 +124,7 @@ def test_health_names_an_open_transaction_and_its_remedy_frees_the_readers(
         logctl("record", "produce", topic, "-p", "1", stdin="a\nb\n")
         cause = cause_about(cluster, f"transaction {name}")
         assert (cause["kind"], cause["severity"]) == ("transaction-open", "warning")
-        assert cause["detail"].endswith(f"(timeout 50 s); read_committed consumers cannot read 3 records in {topic}-1")
+        assert cause["detail"].endswith(f"(timeout 50 s); read_committed consumers cannot read 3 records in {topic}:1")
         noun, verb, *arguments = shlex.split(cause["remedies"][0]["command"])[1:]
         logctl(noun, verb, "-y", *arguments)
         assert cause_about(cluster, f"transaction {name}") is None
@@ -283,7 +283,7 @@ def test_a_reset_warns_of_offsets_in_an_open_transaction(
         producer.send_offsets_to_transaction([TopicPartition(topic, 1, 1)], consumer.consumer_group_metadata(), 30)
         after = logctl(*reset)
     assert "open transaction" not in before.out + before.err
-    assert f"an open transaction has pending offsets of group {group} in {topic}-1," in after.out + after.err
+    assert f"an open transaction has pending offsets of group {group} in {topic}:1," in after.out + after.err
 
 
 @ONE_NODE

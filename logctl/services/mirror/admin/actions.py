@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes, RunningAction, explained
 from logctl.admin.contexts.session import Session
+from logctl.admin.groups.committed import key
 from logctl.admin.wording import counted
 from logctl.client.admin.offsets import Failures, fetch_offsets
 from logctl.client.deadline import Backoff, Deadline, now_ms
@@ -19,7 +20,7 @@ from logctl.services.mirror.admin.failover import MoveGroupsArguments, StopArgum
 from logctl.services.mirror.admin.finding import FoundMirror, read_mirror
 from logctl.services.mirror.admin.groups import by_group, group_exceptions, group_loss, is_movable
 from logctl.services.mirror.admin.held_back import held_back_digest, held_back_plans
-from logctl.services.mirror.admin.partition_progress import partition_label, running_statuses
+from logctl.services.mirror.admin.partition_progress import running_statuses
 from logctl.services.mirror.admin.resume import accept_stops
 from logctl.services.mirror.admin.states import (
     FailoverStage,
@@ -203,7 +204,7 @@ def _report(
     sentence = (
         f"moved the offsets of group {found[0].group} to the target cluster in {counted(len(offsets), 'partition')}"
     )
-    state: dict[str, Any] = {"offsets": {partition_label(one): offset for one, offset in sorted(offsets.items())}}
+    state: dict[str, Any] = {"offsets": {key(one): offset for one, offset in sorted(offsets.items())}}
     if not is_source_lost:
         return sentence, state
     loss = group_loss(found, mirror.control)

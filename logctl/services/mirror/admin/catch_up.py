@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.changes.events import Progressed
 from logctl.admin.contexts.session import Session
+from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import counted
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
@@ -19,7 +20,6 @@ from logctl.services.mirror.admin.partition_progress import (
     LogBounds,
     Positions,
     known_partitions,
-    partition_label,
     read_bounds,
     read_source_logs,
     running_statuses,
@@ -113,7 +113,7 @@ class CatchUp:
         }
         pending, hint = self._check_copies(positions, logs.bounds, deadline), FOLLOW_HINT
         if not pending and (behind := first_with_records(self._source, spans, deadline)):
-            pending = f"partition {partition_label(behind)} has records that are not copied to the target cluster"
+            pending = f"partition {place_text(behind)} has records that are not copied to the target cluster"
             hint = "run `logctl mirror status` to see the mirror's lag"
         deleted = sorted(logs.deleted)
         warnings = [f"topic {one} was deleted on the source cluster; its copy may be incomplete" for one in deleted]
@@ -126,7 +126,7 @@ class CatchUp:
             hint = "start the mirror with `logctl mirror run`" + ("" if has_records else f"; {_WITHOUT_SOURCE}")
             raise self.refusal(reason, hint)
         if unstable := next((one for one, bounds in logs.bounds.items() if bounds.stable < bounds.end), None):
-            pending = f"a transaction is open in partition {partition_label(unstable)} on the source cluster"
+            pending = f"a transaction is open in partition {place_text(unstable)} on the source cluster"
             hint = "end the open transaction; `logctl txn producers --open` on the source cluster shows its producer"
         elif not pending and (groups := groups_in_transactions(self._source, mirror.definition, logs.bounds, deadline)):
             pending = f"an open transaction on the source cluster has pending offsets of {named_groups(groups)}"
@@ -155,7 +155,7 @@ class CatchUp:
     def _refuse_other_history(self, positions: Positions, deadline: Deadline) -> None:
         if replaced := self._history.replaced(positions, deadline):
             raise self.refusal(
-                f"partition {partition_label(min(replaced))} on the source no longer holds the records that the "
+                f"partition {place_text(min(replaced))} on the source no longer holds the records that the "
                 "mirror read there, for example after a restore from a backup",
                 "start `logctl mirror run`, so that the mirror detects the changed source partition and stops copying "
                 "it; `logctl mirror status` then shows how to resume",
@@ -173,7 +173,7 @@ class CatchUp:
         }
         if grown := first_with_records(self._source, spans, deadline):
             raise self.refusal(
-                f"partition {partition_label(grown)} still receives records on the source cluster",
+                f"partition {place_text(grown)} still receives records on the source cluster",
                 "stop the producers on the source cluster before the failover",
             )
 
@@ -202,7 +202,7 @@ class CatchUp:
         pending = ""
         for topic, number in sorted(logs):
             copy, position = copies.get((target_topic(topic), number)), positions.get((topic, number))
-            label = partition_label((target_topic(topic), number))
+            label = place_text((target_topic(topic), number))
             if position is not None and position.target_offset:
                 if copy is None or copy.topic_id != position.target_topic_id or copy.end < position.target_offset:
                     hint = "start `logctl mirror run`; `logctl mirror status` then shows how to resume copying"

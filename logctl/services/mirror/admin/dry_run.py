@@ -10,7 +10,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.columns import USEFUL, count, plain, size
 from logctl.admin.listings.listing import Listing, View
 from logctl.admin.listings.units import size_text
-from logctl.admin.wording import counted_plain, listed
+from logctl.admin.wording import counted, listed
 from logctl.client.admin.log_dirs import describe_log_dirs
 from logctl.client.admin.offsets import fetch_offsets
 from logctl.client.admin.partition_offsets import edges
@@ -261,11 +261,11 @@ def dry_run_lines(view: View) -> Iterator[str]:
         deferred = f"{len(acls['held_back'])} to add at failover"
         yield f"ACLs: {len(acls['add'])} to add, {len(acls['delete'])} to delete, {deferred}"
         if acls["other_resources"]:
-            others = counted_plain(acls["other_resources"], "ACL")
+            others = counted(acls["other_resources"], "ACL")
             yield f"not copied: {others} on resources other than topics and groups"
     if schemas := facts["schemas"]:
         missing = listed(schemas["add"], _SHOWN) or "none"
-        subjects = counted_plain(schemas["subjects"], "subject")
+        subjects = counted(schemas["subjects"], "subject")
         yield f"schemas: {subjects}; versions to add to the target registry: {missing}"
     if facts["reverses"]:
         yield f"this mirror copies back the topics of mirror {facts['reverses']}, starting where that mirror ended"
@@ -284,7 +284,7 @@ def _shared_lines(
 
 
 def _total(rows: Sequence[Mapping[str, Any]], mirror: str) -> str:
-    parts = [counted_plain(len(rows), "topic")]
+    parts = [counted(len(rows), "topic")]
     if all(row["records"] is not None for row in rows):
         parts.append(f"at most {sum(row['records'] for row in rows):,} records")
     if all(row["size_bytes"] is not None for row in rows):

@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import duration_text
+from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.offsets import fetch_offsets, pending_offsets
 from logctl.client.deadline import Deadline, now_ms
@@ -18,7 +19,6 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.services.mirror.admin.finding import find_mirror, reachable_source
 from logctl.services.mirror.admin.listing import MIRROR_GROUPS, ListedMirrorGroup
-from logctl.services.mirror.admin.partition_progress import partition_label
 from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.group_offsets import group_states
@@ -99,7 +99,7 @@ def group_exceptions(group: str, translations: Sequence[GroupTranslation]) -> li
     """A sentence for each reason why the group does not continue at exactly its record."""
 
     def labels(partitions: Iterable[GroupTranslation]) -> str:
-        return listed(partition_label(one.target_partition) for one in partitions)
+        return listed(place_text(one.target_partition) for one in partitions)
 
     not_copied = f"the offsets of group {group} are not copied"
     if any(one.verdict is GroupVerdict.ACTIVE_ON_TARGET for one in translations):

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
 from logctl.admin.changes.snapshot import topics_of
+from logctl.admin.topics.partitions import place_text
 from logctl.client.admin.partition_offsets import edges
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition
@@ -49,10 +50,6 @@ class SourceLogs(NamedTuple):
     is_reversed: bool
 
 
-def partition_label(partition: TopicPartition) -> str:
-    return f"{partition[0]}-{partition[1]}"
-
-
 def running_statuses(control: MirrorControl) -> list[InstanceStatus]:
     return [status for status in control.instances.values() if status.is_running(now_ms())]
 
@@ -80,7 +77,7 @@ def read_bounds(
                 bounds[name, number] = LogBounds(topic.topic_id, first, stable, end)
         for partition in topic.partitions:
             if (name, partition.number) not in bounds:
-                label = partition_label((name, partition.number))
+                label = place_text((name, partition.number))
                 error = offsets.failures.get(label) or offsets.failures.get(f"broker {partition.leader}")
                 failures.setdefault(name, error or OperationFailed(f"cannot read the offsets of partition {label}"))
     return bounds, failures
@@ -127,7 +124,7 @@ def read_lost_copies(
             problem = f"topic {name} was deleted and created again on the target cluster after records were copied"
         elif copy.end < position.target_offset:
             cause = StopCause.TARGET_TRUNCATED
-            problem = f"the target cluster has lost records that were copied to {partition_label((name, number))}"
+            problem = f"the target cluster has lost records that were copied to {place_text((name, number))}"
         else:
             continue
         stops[topic, number] = PartitionStop(cause, problem, _resume_advice(topic))
@@ -142,7 +139,7 @@ def source_fault(partition: TopicPartition, position: CopyPosition | None, bound
     """A stop that the offsets alone show, also while no instance runs."""
     if position is None:
         return None
-    label, offset = partition_label(partition), position.source_offset
+    label, offset = place_text(partition), position.source_offset
     if position.source_topic_id != bounds.topic_id:
         cause = StopCause.SOURCE_RECREATED
         problem = f"topic {partition[0]} was deleted and created again on the source cluster"

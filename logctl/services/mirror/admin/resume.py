@@ -9,14 +9,14 @@ from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import SnapshotRequest
 from logctl.admin.contexts.session import Session
-from logctl.admin.topics.partitions import parse_places
+from logctl.admin.topics.partitions import parse_places, place_text
 from logctl.admin.wording import counted
 from logctl.client.deadline import Backoff
 from logctl.client.names import or_near
 from logctl.client.positions import TopicPartition
 from logctl.common.errors import DeadlineExceeded, OperationFailed
 from logctl.services.mirror.admin.finding import FoundMirror, find_mirror
-from logctl.services.mirror.admin.partition_progress import partition_label, running_statuses
+from logctl.services.mirror.admin.partition_progress import running_statuses
 from logctl.services.mirror.admin.states import MirrorArguments, PlannedMirrorChange, stop_resource, stop_state
 from logctl.services.mirror.model.control import ControlReader, ControlWriter, MirrorControl, is_accepted
 from logctl.services.mirror.model.control_json import stop_from_json, stop_to_json
@@ -80,13 +80,13 @@ class ResumeMirror(NamedTuple):
             repairs = [(one, stop) for one, stop in found.items() if stop.resumed is None]
             if repairs and (numbers is not None or len(repairs) == len(found)):
                 partition, stop = repairs[0]
-                message = f"mirroring of partition {partition_label(partition)} cannot be resumed: {stop.problem}"
+                message = f"mirroring of partition {place_text(partition)} cannot be resumed: {stop.problem}"
                 raise OperationFailed(message, stop.advice)
             for partition, stop in found.items():
                 if stop.resumed is None:
-                    notes.append(f"mirroring of partition {partition_label(partition)} stays stopped: {stop.problem}")
+                    notes.append(f"mirroring of partition {place_text(partition)} stays stopped: {stop.problem}")
                 elif is_accepted(control, partition, stop):
-                    notes.append(f"mirroring of partition {partition_label(partition)} has been resumed already")
+                    notes.append(f"mirroring of partition {place_text(partition)} has been resumed already")
                 else:
                     stops[partition] = stop
             if not found:
@@ -116,11 +116,11 @@ def _described(partition: TopicPartition, stop: PartitionStop, position: CopyPos
     start = f"continues at source offset {stop.resumed.source_offset}"
     if is_anew:
         start = "starts from the beginning of the source partition"
-    effects = [f"mirroring of partition {partition_label(partition)} {start}"]
+    effects = [f"mirroring of partition {place_text(partition)} {start}"]
     if (skipped := stop.resumed.skipped - (position.skipped if position else 0)) > 0:
         effects.append(f"{counted(skipped, 'source offset')} will be skipped and never copied")
     effects += [_EFFECTS[stop.cause]] if stop.cause in _EFFECTS else []
-    return [f"{partition_label(partition)}: {stop.problem}", f"  {'; '.join(effects)}"]
+    return [f"{place_text(partition)}: {stop.problem}", f"  {'; '.join(effects)}"]
 
 
 def _new_settings(control: MirrorControl, stops: Mapping[TopicPartition, PartitionStop]) -> list[str]:
@@ -164,7 +164,7 @@ def accept_stops(session: Session, arguments: ResumeArguments, dry: bool) -> Out
         backoff.pause(patience)
     outcomes = ExplainedOutcomes(stop_resource(name, partition) for partition in stops)
     for partition, stop in present.items():
-        resource, label = stop_resource(name, partition), partition_label(partition)
+        resource, label = stop_resource(name, partition), place_text(partition)
         if stop is None:
             outcomes.sentences[resource] = f"mirror {name} has resumed copying {label}"
         elif partition not in waiting:

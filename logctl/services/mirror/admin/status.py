@@ -7,6 +7,7 @@ from itertools import groupby
 from typing import Final, cast
 
 from logctl.admin.contexts.session import Session
+from logctl.admin.groups.committed import key
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import duration_text, time_text
 from logctl.admin.wording import counted, listed
@@ -29,7 +30,6 @@ from logctl.services.mirror.admin.partition_progress import (
     LogBounds,
     SourceLogs,
     known_partitions,
-    partition_label,
     read_lost_copies,
     read_source_logs,
     running_statuses,
@@ -118,7 +118,7 @@ class _MirrorFigures:
         if self.state == "failed-over":
             stop = None
         row: ListedMirrorTopic = {
-            "name": partition_label(partition),
+            "name": key(partition),
             "mirror": self.mirror.name,
             "topic": partition[0],
             "target_topic": self.mirror.definition.target_topic(partition[0]),

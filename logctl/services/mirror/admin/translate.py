@@ -47,23 +47,23 @@ def _translated(
     topic, number = partition
     translation, problem = translator.translate(partition, offset), None
     if translation is None:
-        problem = f"the mirror has not started copying partition {topic}-{number}"
+        problem = f"the mirror has not started copying partition {topic}:{number}"
         problem = or_near(problem, [topic], {name for name, _ in positions})
     elif translation.accuracy is Accuracy.AHEAD:
         reached = positions[partition].source_offset
         problem = (
-            f"the record at source offset {offset} of {topic}-{number} is not copied yet: the mirror has only reached "
+            f"the record at source offset {offset} of {topic}:{number} is not copied yet: the mirror has only reached "
             f"source offset {reached}"
         )
     elif translation.accuracy is Accuracy.BEFORE_MAP and mirror.definition.reverses:
         earlier = mirror.definition.reverses
         problem = (
-            f"source offset {offset} of {topic}-{number} cannot be translated exactly: mirror {mirror.name} starts at "
+            f"source offset {offset} of {topic}:{number} cannot be translated exactly: mirror {mirror.name} starts at "
             f"a later offset, where the earlier mirror {earlier} ended"
         )
     elif translation.accuracy is Accuracy.BEFORE_MAP:
         problem = (
-            f"source offset {offset} of {topic}-{number} is too old to translate exactly; a consumer that starts at "
+            f"source offset {offset} of {topic}:{number} is too old to translate exactly; a consumer that starts at "
             f"target offset {translation.offset} may repeat records, but skips none that were copied"
         )
     return {

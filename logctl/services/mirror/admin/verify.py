@@ -160,7 +160,7 @@ class _MirrorVerifier:
             if self._session.deadline.cancelled:
                 raise Cancelled("the verification of the mirrored records was stopped")
             share = min(1.0, max(0, offset - first) / max(1, copy.span.source_end - first))
-            self._show(f"partition {self._begun:,} of {self._partitions:,}: {source.name}-{number}, {share:.0%}")
+            self._show(f"partition {self._begun:,} of {self._partitions:,}: {source.name}:{number}, {share:.0%}")
 
         report(first)
         counts = compare_partition(

@@ -145,7 +145,7 @@ class OffsetTranslator:
                 raise ValueError("the record is missing from the state topic")
             return decode_chunk(level, value)
         except ValueError as error:
-            place = f"the source-to-target offset map of {partition[0]}-{partition[1]}, expected at offset {offset}"
+            place = f"the source-to-target offset map of {partition[0]}:{partition[1]}, expected at offset {offset}"
             raise UnreadableMirrorState(self._offsets_topic, f"{place}: {error}") from error
 
     def _fetch_chunks(self, offset: int) -> None:

@@ -216,7 +216,7 @@ def test_a_failover_waits_for_an_open_transaction_but_not_for_its_marker(case: C
         patched.setattr(catch_up, "Deadline", lambda timeout_s: Deadline(0))
         refused = run_command(*words)
     assert refused.code == 1
-    assert f"a transaction is open in partition {case.name}-0" in refused.err
+    assert f"a transaction is open in partition {case.name}:0" in refused.err
     assert not case.is_failed_over
     case.end(producer, commit=False)
     case.commit(case.source, 12)
@@ -251,7 +251,7 @@ def test_a_record_that_arrives_while_the_mirror_is_fenced_keeps_the_mirror_activ
     with monkeypatch.context() as patched:
         patched.setattr(actions, "fence_slots", lambda *given: (fence_slots(*given), case.source.fill(case.name, 1)))
         refused = case.logctl("failover", *QUIET, "-y", code=1)
-    assert f"{case.name}-0 still receives records" in refused.err
+    assert f"{case.name}:0 still receives records" in refused.err
     assert "the mirror is active again" in refused.err
     assert case.target.admin.value("topic", case.name, "message.timestamp.type") == "CreateTime"
     case.copy()
@@ -364,7 +364,7 @@ def test_resume_previews_and_accepts_the_loss_of_expired_records(case: Case, tmp
         wait_until(lambda: case.target.control(case.name).partitions[case.name, 0].stop, "the stop", PATIENCE_S)
         assert "3 source offsets will be skipped and never copied" in case.logctl("resume", case.name, "--dry-run").out
         assert "does not copy partition 4" in case.logctl("resume", f"{case.name}:4", "-y", code=1).err
-        assert f"has resumed copying {case.name}-0" in case.logctl("resume", case.name, "-y").err
+        assert f"has resumed copying {case.name}:0" in case.logctl("resume", case.name, "-y").err
         wait_until(lambda: case.status()[0]["state"] == "current", "the remaining records", PATIENCE_S)
     assert [bytes(one.value) for one in case.target.records(case.name)[0]][-3:] == [b"v9", b"v13", b"v14"]
     assert case.status()[0]["skipped"] == 3

@@ -179,7 +179,7 @@ def test_a_copy_behind_foreign_records_starts_at_the_first_record_of_a_trimmed_s
     pair.run_once(*only("behind"), code=1)
     preview = resume(pair, "behind")
     assert "copied 3 records" in pair.run_once(*only("behind")).out
-    assert "mirroring of partition behind-0 starts from the beginning" in preview
+    assert "mirroring of partition behind:0 starts from the beginning" in preview
 
 
 def test_a_second_migration_stops_at_the_records_that_the_failback_kept(pair: ClusterPair) -> None:

@@ -177,7 +177,7 @@ def test_a_stop_is_shown_by_verify_and_health_and_is_resumed_in_the_dashboard(pa
         dash.press("down", "U")
         dash.wait_for("logctl mirror resume lossy:1 --mirror lossy")
         dash.press("enter")
-        dash.wait_for("mirroring of partition lossy-1 continues at source offset 8")
+        dash.wait_for("mirroring of partition lossy:1 continues at source offset 8")
         dash.press("y")
         wait_until(lambda: pair.target.control("lossy").acceptances, "the acceptance", PATIENCE_S)
     copy_once(pair, "lossy")

@@ -54,19 +54,19 @@ def reset(
         (
             reset(ResetTo.OFFSET, 3),
             10,
-            "partition t-0 begins at offset 10: resetting the group to 10, not the requested 3",
+            "partition t:0 begins at offset 10: resetting the group to 10, not the requested 3",
         ),
         (
             reset(ResetTo.OFFSET, 300),
             100,
-            "partition t-0 ends at offset 100: resetting the group to 100, not the requested 300",
+            "partition t:0 ends at offset 100: resetting the group to 100, not the requested 300",
         ),
         (reset(ResetTo.SHIFT, 5), 25, ""),
         (reset(ResetTo.SHIFT, -5), 15, ""),
         (
             reset(ResetTo.SHIFT, -15),
             10,
-            "partition t-0 begins at offset 10: resetting the group to 10, not the requested 5",
+            "partition t:0 begins at offset 10: resetting the group to 10, not the requested 5",
         ),
         (reset(ResetTo.TIME, 1_700_000_000_000, times={("t", 0): 77}), 77, ""),
         (reset(ResetTo.TIME, 1_700_000_000_000, times={("t", 0): -1}), 100, ""),
@@ -80,7 +80,7 @@ def test_each_way_of_resetting(operation: ResetGroups, new: int, warning: str) -
     [step] = plan.steps
     assert step.risk is Risk.DISRUPTIVE
     assert step.arguments == {"group": "g", "type": "classic", "offsets": [["t", 0, new]]}
-    assert step.sentence == f"reset the offsets of group g: t-0 20 -> {new} ({new - 20:+})"
+    assert step.sentence == f"reset the offsets of group g: t:0 20 -> {new} ({new - 20:+})"
     assert step.undo is not None
     assert step.undo.arguments == {"group": "g", "type": "classic", "offsets": [["t", 0, 20]]}
     assert plan.changes[0].before == {"state": "Empty", "offsets": {"t-0": 20}}
@@ -101,7 +101,7 @@ def test_all_topics_are_those_that_the_group_has_positions_in() -> None:
 
 def test_where_a_group_has_no_position() -> None:
     assert moved(reset(ResetTo.CURRENT).plan(seen(g=group()))) == {"g": {"t-0": 100}}
-    with pytest.raises(OperationFailed, match="group g has no committed offset in partition t-0 to shift from"):
+    with pytest.raises(OperationFailed, match="group g has no committed offset in partition t:0 to shift from"):
         reset(ResetTo.SHIFT, 1).plan(seen(g=group()))
     plan = reset(ResetTo.LATEST).plan(seen(g=None))
     assert plan.warnings == ("group g does not exist and will be created",)
@@ -223,11 +223,11 @@ def test_committed_offsets_are_deleted() -> None:
     assert moved(plan) == {"g": {"t-0": None, "t-1": None}}
     assert plan.notes == (
         "group g has no committed offset in topic x",
-        "group g has no committed offset in partition u-3",
+        "group g has no committed offset in partition u:3",
     )
     assert plan.risk is Risk.DESTRUCTIVE
     live = group("Stable", members=("desk on h",), t_0=20, u_0=1)
-    with pytest.raises(OperationFailed, match=r"group g reads partition t-0 \(desk on h\)"):
+    with pytest.raises(OperationFailed, match=r"group g reads partition t:0 \(desk on h\)"):
         DeleteOffsets("g", (("t", None),)).plan(seen(g=live))
     assert moved(DeleteOffsets("g", (("u", None),)).plan(seen(g=live))) == {"g": {"u-0": None}}
     with pytest.raises(OperationFailed, match="can only be deleted for a whole topic"):

@@ -155,7 +155,7 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         changed(brokers={**BROKERS, 9: BROKERS[1]}, quorum=QUORUM._replace(observers=(replica(9, None, 5000),))),
         "warning",
         "node 9",
-        "the metadata quorum observer is 5000 records behind the quorum leader",
+        "the metadata quorum observer is 5,000 records behind the quorum leader",
     ),
     (
         "lagging-quorum",

@@ -54,7 +54,7 @@ def test_the_cause_names_id_partition_age_and_records():
     assert cause["title"] == "Transaction pay blocks consumers"
     assert cause["detail"] == (
         "the transaction has been open for 6 min (timeout 15 min); "
-        "read_committed consumers cannot read 1,200 records in orders-1"
+        "read_committed consumers cannot read 1,200 records in orders:1"
     )
 
 
@@ -104,10 +104,10 @@ def test_a_user_who_may_not_see_every_id_finds_nothing_hanging_and_needs_force_t
 def test_deleted_records_and_pending_offsets_are_not_counted_as_held_back():
     with unlisted_transaction(stable=2) as (cluster, _):
         [finding] = find(cluster, ["open-transactions"], Deadline(30))
-    assert "read_committed consumers cannot read 3 records in t-0" in finding.sentence
+    assert "read_committed consumers cannot read 3 records in t:0" in finding.sentence
     with_offsets = OPEN._replace(partitions=(*ORDERS, BlockedPartition("__consumer_offsets", 4, 1, 0)))
     [cause] = causes(view(with_offsets))
-    assert cause["detail"].endswith("read_committed consumers cannot read 1,200 records in orders-1")
+    assert cause["detail"].endswith("read_committed consumers cannot read 1,200 records in orders:1")
     assert "a group's offset commit is pending" in cause["effects"][1]
 
 
