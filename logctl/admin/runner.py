@@ -73,12 +73,13 @@ class ChangeRun:
         raise_refusal(self.whole_plan, self.session, self._left)
         self.assess()
 
-    def assess(self) -> None:
-        """Add the consequences to the plan, for a preview."""
+    def assess(self, *, warnings_only: bool = False) -> None:
+        """Add the consequences to the plan: all for a preview, or only the warnings, which cost fewer requests."""
         if self.plan.consequences is None:
             from logctl.admin.consequences.assessment import consequences_of
 
-            self.plan = self.plan._replace(consequences=consequences_of(self.plan, self.session))
+            consequences = consequences_of(self.plan, self.session, warnings_only=warnings_only)
+            self.plan = self.plan._replace(consequences=consequences)
 
     def ruling(self, answer: Answer) -> Ruling:
         """Whether the change may run, must be confirmed first, or is refused."""

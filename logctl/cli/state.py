@@ -10,7 +10,7 @@ from logctl.admin.changes.registry import find
 from logctl.cli.shell import output
 from logctl.cli.shell.command import add_group, cluster_command
 from logctl.cli.shell.documents import DocumentForm, write_document
-from logctl.cli.shell.options import Output
+from logctl.cli.shell.options import Output, Verbose
 from logctl.cli.shell.output import Format
 from logctl.cli.shell.registered import Arguments, add_changes, with_arguments_of
 from logctl.common.errors import UsageError
@@ -107,6 +107,7 @@ def plan_command(
     exit_code: Annotated[
         bool, typer.Option("--exit-code", help="Exit with code 3 if `state apply` would make changes.")
     ] = False,
+    verbose: Verbose = False,
 ) -> int:
     """Show what `state apply` would change, without changing anything.
 
@@ -121,7 +122,7 @@ def plan_command(
     from logctl.cli.shell.change_flags import ChangeFlags
 
     operation = cast("ApplyFiles", find("state", "apply").operation(declared))._replace(needs_passwords=False)
-    return change(session, operation, ChangeFlags(dry_run=True, exit_code=exit_code, form=form))
+    return change(session, operation, ChangeFlags(dry_run=True, exit_code=exit_code, form=form, verbose=verbose))
 
 
 def _scope(kinds: list[str] | None, patterns: dict[str, list[str] | None]) -> tuple[OwnerScope, bool]:

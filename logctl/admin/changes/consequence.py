@@ -5,7 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from enum import IntEnum
 from types import MappingProxyType
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple, TypeVar
+
+_Assessor = TypeVar("_Assessor")
+NOTES_ONLY: Final[set[object]] = set()
 
 
 class Severity(IntEnum):
@@ -28,8 +31,20 @@ class Consequence(NamedTuple):
     advice: str = ""
     label: str = ""
 
+    @property
+    def sentence(self) -> str:
+        """Label, message and advice on one line."""
+        label = f"{self.label[0].lower()}{self.label[1:]}: " if self.label else ""
+        return label + "; ".join(filter(None, (self.message, self.advice)))
+
     def document(self) -> dict[str, Any]:
         return {**self._asdict(), "severity": self.severity.name.lower(), "fields": dict(self.fields)}
+
+
+def notes_only(assess: _Assessor) -> _Assessor:
+    """Mark an assessor that never warns. It is not called for a change without a preview."""
+    NOTES_ONLY.add(assess)
+    return assess
 
 
 def warning(kind: str, message: str, advice: str = "", **fields: Any) -> Consequence:

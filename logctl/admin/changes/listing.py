@@ -137,10 +137,10 @@ def shown(record: JournalledPlan) -> ShownPlan:
     }
 
 
-def plan_text(plan: Mapping[str, Any], table: Callable[[Sequence[Column], list[Mapping[str, Any]]], str]) -> str:
+def plan_text(plan: Mapping[str, Any], table: Callable[[Sequence[Column], Sequence[Mapping[str, Any]]], str]) -> str:
     """User, time, cluster and outcome of the plan, and each difference. `table` formats rows for the front end."""
-    from logctl.admin.changes.operation import Change, Plan
-    from logctl.admin.changes.preview import preview
+    from logctl.admin.changes.operation import Change
+    from logctl.admin.changes.preview import history_text
     from logctl.admin.changes.snapshot import Resource
 
     changes = tuple(Change(Resource(one["kind"], one["name"]), one["before"], one["after"]) for one in plan["changes"])
@@ -154,4 +154,4 @@ def plan_text(plan: Mapping[str, Any], table: Callable[[Sequence[Column], list[M
         *([f"undone by {plan['undone_by']}"] if plan["undone_by"] else []),
         *([f"error: {plan['error']}"] if plan["error"] else []),
     ]
-    return "".join(f"{neutral(line)}\n" for line in lines) + preview(Plan("", changes)).text(table)
+    return "".join(f"{neutral(line)}\n" for line in lines) + history_text(changes, table)

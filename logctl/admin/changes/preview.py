@@ -1,62 +1,172 @@
-"""The preview of a plan: each step, and below them what will be different.
+"""The preview of a plan, for every front end: the title with its risk, the consequences, the steps, and tables.
 
-What a change is about decides how its difference is shown: line by line, or, where there are many of a kind, in a table
-of its own (`_TABLES`).
+Long lists are cut with a count. A verbose preview has them whole, and ends with the raw difference of the states.
 """
 
 from __future__ import annotations
 
+import textwrap
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from enum import Enum, auto
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.changes.consequence import Consequence, Severity
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
+from logctl.admin.changes.preview_tables import PreviewTable, tables_of
 from logctl.admin.changes.resource_kinds import resource_kind
-from logctl.admin.changes.snapshot import BY_STEP
+from logctl.admin.changes.snapshot import BY_STEP, Resource
 from logctl.admin.changes.state_check import flat
 from logctl.admin.listings.columns import Column
 from logctl.admin.listings.text import neutral
+from logctl.admin.wording import counted
+
+_SHOWN: Final = 20
+_TITLE_CELLS: Final = 100
+_INDENT: Final = "  "
+SHELL_HINT: Final = "-v shows all"
+
+DrawTable = Callable[[Sequence[Column], Sequence[Mapping[str, Any]]], str]
 
 
-class _Table(NamedTuple):
-    """How changes of a kind are shown together. `rows` is empty for a change that the table has no room for."""
+class LineRole(Enum):
+    PLAIN = auto()
+    WARNING = auto()
+    ASIDE = auto()
+    ADDED = auto()
+    REMOVED = auto()
+    CHANGED = auto()
 
-    columns: Sequence[Column]
-    rows: Callable[[Change], list[dict[str, Any]]]
+
+_SIGNS: Final = {"+": LineRole.ADDED, "-": LineRole.REMOVED, "~": LineRole.CHANGED}
+
+
+class PreviewLine(NamedTuple):
+    """`lead` stands before the text, and a wrapped text continues below its own start. `mark` follows the text, in the
+    colour of `risk`."""
+
+    text: str
+    role: LineRole = LineRole.PLAIN
+    lead: str = ""
+    mark: str = ""
+    risk: Risk = Risk.SAFE
 
 
 class Preview(NamedTuple):
-    """A plan for the operator: lines, and below them a table for each kind of change that has many of its own."""
+    """The blocks of a preview, in their order. `verdict`: the risk and whether the plan can be undone; empty without
+    steps. Each table comes with the lines below it."""
 
-    lines: list[str]
-    tables: list[tuple[Sequence[Column], list[Mapping[str, Any]]]]
-    steps: Mapping[int, Step]
-    """The steps, by the index of their line."""
+    title: str
+    verdict: str
+    consequences: list[PreviewLine]
+    steps: list[PreviewLine]
+    tables: list[tuple[PreviewTable, list[PreviewLine]]]
+    differences: list[PreviewLine]
 
-    def text(self, table: Callable[[Sequence[Column], list[Mapping[str, Any]]], str]) -> str:
-        """One text; `table` draws the columns and rows of a table as the front end does."""
-        return "".join([*(f"{neutral(line)}\n" for line in self.lines), *(table(*each) for each in self.tables)])
+    def text(self, draw: DrawTable, width: int | None = None) -> str:
+        """Return the blocks with empty lines between them. `draw` formats a table as the front end does. `width`: of
+        the terminal; without one no line is wrapped."""
+        blocks = [
+            self._heading(width) if self.verdict else "",
+            lines_text(self.consequences, width, _INDENT * bool(self.verdict)),
+            lines_text(self.steps, width),
+            *(draw(table.columns, table.rows) + lines_text(below, width) for table, below in self.tables),
+            lines_text(self.differences),
+        ]
+        return "\n".join(filter(None, blocks))
+
+    def _heading(self, width: int | None) -> str:
+        title = neutral(self.title)
+        gap = 4 if width is None else min(width, _TITLE_CELLS) - len(title) - len(self.verdict)
+        if gap >= 2:
+            return f"{title}{' ' * gap}{self.verdict}\n"
+        return lines_text([PreviewLine(self.title), PreviewLine(self.verdict)], width)
 
 
-def preview(plan: Plan) -> Preview:
-    """The steps of the plan, then the differences. Of a risky step it is said whether it can be undone."""
-    lines = [*service_lines(plan), *plan.summary, *(f"{note}; nothing to do" for note in plan.notes)]
-    steps: dict[int, Step] = {}
-    for step in plan.steps:
-        steps[len(lines)] = step
-        lines += [step_line(step), *diff_lines(step), *_files(step)]
-    lines += [consequence.message for consequence in plan.consequences or ()]
-    rows: dict[str, list[Mapping[str, Any]]] = {}
-    named = {word.rstrip(",:") for step in plan.steps for word in step.sentence.split()}
-    for change in plan.changes:
-        kind = change.resource.kind
-        if change.before == change.after or BY_STEP in (change.after or {}) or not resource_kind(kind).previews_states:
-            continue  # only the steps show what happens to these
-        tabled = _TABLES[kind].rows(change) if kind in _TABLES else []
-        if tabled:
-            rows.setdefault(kind, []).extend(tabled)
-        elif (differences := list(_difference(change))) or change.resource.name not in named:
-            lines += [_heading(change), *differences]
-    return Preview(lines, [(_TABLES[kind].columns, found) for kind, found in rows.items()], steps)
+def lines_text(lines: Iterable[PreviewLine], width: int | None = None, indent: str = "") -> str:
+    """Return the lines as text. Advice and lines of files are never wrapped, so that they can be copied."""
+    pieces = []
+    for line in lines:
+        lead, text = indent + neutral(line.lead), neutral(line.text + line.mark)
+        if width is None or line.role not in (LineRole.PLAIN, LineRole.WARNING) or len(lead + text) <= width:
+            pieces.append(lead + text)
+        else:
+            indents: dict[str, Any] = {"initial_indent": lead, "subsequent_indent": " " * len(lead) or _INDENT * 2}
+            pieces += textwrap.wrap(text, width, break_long_words=False, break_on_hyphens=False, **indents)
+    return "".join(f"{piece}\n" for piece in pieces)
+
+
+def preview(plan: Plan, *, verbose: bool = False, hint: str = SHELL_HINT) -> Preview:
+    """Return the preview. `hint`: how the front end gets to the verbose preview."""
+    more = None if verbose else hint
+    changes = [change for change in plan.changes if _has_visible_states(change)]
+    tables = tables_of(changes)
+    tabled = {change.resource for table in tables for change in table.covers}
+    notes = [PreviewLine(f"{note}; nothing to do") for note in plan.notes]
+    unlisted = {change.resource: change for change in changes if not verbose and change.resource not in tabled}
+    steps = [
+        *map(PreviewLine, (*service_lines(plan), *plan.summary)),
+        *_cut(notes, "note", more),
+        *_step_lines(plan, unlisted, more),
+    ]
+    return Preview(
+        plan.title,
+        verdict_of(plan) if plan.steps else "",
+        consequence_lines(plan.consequences or (), plan.warnings, more),
+        steps,
+        [_shown_table(table, more) for table in tables],
+        _difference_lines(changes) if verbose else [],
+    )
+
+
+def verdict_of(plan: Plan) -> str:
+    """Return 'disruptive, can be undone'. A safe plan has only the second part."""
+    from logctl.admin.changes.undo import irreversible_steps
+
+    final = irreversible_steps(plan)
+    if len(final) == len(plan.steps):
+        undo = "cannot be undone"
+    elif plan.risk is Risk.DESTRUCTIVE:
+        undo = "undo does not restore data"
+    else:
+        undo = "can be undone in part" if final else "can be undone"
+    return undo if plan.risk is Risk.SAFE else f"{plan.risk.name.lower()}, {undo}"
+
+
+def consequence_lines(
+    consequences: Iterable[Consequence], warnings: Iterable[str] = (), more: str | None = None
+) -> list[PreviewLine]:
+    """Return the warnings, then the labelled rows, then the other notes; each sentence once. `more`: the hint below a
+    list that was cut; None cuts nothing."""
+    entries = {(entry.label, entry.message): entry for entry in consequences}
+    sentences = {message for _, message in entries}
+    others = [Consequence("", Severity.WARNING, text) for text in dict.fromkeys(warnings) if text not in sentences]
+    groups: dict[tuple[int, str], list[Consequence]] = {}
+    for entry in (*entries.values(), *others):
+        rank = 1 if entry.label else 0 if entry.severity is Severity.WARNING else 2
+        groups.setdefault((rank, entry.label), []).append(entry)
+    label_cells = max((len(label) for _, label in groups), default=0) + 2
+    lines = []
+    for (rank, label), members in sorted(groups.items(), key=lambda item: item[0][0]):
+        blank = " " * (2 + label_cells * bool(label))
+        shown = members if more is None or len(members) <= _SHOWN + 1 else members[:_SHOWN]
+        for index, entry in enumerate(shown):
+            is_warning = entry.severity is Severity.WARNING
+            lead = ("! " if is_warning else "  ") + ("" if index else label).ljust(len(blank) - 2)
+            lines.append(PreviewLine(entry.message, LineRole.WARNING if is_warning else LineRole.PLAIN, lead))
+            if entry.advice and entry.advice != next((later.advice for later in shown[index + 1 : index + 2]), ""):
+                lines.append(PreviewLine(entry.advice, LineRole.ASIDE, blank))
+        lines += _rest(len(members) - len(shown), ("warning", "row", "note")[rank], more, blank)
+    return lines
+
+
+def warning_sentences(plan: Plan) -> list[str]:
+    """Return the warnings of a plan that is carried out without a preview, each with its advice."""
+    entries = [entry for entry in plan.consequences or () if entry.severity is Severity.WARNING]
+    messages = {entry.message for entry in entries}
+    sentences = list(dict.fromkeys(entry.sentence for entry in entries))
+    if len(sentences) > _SHOWN + 1:
+        sentences[_SHOWN:] = [f"and {len(sentences) - _SHOWN:,} more warnings; {SHELL_HINT}"]
+    return [*sentences, *(text for text in dict.fromkeys(plan.warnings) if text not in messages)]
 
 
 def service_lines(plan: Plan) -> list[str]:
@@ -72,84 +182,103 @@ def service_lines(plan: Plan) -> list[str]:
     return lines
 
 
-def _heading(change: Change) -> str:
+def history_text(changes: Sequence[Change], draw: DrawTable) -> str:
+    """Return the changes of a past plan: the offsets of groups as a table, and the raw difference of the others."""
+    tables = tables_of(change for change in changes if change.resource.kind == "group")
+    tabled = {change.resource for table in tables for change in table.covers}
+    text = lines_text(_difference_lines(change for change in changes if change.resource not in tabled))
+    return text + "".join(draw(table.columns, table.rows) for table in tables)
+
+
+def _difference_lines(changes: Iterable[Change]) -> list[PreviewLine]:
+    """Return each resource with the fields that differ, as the cluster writes them."""
+    shown = filter(_has_visible_states, changes)
+    return [line for change in shown for line in (PreviewLine(_resource_text(change)), *_difference(change))]
+
+
+def _has_visible_states(change: Change) -> bool:
+    """Whether the states show what happens to the resource; otherwise only the steps do."""
+    is_changed = change.before != change.after and BY_STEP not in (change.after or {})
+    return is_changed and resource_kind(change.resource.kind).previews_states
+
+
+def _cut(lines: list[PreviewLine], noun: str, more: str | None) -> list[PreviewLine]:
+    if more is None or len(lines) <= _SHOWN + 1:
+        return lines
+    return [*lines[:_SHOWN], *_rest(len(lines) - _SHOWN, noun, more, " " * len(lines[0].lead))]
+
+
+def _rest(count: int, noun: str, more: str | None, lead: str = "") -> list[PreviewLine]:
+    return [PreviewLine(f"and {counted(count, f'more {noun}')}; {more}", LineRole.ASIDE, lead)] if count else []
+
+
+def _shown_table(table: PreviewTable, more: str | None) -> tuple[PreviewTable, list[PreviewLine]]:
+    rows = table.rows if more is None or len(table.rows) <= _SHOWN + 1 else table.rows[:_SHOWN]
+    legend = [PreviewLine(table.legend, LineRole.ASIDE)] if table.legend else []
+    return table._replace(rows=rows), [*_rest(len(table.rows) - len(rows), "row", more), *legend]
+
+
+def _step_lines(plan: Plan, unlisted: dict[Resource, Change], more: str | None) -> list[PreviewLine]:
+    """Return the steps, each with those of its `unlisted` resources that its sentence only counts. The riskiest step
+    is never cut, and a single step that says no more than the title is left out."""
+    steps = list(plan.steps)
+    if more is not None and len(steps) > _SHOWN + 1:
+        riskiest = max(steps, key=lambda step: step.risk)
+        steps = steps[:_SHOWN] if riskiest in steps[:_SHOWN] else [*steps[: _SHOWN - 1], riskiest]
+    lines = []
+    for step in steps:
+        resources = step.about or (tuple(unlisted) if len(plan.steps) == 1 else ())
+        changes = [unlisted.pop(resource) for resource in resources if resource in unlisted]
+        unnamed = [change for change in changes if len(changes) > 1 and change.resource.name not in step.sentence]
+        line = _step_line(step, is_marked=len(plan.steps) > 1)
+        lines += [] if len(plan.steps) == 1 and line.text == plan.title else [line]
+        lines += [*_cut([_resource_line(change) for change in unnamed], "change", more), *_texts(step)]
+    return [*lines, *_rest(len(plan.steps) - len(steps), "step", more)]
+
+
+def _step_line(step: Step, *, is_marked: bool) -> PreviewLine:
+    checks = "check" if len(step.gates) == 1 else "checks"
+    gates = f" (once the cluster passes the health {checks} named {', '.join(step.gates)})" if step.gates else ""
+    undo = "" if step.undo is not None else ", cannot be undone"
+    mark = f" [{step.risk.name.lower()}{undo}]" if is_marked and step.risk is not Risk.SAFE else ""
+    return PreviewLine(step.sentence + gates, mark=mark, risk=step.risk)
+
+
+def _texts(step: Step) -> Iterator[PreviewLine]:
+    """Yield what states cannot show: the changed lines of a schema or of a connector's settings, and the files that
+    are written to a machine."""
+    yield from (_text_line(line, _INDENT) for line in step.arguments.get("diff", ()))
+    if step.action == "machine.install":
+        for path, text in step.arguments["files"].items():
+            yield PreviewLine(f"{path}:", lead=_INDENT)
+            yield from (PreviewLine(line, LineRole.ASIDE, _INDENT * 2) for line in text.splitlines())
+        for path, lines in step.arguments.get("differences", {}).items():
+            yield PreviewLine(f"{path}:", lead=_INDENT)
+            yield from (_text_line(line, _INDENT * 2) for line in lines)
+
+
+def _text_line(line: str, lead: str) -> PreviewLine:
+    return PreviewLine(line, _SIGNS.get(line[:1], LineRole.ASIDE), lead)
+
+
+def _resource_text(change: Change) -> str:
     kind, name = change.resource
     return f"node {name.replace('@', ' in ', 1)}" if kind == "process" else str(change.resource)
 
 
-def step_line(step: Step) -> str:
-    """Return the step's sentence, what it waits for and what it risks."""
-    return "".join(step_parts(step))
+def _resource_line(change: Change) -> PreviewLine:
+    sign = "+" if change.before is None else "-" if change.after is None else "~"
+    return _text_line(f"{sign} {_resource_text(change)}", _INDENT)
 
 
-def step_parts(step: Step) -> tuple[str, str]:
-    """Return the step's sentence with what it waits for, and the mark of its risk, which is empty for a safe step."""
-    checks = "check" if len(step.gates) == 1 else "checks"
-    gates = f" (once the cluster passes the health {checks} named {', '.join(step.gates)})" if step.gates else ""
-    undo = "" if step.undo is not None else ", cannot be undone"
-    return step.sentence + gates, "" if step.risk is Risk.SAFE else f" [{step.risk.name.lower()}{undo}]"
-
-
-def diff_lines(step: Step) -> list[str]:
-    """The differences that states cannot show: in a schema's text, and in a connector's settings with secrets."""
-    return [f"  {line}" for line in step.arguments.get("diff", ())]
-
-
-def _files(step: Step) -> Iterator[str]:
-    """New text files of the step whole, and the changed lines of existing ones."""
-    if step.action == "machine.install":
-        for path, text in step.arguments["files"].items():
-            yield f"  {path}:"
-            yield from (f"    {line}" for line in text.splitlines())
-        for path, lines in step.arguments.get("differences", {}).items():
-            yield f"  {path}:"
-            yield from (f"    {line}" for line in lines)
-
-
-def _difference(change: Change) -> Iterator[str]:
+def _difference(change: Change) -> Iterator[PreviewLine]:
     before, after = flat(change.before or {}), flat(change.after or {})
     if change.after is None:
-        yield from (f"  - {key}: {value}" for key, value in before.items() if value is not None)
-        return
+        after = {key: None for key, value in before.items() if value is not None}
     for key, value in after.items():
         if value is None:
-            yield f"  - {key}: {before.get(key)}"
+            yield _text_line(f"- {key}: {before.get(key)}", _INDENT)
         elif before.get(key) is None:
-            yield f"  + {key}: {value}"
+            yield _text_line(f"+ {key}: {value}", _INDENT)
         elif before[key] != value:
-            yield f"  ~ {key}: {before[key]} -> {value}"
-
-
-# -- positions of groups -----------------------------------------------------------------------------------------------
-
-
-def _positions(change: Change) -> list[dict[str, Any]]:
-    """A row for each partition that the group gets another position in, or none."""
-    before, after = change.before or {}, change.after or {}
-    held, offsets = before.get("offsets", {}), after.get("offsets", {})
-    return [_position(change.resource.name, name, held.get(name), new) for name, new in offsets.items()]
-
-
-def _position(group: str, place: str, current: object, new: object) -> dict[str, Any]:
-    topic, _, partition = place.rpartition("-")
-    both = isinstance(current, int) and isinstance(new, int)
-    return {
-        "group": group,
-        "topic": topic,
-        "partition": partition,
-        "current": current,
-        "new": new,
-        "delta": f"{new - current:+}" if both else None,  # type: ignore[operator]
-    }
-
-
-def _columns(titles: Iterable[str], numbers: Iterable[str]) -> list[Column]:
-    return [Column(title.upper(), _cell(title), number=title in numbers) for title in titles]
-
-
-def _cell(field: str) -> Callable[[Mapping[str, Any]], object]:
-    return lambda row: row[field]
-
-
-_NUMBERS: Final = ("partition", "current", "new", "delta")
-_TABLES: Final = {"group": _Table(_columns(("group", "topic", *_NUMBERS), _NUMBERS), _positions)}
+            yield _text_line(f"~ {key}: {before[key]} -> {value}", _INDENT)

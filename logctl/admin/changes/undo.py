@@ -99,8 +99,13 @@ def _may_have_effect(step: Step, record: StepRecord) -> bool:
 
 def has_undo(plan: Plan) -> bool:
     """Whether anything that the plan does can be taken back, as far as the plan itself shows."""
+    return len(irreversible_steps(plan)) < len(plan.steps)
+
+
+def irreversible_steps(plan: Plan) -> list[Step]:
+    """Return the steps that an undo will not take back."""
     gone = _nodes_gone(plan.steps)
-    return any(not _undo_obstacle(step, gone) for step in plan.steps)
+    return [step for step in plan.steps if _undo_obstacle(step, gone)]
 
 
 _LEAVING: Final = ("node.stop", "broker.forget", "node.set-aside")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from typing import Final
 
-from logctl.admin.changes.consequence import Consequence, unknown
+from logctl.admin.changes.consequence import NOTES_ONLY, Consequence, Severity, unknown
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.contexts.session import Session
@@ -19,12 +19,19 @@ Assessor = Callable[[Plan, Session], Iterable[Consequence]]
 _TIMEOUT_S: Final = 5.0
 
 
-def consequences_of(plan: Plan, session: Session) -> tuple[Consequence, ...]:
+def consequences_of(plan: Plan, session: Session, *, warnings_only: bool = False) -> tuple[Consequence, ...]:
     """Return the consequences, warnings first. What cannot be read is named as unknown, and never stops the change.
     The time that this takes does not count against the session's deadline."""
     kinds = [change.resource.kind for change in plan.changes] + [step.action.partition(".")[0] for step in plan.steps]
     names = dict.fromkeys(name for kind in dict.fromkeys(kinds) for name in resource_kind(kind).consequences)
-    consequences = [consequence for name in names if plan.steps for consequence in _assessed(load(name), plan, session)]
+    assessors: list[Assessor] = [load(name) for name in names if plan.steps]
+    consequences = [
+        consequence
+        for assess in assessors
+        if not (warnings_only and assess in NOTES_ONLY)
+        for consequence in _assessed(assess, plan, session)
+        if not warnings_only or consequence.severity is Severity.WARNING
+    ]
     return tuple(sorted(consequences, key=lambda consequence: -consequence.severity))
 
 

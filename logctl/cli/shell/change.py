@@ -5,6 +5,8 @@
 
 from __future__ import annotations
 
+import os
+import sys
 from collections.abc import Iterator
 from contextlib import suppress
 from typing import Protocol, runtime_checkable
@@ -18,7 +20,7 @@ from logctl.admin.listings.listing import View
 from logctl.admin.runner import Answer, ChangeRun, Origin, plan_change, resumed_run, take_up
 from logctl.cli.shell import output
 from logctl.cli.shell.change_flags import ChangeFlags
-from logctl.cli.shell.confirm import confirm, confirm_plan
+from logctl.cli.shell.confirm import confirm, confirm_plan, warn_of
 from logctl.cli.shell.exits import Exit
 from logctl.cli.shell.output import Format
 from logctl.cli.shell.plan_commands import refuse_other_plan
@@ -126,14 +128,12 @@ def resume(session: Session, record: JournalledPlan, flags: ChangeFlags) -> int:
 @termination_as_interrupt()
 def carry_out(run: ChangeRun, flags: ChangeFlags) -> int:
     """Carry out a plan, or what is left of it, as the flags say; returns the exit code."""
-    for warning in run.plan.warnings:
-        output.warn(warning)
     if flags.dry_run:
         return _preview(run, flags)
+    answer = _confirmed(run, flags)
     account = Account(run.plan)
     if not run.plan.steps and run.origin.resumes is None:
         return _nothing_to_do(account, flags)
-    answer = _confirmed(run, flags)
     try:
         _execute(run, answer, account)
     except KeyboardInterrupt:
@@ -152,9 +152,10 @@ def carry_out(run: ChangeRun, flags: ChangeFlags) -> int:
 
 def _confirmed(run: ChangeRun, flags: ChangeFlags) -> Answer:
     if not run.plan.steps:
+        warn_of(run.plan)
         return Answer()
     try:
-        return confirm(run, yes=flags.yes, name=flags.confirmed)
+        return confirm(run, yes=flags.yes, name=flags.confirmed, verbose=flags.verbose)
     except KeyboardInterrupt:
         output.note("the command was interrupted; nothing was changed")
         raise
@@ -173,12 +174,24 @@ def _execute(run: ChangeRun, answer: Answer, account: Account) -> None:
 
 def _preview(run: ChangeRun, flags: ChangeFlags) -> int:
     run.rehearse()
-    if flags.form in (Format.JSON, Format.YAML):
+    is_document = flags.form in (Format.JSON, Format.YAML)
+    if is_document or not _shares_destination():
+        warn_of(run.plan)
+    if is_document:
         output.write_document(run.plan.without_implied_changes().document(), flags.form)
     else:
-        output.write(preview(run.plan).text(output.as_table))
+        output.write(preview(run.plan, verbose=flags.verbose).text(output.as_table, output.terminal_width()))
+        output.flush()
     output.note("nothing was changed: this was a dry run")
     return Exit.CHANGES if flags.exit_code and run.plan.steps else Exit.DONE
+
+
+def _shares_destination() -> bool:
+    """Whether stdout and stderr lead to the same place. Otherwise the reader of stderr does not see the preview."""
+    try:
+        return os.path.sameopenfile(sys.stdout.fileno(), sys.stderr.fileno())
+    except (OSError, ValueError):
+        return False
 
 
 def _nothing_to_do(account: Account, flags: ChangeFlags) -> int:

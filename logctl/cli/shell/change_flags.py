@@ -17,3 +17,4 @@ class ChangeFlags(NamedTuple):
     form: Format = Format.TABLE
     confirmed: str | None = None
     command: str = ""
+    verbose: bool = False

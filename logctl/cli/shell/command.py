@@ -84,6 +84,7 @@ _FOLLOWING: Final[Flags] = {
     "yes": (options.Yes, False),
     "confirm": (options.Confirm, None),
     "dry_run": (options.DryRun, False),
+    "verbose": (options.Verbose, False),
     "exit_code": (options.ExitCode, False),
     "place": (typer.Context, inspect.Parameter.empty),
 }
@@ -291,6 +292,7 @@ def _change_flags(common: dict[str, Any]) -> ChangeFlags:
         common["form"],
         common["confirm"],
         common["place"].command_path,
+        common["verbose"],
     )
 
 

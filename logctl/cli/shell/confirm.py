@@ -6,27 +6,31 @@ import sys
 
 from logctl.admin.changes.guard import GuardVerdict, rule
 from logctl.admin.changes.operation import Plan, Step
-from logctl.admin.changes.preview import diff_lines, service_lines, step_line
+from logctl.admin.changes.preview import preview, warning_sentences
 from logctl.admin.contexts.contexts import Context
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.text import neutral
 from logctl.admin.runner import Answer, ChangeRun, facts, refuse, ruling
-from logctl.cli.shell.output import note
+from logctl.cli.shell.output import as_table, note, terminal_width, warn
 from logctl.cli.shell.prompts import ask_line
 from logctl.common.errors import Declined, UsageError
 
-_STEPS_SHOWN = 20
 
-
-def confirm(run: ChangeRun, *, yes: bool, name: str | None = None) -> Answer:
-    """The answer to go ahead with, asked for where that is needed. Raises Declined when the plan may not run."""
+def confirm(run: ChangeRun, *, yes: bool, name: str | None = None, verbose: bool = False) -> Answer:
+    """Return the answer to go ahead with. A question follows the preview; without a question only the warnings are
+    printed, unless `verbose`. Raises Declined when the plan may not run."""
     answer = Answer(yes, name, can_ask())
     found = run.ruling(answer)
+    is_asked = found.verdict in (GuardVerdict.ASK, GuardVerdict.ASK_NAME)
+    if is_asked or verbose:
+        run.assess()
+        _show(run.plan, verbose)
+    else:
+        run.assess(warnings_only=True)
+        warn_of(run.plan)
     refuse(found)
-    if found.verdict is GuardVerdict.GO:
+    if not is_asked:
         return answer
-    run.assess()
-    _show(run.plan)
     if found.verdict is GuardVerdict.ASK_NAME:
         _ask_name(found.name, run.session.label)
         return answer._replace(name=found.name)
@@ -77,17 +81,14 @@ def can_ask() -> bool:
     return sys.stdin.isatty() and sys.stderr.isatty()
 
 
-def _show(plan: Plan) -> None:
-    for line in (*service_lines(plan), *plan.summary):
-        note(line)
-    for step in plan.steps[:_STEPS_SHOWN]:
-        note(f"about to {step_line(step)}")
-        for line in diff_lines(step):
-            note(line)
-    if len(plan.steps) > _STEPS_SHOWN:
-        note(f"and {len(plan.steps) - _STEPS_SHOWN} more steps of the plan; --dry-run shows all steps")
-    for consequence in plan.consequences or ():
-        note(consequence.message)
+def warn_of(plan: Plan) -> None:
+    """Print the plan's warnings to stderr."""
+    for sentence in warning_sentences(plan):
+        warn(sentence)
+
+
+def _show(plan: Plan, verbose: bool) -> None:
+    print(preview(plan, verbose=verbose).text(as_table, terminal_width()), file=sys.stderr, flush=True)
 
 
 def agreed(question: str) -> bool:

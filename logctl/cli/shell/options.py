@@ -101,6 +101,9 @@ PlanFile = Annotated[
     ),
 ]
 DryRun = Annotated[bool, typer.Option("--dry-run", help="Show the planned changes without making them.")]
+Verbose = Annotated[
+    bool, typer.Option("-v", "--verbose", help="Show the whole preview, with the raw difference of each resource.")
+]
 ExitCode = Annotated[bool, typer.Option("--exit-code", help="With --dry-run: exit with code 3 if changes are planned.")]
 
 DEFAULT_TIMEOUT: Final = "30s"

@@ -32,6 +32,7 @@ from logctl.admin.wording import counted
 from logctl.cli.shell import output
 from logctl.cli.shell.output import Format, Progress
 from logctl.common.errors import DeadlineExceeded, LogctlError
+from logctl.security.secrets import concealed
 
 _EVERY_S: Final = 1.0
 _CHANGES: Final = (
@@ -139,6 +140,7 @@ class Account:
         return [event for event in self.seen if event.change.resource not in implied]
 
     def _document(self) -> dict[str, Any]:
+        consequences = concealed([entry.document() for entry in self.plan.consequences or ()])
         return {
             "id": self.plan_id,
             "title": self.plan.title,
@@ -151,6 +153,7 @@ class Account:
             ],
             "notes": [*self.plan.notes, *(event.sentence for event in self.seen if event.sentence)],
             "warnings": list(self.plan.warnings),
+            **({"consequences": consequences} if consequences else {}),
             "complete": not self.failed,
             "errors": [
                 {"name": str(one), "error": error.kafka_name, "message": error.message, "hint": error.hint}

@@ -173,6 +173,10 @@ class Job:
             self._thread.join(_STOP_TIMEOUT_S)
 
     @property
+    def verbose_preview(self) -> Preview | None:
+        return None if self.plan is None else preview(self.plan, verbose=True)
+
+    @property
     def moves_replicas(self) -> bool:
         return isinstance(self.effect, MoveEffect)
 
@@ -252,7 +256,7 @@ class Job:
     def _plan_and_run(self, session: Session) -> None:
         run = self._make(session)
         run.rehearse()
-        self.plan, self.preview = run.plan, preview(run.plan)
+        self.plan, self.preview = run.plan, preview(run.plan, hint="the key for details shows all")
         self.can_be_undone = isinstance(run, ChangeRun) and has_undo(run.plan)
         if isinstance(run, ChecklistRun):
             self.checklist, run.approve = run.checklist, self._approve

@@ -109,6 +109,7 @@ class JobScreen(PanelScreen):
         """When the key or click that is being handled arrived."""
         self._mouse_down_s = -inf
         self._is_composed = False
+        self._is_verbose = False
 
     def compose(self) -> ComposeResult:
         for button in self._buttons:
@@ -153,11 +154,11 @@ class JobScreen(PanelScreen):
 
     def _show_body(self, width: int, *, has_new_state: bool) -> None:
         job = self.job
-        made_from = job.state, len(job.lines), job.checklist and job.checklist.steps, width
+        made_from = job.state, len(job.lines), job.checklist and job.checklist.steps, width, self._is_verbose
         if made_from == self._body_of:
             return
         self._body_of = made_from
-        self._body.show(body_lines(job, width), width)
+        self._body.show(body_lines(job, width, verbose=self._is_verbose), width)
         running = f"{StepState.RUNNING.value} "
         step = next((y for y, line in enumerate(self._body.lines) if line and line[0][0] == running), None)
         if step is not None and job.checklist is not None:
@@ -187,7 +188,17 @@ class JobScreen(PanelScreen):
                 button.styles.width = len(keys[number].label) + 2
         scroll = [PanelKey("↑↓", "scroll")] if scrolls else []
         copy = [] if self._takes_text or not self.job.command else [PanelKey("c", "copy command", self._copy)]
-        self.show_keys([*keys, *scroll, *copy])
+        details = PanelKey(self._details_key, "less" if self._is_verbose else "details", self._toggle_details)
+        self.show_keys([*keys, *scroll, *([details] if details.key else []), *copy])
+
+    @property
+    def _details_key(self) -> str:
+        """The key for the whole preview with the raw difference; empty where no preview is shown."""
+        return "" if self._shown_state is not JobState.READY else "ctrl+o" if self._takes_text else "v"
+
+    def _toggle_details(self) -> None:
+        self._is_verbose = not self._is_verbose
+        self.refresh_job()
 
     @property
     def _name_to_type(self) -> str:
@@ -267,6 +278,8 @@ class JobScreen(PanelScreen):
             run()
         elif pressed in _SCROLLS and not (self._takes_text and pressed in ("home", "end")):
             getattr(self._body, f"scroll_{_SCROLLS[pressed]}")(animate=False)
+        elif pressed == self._details_key:
+            self._toggle_details()
         elif self._takes_text:
             return  # the key edits the text
         elif pressed == "c" and self.job.command:

@@ -2,25 +2,19 @@
 
 from __future__ import annotations
 
-import re
-from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, Final
+from collections.abc import Iterator, Sequence
+from typing import Final
 
 from logctl.admin.changes.guard import GuardVerdict
-from logctl.admin.changes.preview import Preview, step_parts
 from logctl.admin.changes.risk import Risk
-from logctl.admin.listings.columns import Column
-from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import duration_text
 from logctl.tui.control.checklist import Checklist, StepState
-from logctl.tui.control.effects import MoveEffect
 from logctl.tui.control.error_hints import hint_of
 from logctl.tui.control.jobs import Job, JobState
-from logctl.tui.widgets.columns import ACCENT, ALERT, GOOD, MUTED, STRONG, WARNING, aligned
+from logctl.tui.dialogs.preview_text import RISK_ROLES, detail_blocks, styled_lines
+from logctl.tui.widgets.columns import ACCENT, ALERT, GOOD, MUTED, STRONG, WARNING
 from logctl.tui.widgets.styled import Line, Span, bar
 
-_RISK_ROLES: Final = {Risk.SAFE: GOOD, Risk.DISRUPTIVE: WARNING, Risk.DESTRUCTIVE: ALERT}
-_DIFF_ROLES: Final = {"+": GOOD, "-": ALERT, "~": WARNING}
 _STEP_ROLES: Final = {
     StepState.PENDING: "",
     StepState.RUNNING: f"{ACCENT} {STRONG}",
@@ -29,7 +23,6 @@ _STEP_ROLES: Final = {
     StepState.FAILED: ALERT,
     StepState.TAKEN_BACK: WARNING,
 }
-_DIFF: Final = re.compile(r" {2,4}([-+~])")
 
 
 def refusal_of(job: Job) -> str:
@@ -58,34 +51,27 @@ def status_lines(job: Job, width: int) -> list[Line]:
 
 def _risk_line(job: Job) -> Line:
     assert job.plan is not None
-    risk = job.plan.risk
-    if job.checklist or (risk is Risk.SAFE and not job.can_be_undone):
-        undo = ""
-    elif job.can_be_undone:
-        undo = ", and undo cannot restore the data it deletes" if risk is Risk.DESTRUCTIVE else ", can be undone"
-    else:
-        undo = ", cannot be undone"
-    return [
-        (f"planned change: {risk.name.lower()}{undo}", _RISK_ROLES[risk]),
-        ("; nothing has been changed yet", MUTED),
-    ]
+    assert job.preview is not None
+    verdict = job.plan.risk.name.lower() if job.checklist else job.preview.verdict
+    return [(f"planned change: {verdict}", RISK_ROLES[job.plan.risk]), ("; nothing has been changed yet", MUTED)]
 
 
-def body_lines(job: Job, width: int) -> list[Line]:
+def body_lines(job: Job, width: int, *, verbose: bool = False) -> list[Line]:
     """Blocks with a blank line between them, the most urgent first."""
     is_done = job.state is JobState.DONE
     has_results = job.confirmed_s is not None and job.state.over
     shows_effect = job.effect is not None and (is_done or not job.state.over)
+    shown = job.verbose_preview if verbose else job.preview
     results = [line for line in job.lines[:] if not _repeats_error(job, line)]
     blocks: list[Sequence[Line]] = [
         list(_error_lines(job)),
-        [[(f"warning: {warning}", WARNING)] for warning in (job.plan.warnings if job.plan and not has_results else ())],
+        styled_lines(shown.consequences, width) if shown is not None and not has_results else (),
         job.effect.lines(width, is_done=is_done) if job.effect is not None and shows_effect else (),
         list(checklist_lines(job.checklist)) if job.checklist is not None else (),
         [[("✓ ", GOOD), (text, "")] if role == GOOD else [(text, role)] for text, role in results],
     ]
-    if job.preview is not None and job.checklist is None and not has_results:
-        blocks.append(list(preview_lines(job.preview, without_brokers=isinstance(job.effect, MoveEffect))))
+    if shown is not None and job.checklist is None and not has_results:
+        blocks += detail_blocks(shown, width)
     elif job.plan is not None:
         blocks.append([[(note, WARNING)] for note in job.plan.notes])
     return [line for block in blocks if block for line in ((), *block)][1:]
@@ -115,41 +101,6 @@ def checklist_lines(checklist: Checklist) -> Iterator[Line]:
     for step in checklist.steps:
         role = _STEP_ROLES[step.state]
         is_risky = step.state is StepState.PENDING and step.risk is not Risk.SAFE
-        risk = (f" [{step.risk.name.lower()}]" if is_risky else "", _RISK_ROLES[step.risk])
+        risk = (f" [{step.risk.name.lower()}]" if is_risky else "", RISK_ROLES[step.risk])
         yield [(f"{step.state.value} ", role), (step.title, "" if step.state is StepState.DONE else role), risk]
         yield from ([(f"    {sentence}", ALERT if role == ALERT else MUTED)] for sentence in step.sentences)
-
-
-def _stored_summary_role(line: str, without_brokers: bool) -> str | None:
-    """Return the colour of a line, or None to leave it out. Plan files store a reassignment's summary only as text."""
-    if without_brokers and re.match(r"  broker \d+: replicas ", line):
-        return None
-    return WARNING if line.startswith("risk: ") else ""
-
-
-def preview_lines(preview: Preview, *, without_brokers: bool = False) -> Iterator[Line]:
-    """The preview of the shell in colours. `without_brokers`: a table shows the brokers before and after."""
-    for index, line in enumerate(preview.lines):
-        if (step := preview.steps.get(index)) and step.risk is not Risk.SAFE:
-            sentence, mark = step_parts(step)
-            yield [(sentence, ""), (mark, _RISK_ROLES[step.risk])]
-        elif diff := _DIFF.match(line):
-            yield [(line.replace(" -> ", " → "), _DIFF_ROLES[diff[1]])]
-        elif (role := _stored_summary_role(line, without_brokers)) is not None:
-            yield [(line, role)]
-    for columns, rows in preview.tables:
-        titles, *table = text_table(columns, rows).splitlines()
-        yield [(titles, MUTED)]
-        yield from ([(row, "")] for row in table)
-
-
-def text_table(columns: Sequence[Column], rows: Sequence[Mapping[str, Any]]) -> str:
-    """Columns side by side, each as wide as its longest cell."""
-    cells = [[column.title for column in columns]]
-    cells += [["-" if (cell := column.cell(row)) is None else neutral(str(cell)) for column in columns] for row in rows]
-    widths = [max(map(len, column)) for column in zip(*cells, strict=True)]
-    return "".join(
-        "  ".join(aligned(cell, width, column.number) for cell, width, column in zip(row, widths, columns, strict=True))
-        + "\n"
-        for row in cells
-    )

@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.changes.risk import Risk
-from logctl.admin.configs.readable import readable_value
+from logctl.admin.listings.setting_values import readable_value
 from logctl.common.amounts import plain_setting
 from logctl.common.errors import UsageError
 from logctl.security.secrets import looks_secret

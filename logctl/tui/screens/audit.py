@@ -46,7 +46,7 @@ def change_time(change: Item) -> str:
 
 def _show(dashboard: Dashboard, items: Sequence[Item]) -> None:
     """The steps, what became of each, and the differences."""
-    from logctl.tui.dialogs.job_text import text_table
+    from logctl.tui.dialogs.preview_text import text_table
 
     plan = shown(read_history(Journal()).find(items[0]["name"]))
     lines = []

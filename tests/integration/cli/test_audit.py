@@ -155,7 +155,7 @@ def test_a_step_without_an_undo_is_reported(shell: Shell, name: str) -> None:
 def test_undoing_a_creation_is_destructive_and_needs_confirmation(shell: Shell, name: str) -> None:
     shell("topic", "create", name)
     assert "add -y to confirm" in shell("audit", "undo", "last", code=5).err
-    assert "[destructive, cannot be undone]" in shell("audit", "undo", "last", "--dry-run").out
+    assert "destructive, cannot be undone" in shell("audit", "undo", "last", "--dry-run").out
     shell("audit", "undo", "last", "-y")
     assert "does not exist" in shell("topic", "describe", name, code=1).err
 
@@ -373,9 +373,8 @@ def test_a_change_is_confirmed_at_the_terminal(
     prompt = asked.format(name=name, prod="\x1b[1;31mprod\x1b[0m")
     said, ended = at_a_terminal(shell, answer.format(name=name), prompt, "topic", "delete", name)
     assert ended == code
-    assert (
-        f"about to delete topic {name}, its 1 partition and every record in it [destructive, cannot be undone]" in said
-    )
+    assert "destructive, cannot be undone" in said
+    assert f"delete topic {name}, its 1 partition and every record in it" in said
     assert ("the command was interrupted; nothing was changed" in said) == (code == 130)
 
 

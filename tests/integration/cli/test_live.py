@@ -185,7 +185,7 @@ def test_a_loss_of_records_is_shown_and_confirmed_at_the_terminal(
 ) -> None:
     with at_a_terminal(bootstrap, "topic", "delete", topic) as (process, until):
         screen = until("[y/N] ")
-        assert f"about to delete topic {topic}, its 1 partition and every record in it" in screen
+        assert f"delete topic {topic}, its 1 partition and every record in it" in screen
         until.write(answer)  # type: ignore[attr-defined]
         until(f"deleted topic {topic}" if code == 0 else "error: the change was not confirmed")
         assert process.wait(30) == code

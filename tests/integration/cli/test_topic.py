@@ -50,8 +50,9 @@ def test_a_dry_run_shows_the_plan_and_creates_nothing(logctl: Logctl, name: str)
     )
     assert done == (
         3,
-        f"create topic {name} with 2 partitions and the default replication factor\n"
-        f"topic {name}\n  + partitions: 2\n  + configs.retention.ms: 5\n",
+        f"create topic {name}    can be undone\n\n"
+        f"create topic {name} with 2 partitions and the default replication factor\n\n"
+        "SETTING       NEW\nretention.ms  5\n",
         "nothing was changed: this was a dry run\n",
     )
     plan = json.loads(logctl("topic", "create", name, "--dry-run", "-o", "json").out)
@@ -206,11 +207,12 @@ def test_nothing_is_deleted_without_confirmation(logctl: Logctl, topic: str) -> 
 
 
 def test_a_rehearsal_deletes_nothing(logctl: Logctl, topic: str) -> None:
-    done = logctl("topic", "delete", topic, "--dry-run")
+    done = logctl("topic", "delete", topic, "--dry-run", "-v")
     assert done.code == 0
-    sentence = f"delete topic {topic}, its 1 partition and every record in it [destructive, cannot be undone]"
+    title = f"delete topic {topic}    destructive, cannot be undone"
+    sentence = f"delete topic {topic}, its 1 partition and every record in it"
     impact = f"topic {topic} holds 0 B; no consumer group visible to you reads it"
-    assert done.out.startswith(f"{sentence}\n{impact}\ntopic {topic}\n  - id: ")
+    assert done.out.startswith(f"{title}\n\n    {impact}\n\n{sentence}\n\ntopic {topic}\n  - id: ")
     assert logctl("topic", "describe", topic).code == 0
 
 

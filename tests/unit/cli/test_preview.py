@@ -2,52 +2,112 @@
 
 from __future__ import annotations
 
-from logctl.admin.changes.operation import Change, Plan, Risk, Step
-from logctl.admin.changes.preview import preview
+import pytest
+
+from logctl.admin.changes.consequence import note, warning
+from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
+from logctl.admin.changes.preview import history_text, preview, verdict_of, warning_sentences
 from logctl.admin.changes.snapshot import Resource
 from logctl.cli.shell.output import as_table
 
 BILLING, SHIPPING = Resource("group", "billing"), Resource("group", "shipping\x1b[2J")
+UNDO = Undo("thing.do", "go back", {})
 
 
-def plan_text(plan: Plan) -> str:
-    return preview(plan).text(as_table)
+def plan_text(plan: Plan, width: int | None = None, verbose: bool = False) -> str:
+    return preview(plan, verbose=verbose).text(as_table, width)
+
+
+def step(sentence: str = "do it", risk: Risk = Risk.SAFE, undo: Undo | None = UNDO) -> Step:
+    return Step("thing.do", sentence, {}, risk, undo=undo)
 
 
 def moved(resource: Resource, before: dict[str, int] | None, after: dict[str, int | None]) -> Change:
     return Change(resource, None if before is None else {"offsets": before}, {"offsets": after})
 
 
-def test_what_moves_in_groups_is_one_table() -> None:
+def test_consequences_stand_between_title_and_steps_and_nothing_is_said_twice() -> None:
+    consequences = (
+        note("copies", "copies nothing"),
+        note("gains", "nobody")._replace(label="Gains"),
+        warning("loses", "User:mallory")._replace(label="Loses access"),
+        note("loses", "User:eve")._replace(label="Loses access"),
+        warning(
+            "factor", "one stopped broker blocks all writes to the topic", "to keep three replicas: logctl reassign"
+        ),
+    )
+    warnings = ("one stopped broker blocks all writes to the topic", "old text", "old text")
+    plan = Plan("move orders", steps=(step(risk=Risk.DISRUPTIVE),), warnings=warnings, consequences=consequences)
+    assert plan_text(plan, 40).splitlines() == [
+        "move orders    disruptive, can be undone",
+        "",
+        "  ! one stopped broker blocks all writes",
+        "    to the topic",
+        "    to keep three replicas: logctl reassign",
+        "  ! old text",
+        "    Gains         nobody",
+        "  ! Loses access  User:mallory",
+        "                  User:eve",
+        "    copies nothing",
+        "",
+        "do it",
+    ]
+    assert warning_sentences(plan) == ["loses access: User:mallory", consequences[-1].sentence, "old text"]
+
+
+@pytest.mark.parametrize(
+    ("steps", "verdict"),
+    [
+        ((step(),), "can be undone"),
+        ((step(), step(undo=None)), "can be undone in part"),
+        ((step(risk=Risk.DESTRUCTIVE),), "destructive, undo does not restore data"),
+        ((step(risk=Risk.DISRUPTIVE, undo=None),), "disruptive, cannot be undone"),
+    ],
+)
+def test_the_title_says_how_much_an_undo_takes_back(steps: tuple[Step, ...], verdict: str) -> None:
+    assert verdict_of(Plan("do it", steps=steps)) == verdict
+
+
+def test_long_lists_are_cut_with_a_count_but_keep_the_riskiest_step() -> None:
+    steps = (*(step(f"create {number}") for number in range(49)), step("delete", Risk.DESTRUCTIVE, None))
+    changes = (moved(BILLING, None, {f"orders-{number}": 1 for number in range(30)}),)
+    plan = Plan("apply", changes, steps, consequences=tuple(note("n", f"note {number}") for number in range(25)))
+    short, whole = plan_text(plan), plan_text(plan, verbose=True)
+    for text in ("30 more steps", "10 more rows", "5 more notes", "delete [destructive, cannot be undone]"):
+        assert text in short
+    assert [text in whole for text in ("more", "create 48", "note 24")] == [False, True, True]
+
+
+def test_resources_that_a_step_only_counts_are_named() -> None:
+    changes = (Change(Resource("acl", "allow a"), None, {"x": 1}), Change(Resource("acl", "allow b"), {"x": 1}, None))
+    assert plan_text(Plan("edit", changes, (step("edit 2 ACLs"),))).endswith("  + acl allow a\n  - acl allow b\n")
+
+
+def test_the_offsets_of_groups_are_one_table() -> None:
     changes = (
-        moved(BILLING, {"orders-0": 5, "orders-to-be-10": 7}, {"orders-0": 0, "orders-to-be-10": 17}),
+        moved(BILLING, {"orders-0": 5, "orders-to-be-10": 7}, {"orders-0": None, "orders-to-be-10": 17}),
         moved(SHIPPING, None, {"orders-0": 3}),
     )
-    steps = (Step("group.set_offsets", "move them", {}, Risk.DISRUPTIVE),)
-    assert plan_text(Plan("reset", changes, steps)) == (
-        "move them [disruptive, cannot be undone]\n"
+    table = (
         "GROUP            TOPIC         PARTITION  CURRENT  NEW  DELTA\n"
-        "billing          orders                0        5    0     -5\n"
+        "billing          orders                0        5    -      -\n"
         "billing          orders-to-be         10        7   17    +10\n"
         "shipping\\x1b[2J  orders                0        -    3      -\n"
     )
+    assert plan_text(Plan("do it", changes, (step(),))) == f"do it    can be undone\n\n{table}"
+    gone = Change(Resource("group", "old"), {"state": "Empty"}, None)
+    assert history_text((*changes, gone), as_table) == f"group old\n  - state: Empty\n{table}"
 
 
-def test_a_position_that_is_forgotten_leaves_none() -> None:
-    text = plan_text(Plan("forget", (moved(BILLING, {"orders-0": 5}, {"orders-0": None}),)))
-    assert text.splitlines()[1].split() == ["billing", "orders", "0", "5", "-", "-"]
-
-
-def test_a_deleted_group_is_reported_line_by_line() -> None:
-    gone = Change(BILLING, {"state": "Empty", "offsets": {"orders-0": 5}}, None)
-    assert plan_text(Plan("delete", (gone,))) == "group billing\n  - state: Empty\n  - offsets.orders-0: 5\n"
-
-
-def test_what_differs_elsewhere_is_reported_line_by_line() -> None:
-    before = {"partitions": 1, "configs": {"a": "1", "b": "2"}}
-    after = {"partitions": 3, "configs": {"a": None, "c": "4"}}
-    change = Change(Resource("topic", "orders"), before, after)
-    assert plan_text(Plan("alter", (change,), notes=("one thing is so already",))) == (
-        "one thing is so already; nothing to do\n"
-        "topic orders\n  ~ partitions: 1 -> 3\n  - configs.a: 1\n  + configs.c: 4\n"
-    )
+def test_settings_have_units_and_the_raw_difference_needs_verbose() -> None:
+    before = {"partitions": 1, "configs": {"a": "1", "segment.bytes": "1073741824"}}
+    after = {"partitions": 3, "configs": {"a": None, "retention.ms": "2592000000", "segment.bytes": "1073741825"}}
+    plan = Plan("do it", (Change(Resource("topic", "orders"), before, after),), (step(),))
+    assert plan_text(plan).splitlines()[2:] == [
+        "SETTING        CURRENT     NEW",
+        "a              1           (default)",
+        "retention.ms   (default)   30 d",
+        "segment.bytes  1073741824  1073741825",
+    ]
+    raw = "topic orders\n  ~ partitions: 1 -> 3\n  - configs.a: 1\n  + configs.retention.ms: 2592000000\n"
+    assert raw in plan_text(plan, verbose=True)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from logctl.admin.configs.readable import readable_value
+from logctl.admin.listings.setting_values import readable_value
 from logctl.admin.topics.figures import retention_text
 
 

@@ -1,0 +1,78 @@
+"""The tables of a preview. Settings have one table for all kinds of resource; `_TABLES` has the others, by kind."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from operator import itemgetter
+from typing import Any, Final, NamedTuple
+
+from logctl.admin.changes.config_values import unset_value_term
+from logctl.admin.changes.operation import Change
+from logctl.admin.listings.columns import Column
+from logctl.admin.listings.setting_values import readable_value
+
+
+class PreviewTable(NamedTuple):
+    """`covers`: the changes that the rows show. `legend`: the meaning of the symbols in the cells."""
+
+    columns: Sequence[Column]
+    rows: Sequence[Mapping[str, Any]]
+    covers: Sequence[Change]
+    legend: str = ""
+
+
+def tables_of(changes: Iterable[Change]) -> list[PreviewTable]:
+    """Return the tables that have rows for these changes."""
+    by_table: dict[Callable[[Sequence[Change]], PreviewTable], list[Change]] = {}
+    for change in changes:
+        if make := _settings if (change.after or {}).get("configs") else _TABLES.get(change.resource.kind):
+            by_table.setdefault(make, []).append(change)
+    return [table for make, members in by_table.items() if (table := make(members)).rows]
+
+
+def _columns(titles: Iterable[str], numbers: Sequence[str] = ()) -> list[Column]:
+    return [Column(title.upper(), itemgetter(title), number=title in numbers) for title in titles]
+
+
+def _positions(changes: Sequence[Change]) -> PreviewTable:
+    """Return a row for each partition in which a group gets another offset, or none."""
+    moved = [change for change in changes if (change.after or {}).get("offsets")]
+    rows = [
+        _position(resource.name, place, (before or {}).get("offsets", {}).get(place), new)
+        for resource, before, after in moved
+        for place, new in (after or {})["offsets"].items()
+    ]
+    numbers = ("partition", "current", "new", "delta")
+    return PreviewTable(_columns(("group", "topic", *numbers), numbers), rows, moved)
+
+
+def _position(group: str, place: str, current: object, new: object) -> dict[str, Any]:
+    topic, _, partition = place.rpartition("-")
+    delta = f"{new - current:+}" if isinstance(current, int) and isinstance(new, int) else None
+    return {"group": group, "topic": topic, "partition": partition, "current": current, "new": new, "delta": delta}
+
+
+def _settings(changes: Sequence[Change]) -> PreviewTable:
+    """Return a row for each setting that gets another value, in readable units."""
+    rows, covered = [], []
+    for change in changes:
+        (kind, name), old = change.resource, (change.before or {}).get("configs") or {}
+        wanted = (change.after or {}).get("configs") or {}
+        changed = {setting: value for setting, value in wanted.items() if value != old.get(setting)}
+        covered += [change] if changed else []
+        subject = f"{'topic' if kind == 'tier' else kind} {name}"
+        for setting, value in changed.items():
+            current, new = _readable_pair(setting, old.get(setting), value, f"({unset_value_term(kind)})")
+            current = None if change.before is None else current
+            rows.append({"resource": subject, "setting": setting, "current": current, "new": new})
+    titles = ["resource"] * (len(covered) > 1) + ["setting"] + ["current"] * any(row["current"] for row in rows)
+    return PreviewTable(_columns([*titles, "new"]), rows, covered)
+
+
+def _readable_pair(setting: str, old: str | None, new: str | None, unset: str) -> tuple[str | None, str | None]:
+    """Return both values with units, or as they are where rounding would make them look equal."""
+    texts = [unset if value is None else readable_value(setting, str(value)) or value or "''" for value in (old, new)]
+    return (old, new) if texts[0] == texts[1] else (texts[0], texts[1])
+
+
+_TABLES: Final[Mapping[str, Callable[[Sequence[Change]], PreviewTable]]] = {"group": _positions}
