@@ -39,7 +39,7 @@ class ServiceKind(NamedTuple):
     identity_name: str = "service"
     """What distinguishes two local services of this kind, such as their topic."""
     identity_option: tuple[str, ...] = ()
-    """The words of `logctl NAME run` that set the identity `{}`."""
+    """The words of the service's `run` command that set the identity `{}`."""
 
     @property
     def variable(self) -> str:
@@ -94,10 +94,13 @@ class ServiceCheck(NamedTuple):
 
 
 class ServiceCommand(NamedTuple):
-    """A first word of the shell, under a `heading` of `logctl --help`."""
+    """A first word of the shell, with its `summary` of one line under a `heading` of `logctl --help`."""
 
     word: str
-    heading: str
+    summary: str
+    heading: str = ""
+    parent: str = ""
+    """In place of a heading: the command below which the word is listed (`command_nesting.py`)."""
     catalogue: str = ""
     """The module with the noun's reads and changes (`changes/registry.py`)."""
     shell: str = ""

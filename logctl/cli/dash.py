@@ -119,8 +119,9 @@ def dash_command(
     the properties logctl.mask and schema.registry.url.
 
     \b
-    Examples (--replay shows a recording that `logctl observe` or --record has made):
+    Examples (observe records without a screen; --replay shows a recording):
       logctl dash -b localhost:9092
+      logctl dash observe --record monday.rec
       logctl dash --replay monday.rec
       logctl dash --demo --incident broker
       logctl dash messages orders --mask 'value:$.card'

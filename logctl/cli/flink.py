@@ -1,4 +1,4 @@
-"""logctl flink run: a local Apache Flink with its SQL gateway."""
+"""logctl service flink run: a local Apache Flink with its SQL gateway."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _Settings = Annotated[
 
 
 def register(app: typer.Typer) -> None:
-    """Add `logctl flink`."""
+    """Add `logctl service flink`."""
     add_group(app, "flink", "Run Apache Flink on this machine, for `logctl sql --engine flink`.", run=run_command)
 
 
@@ -40,8 +40,8 @@ def run_command(
 
     \b
     Examples:
-      logctl flink run --detach
-      logctl flink run --detach --heap 4g -c parallelism.default=2
+      logctl service flink run --detach
+      logctl service flink run --detach --heap 4g -c parallelism.default=2
     """
     from logctl.cli.local.terminal import TERMINAL
     from logctl.local.jvm.install import install_flink

@@ -17,8 +17,8 @@ import typer
 from typer.core import TyperGroup
 
 from logctl import __version__
+from logctl.admin.command_nesting import PARENTS, unnested
 from logctl.admin.plugins import service_commands
-from logctl.cli.shell.apache_options import translated
 from logctl.cli.shell.exits import Exit, exit_code_for
 from logctl.cli.shell.output import fail, flush
 from logctl.cli.shell.streams import OutputLost, ReaderGone, sentence
@@ -54,44 +54,72 @@ COMMANDS: Final = {
 for commands or flags that the shell alone has."""
 
 
-def _declared(heading: str) -> tuple[str, ...]:
-    return tuple(word for word, command in service_commands().items() if command.heading == heading)
-
-
 _OWN_WORDS: Final = {
-    "Run nodes": ("up", "down", "node", "engine"),
-    "Run services": (*_declared("Run services"), "service"),
-    "Monitor a cluster": ("dash", "observe", "cluster"),
-    "Topics, records and consumers": ("topic", "record", "group", "stream", "txn", "config"),
-    "SQL": (),
-    "Schemas and connectors": (),
-    "Partitions and storage": ("partition", "reassign", "logdir", "compact", "tier"),
-    "Security and quotas": ("user", "token", "acl", "quota", "tls"),
-    "Playbooks, state files and the audit journal": ("playbook", "state", "audit"),
-    "Set up logctl": ("context", "completion", "apache"),
+    "The six duties": {
+        "topic": "Topics: list, describe, create, alter, trim and delete.",
+        "reassign": "Reassignment: move topics, balance or drain brokers.",
+        "quota": "Quotas: limit users, client ids and IP addresses.",
+        "acl": "ACLs: grant, revoke and explain access.",
+        "compact": "Compaction: show its state, and compact a topic now.",
+        "group": "Consumer lag: show groups and their lag, reset offsets.",
+    },
+    "Records and services": {
+        "record": "Produce, consume, search and verify records.",
+        "stream": "Show and reset Kafka Streams applications.",
+        "txn": "List transactions, and abort those that hang.",
+        "service": "Run Connect, a schema registry or Flink; list and stop services.",
+    },
+    "Clusters and nodes": {
+        "dash": "Open the dashboard, or record its data.",
+        "cluster": "Show health, quorum, features and APIs.",
+        "up": "Start a local cluster.",
+        "down": "Stop the local cluster.",
+        "node": "List, install, restart and decommission brokers.",
+        "config": "Show and change settings of topics, brokers and groups.",
+        "partition": "List partitions, and elect their leaders.",
+        "logdir": "Show log directories, and move replicas between them.",
+        "tier": "Keep older records in remote storage.",
+        "engine": "List engines, and install Apache Kafka or Apache Flink.",
+    },
+    "Logins": {
+        "user": "Manage users with a password (SCRAM).",
+        "token": "Manage delegation tokens.",
+        "tls": "Create certificates, and list their expiry dates.",
+    },
+    "Automation and set-up": {
+        "playbook": "Plan and run operations of several steps.",
+        "state": "Export a cluster's definitions to files, and apply such files.",
+        "audit": "List, resume or undo the changes made from this machine.",
+        "context": "Name clusters, and switch between them.",
+        "completion": "Print a completion script for bash, zsh or fish.",
+        "apache": "Run Apache Kafka's kafka-*.sh scripts without a JVM.",
+    },
 }
-HEADINGS: Final = {title: tuple(dict.fromkeys((*words, *_declared(title)))) for title, words in _OWN_WORDS.items()}
-"""Heading in `logctl --help` -> the commands below it."""
+HEADINGS: Final = {
+    heading: summaries | {word: entry.summary for word, entry in service_commands().items() if entry.heading == heading}
+    for heading, summaries in _OWN_WORDS.items()
+}
+"""Heading in `logctl --help` -> the commands below it, each with a summary that fits one line at 80 columns."""
 
 
 class _GroupedHelp(TyperGroup):
     """Lists the commands under HEADINGS. Typer's own panels need Rich, which is slow to import."""
 
-    def format_commands(self, ctx: Any, formatter: Any) -> None:
-        grouped = {word for words in HEADINGS.values() for word in words}
-        others = tuple(word for word in self.commands if word not in grouped)
+    def format_options(self, ctx: Any, formatter: Any) -> None:
         width = max(map(len, self.commands))
-        for heading, words in {**HEADINGS, "Other commands": others}.items():
-            if rows := [(word.ljust(width), self.commands[word].short_help) for word in words if word in self.commands]:
-                with formatter.section(heading):
-                    formatter.write_dl(rows)
+        for heading, summaries in HEADINGS.items():
+            with formatter.section(heading):
+                formatter.write_dl([(word.ljust(width), summary) for word, summary in summaries.items()])
+        formatter.write_paragraph()
+        formatter.write_text("`logctl COMMAND --help` explains a command; --version prints the version.")
 
 
 def build(arguments: Sequence[str]) -> typer.Typer:
     """The app with what `arguments` can mean: the one command that the first word names, or, for the help of the whole
-    and for a word that there is not, every word with its help and nothing behind it."""
+    and for a word that there is not, every word with nothing behind it."""
     app = _bare()
     if arguments and arguments[0].isalpha() and _register(app, arguments[0]):
+        _name_nested(app, arguments[0])
         _keep_only(app, arguments)
     else:
         _name_all(app)
@@ -110,6 +138,15 @@ def _register(app: typer.Typer, word: str) -> bool:
         return False
     add_noun(app, word)
     return True
+
+
+def _name_nested(app: typer.Typer, parent: str) -> None:
+    """List the nested commands of services in the help of their parent."""
+    for word, entry in service_commands().items():
+        if entry.parent == parent:
+            group = app.registered_groups[0].typer_instance
+            assert group is not None
+            group.add_typer(typer.Typer(help=entry.summary), name=word)
 
 
 def _keep_only(app: typer.Typer, words: Sequence[str]) -> None:
@@ -134,7 +171,7 @@ def whole() -> typer.Typer:
     from logctl.admin.changes.registry import nouns
 
     app = _bare()
-    for word in dict.fromkeys(chain(*HEADINGS.values(), COMMANDS, nouns())):
+    for word in dict.fromkeys(chain(*HEADINGS.values(), PARENTS, COMMANDS, nouns())):
         _register(app, word)
     return app
 
@@ -155,10 +192,8 @@ def _bare() -> typer.Typer:
 
 
 def _name_all(app: typer.Typer) -> None:
-    from logctl.cli.completion.complete import tree
-
-    for word, command in tree()["commands"].items():
-        app.add_typer(typer.Typer(help=f"{command['help']}."), name=word)
+    for word in chain(*HEADINGS.values()):
+        app.add_typer(typer.Typer(), name=word)
 
 
 def first_sentence(text: str) -> str:
@@ -174,12 +209,14 @@ def _list_whole_sentences(command: Any) -> None:
         _list_whole_sentences(one)
 
 
-def _root(
-    version: bool = typer.Option(False, "--version", help="Print the version and exit.", is_eager=True),
-) -> None:
-    if version:
+def _print_version(is_asked: bool) -> None:
+    if is_asked:
         print(f"logctl {__version__}")
         raise typer.Exit
+
+
+def _root(version: bool = typer.Option(False, "--version", help="Print the version.", callback=_print_version)) -> None:
+    """Do nothing: Typer takes the options of the app from this signature."""
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
@@ -200,18 +237,12 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
 def _run(arguments: list[str]) -> int:
     try:
-        command: Any = typer.main.get_command(build(arguments))
-        _list_whole_sentences(command)
-        result = command.main(translated(arguments), prog_name="logctl", standalone_mode=False)
-        return result if isinstance(result, int) else Exit.DONE
+        return _invoke(arguments)
     except LogctlError as error:
         return _failed(error)
     except (ReaderGone, OutputLost, KeyboardInterrupt):
         raise
     except Exception as error:
-        # Typer carries Click inside itself in some versions and depends on it in others; both name their complaints so.
-        if hasattr(error, "format_message") and hasattr(error, "exit_code"):
-            return _misused(error)
         if os.environ.get("LOGCTL_DEBUG") == "1":
             raise
         if isinstance(error, OSError) and error.strerror:
@@ -226,18 +257,30 @@ def _run(arguments: list[str]) -> int:
         )
 
 
+def _invoke(arguments: list[str]) -> int:
+    """Run the command. Words that the parser refuses are looked up among those of other tools, and parsed again."""
+    while True:
+        words = unnested(arguments)
+        program = " ".join(["logctl", *arguments[: len(arguments) - len(words)]])
+        command: Any = typer.main.get_command(build(words))
+        _list_whole_sentences(command)
+        try:
+            result = command.main(words, prog_name=program, standalone_mode=False)
+            return result if isinstance(result, int) else Exit.DONE
+        except Exception as error:
+            # Typer carries Click inside itself in some versions and depends on it in others: no class is named here.
+            if not (hasattr(error, "format_message") and hasattr(error, "exit_code")):
+                raise
+            if type(error).__name__ == "NoArgsIsHelpError":
+                print(error.format_message(), file=sys.stderr)
+                return Exit.USAGE
+            from logctl.cli.shell.misuse import corrected
+
+            arguments = corrected(arguments, error)
+
+
 def _failed(error: LogctlError) -> int:
     with suppress(ReaderGone, OutputLost):
         flush()  # the failure is more useful than the lost output before it
     fail(error)
     return exit_code_for(error)
-
-
-def _misused(error: Any) -> int:
-    """A complaint of the parser, or the help that is shown instead of one."""
-    if type(error).__name__ == "NoArgsIsHelpError":
-        print(error.format_message(), file=sys.stderr)
-        return Exit.USAGE
-    from logctl.cli.shell.misuse import complaint
-
-    return _failed(complaint(error))

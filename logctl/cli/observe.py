@@ -1,4 +1,4 @@
-"""logctl observe: record a cluster without a screen, for `logctl dash --replay`."""
+"""logctl dash observe: record a cluster without a screen, for `logctl dash --replay`."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _TURN_S: Final = 0.5
 
 
 def register(app: typer.Typer) -> None:
-    """Add `logctl observe`."""
+    """Add `logctl dash observe`."""
     app.command("observe")(observe_command)
 
 
@@ -54,7 +54,7 @@ def observe_command(
 
     \b
     Example:
-      logctl observe --record monday.rec --for 1h
+      logctl dash observe --record monday.rec --for 1h
     """
     if record is None:
         raise UsageError("no file was given to record the cluster's state to: add --record FILE")

@@ -1,4 +1,4 @@
-"""logctl registry run."""
+"""logctl service registry run."""
 
 from __future__ import annotations
 
@@ -94,7 +94,7 @@ _ClientAuth = Annotated[
 
 
 def register(app: typer.Typer) -> None:
-    """Add `logctl registry`."""
+    """Add `logctl service registry`."""
     add_group(app, "registry", "Run a schema registry.", run=run_command)
 
 
@@ -123,8 +123,8 @@ def run_command(
 
     \b
     Examples:
-      logctl registry run --detach
-      logctl registry run --host 0.0.0.0 --https-cert registry.pem --login app=env:APP_PASSWORD
+      logctl service registry run --detach
+      logctl service registry run --host 0.0.0.0 --https-cert registry.pem --login app=env:APP_PASSWORD
     """
     from logctl.services.registry.model.packages import require_registry_packages
     from logctl.services.registry.server.protection import HttpsOptions, read_passwords, tls_contexts

@@ -10,6 +10,8 @@ import pytest
 from support.generators.cli_page import commands
 from support.manual import blocks
 
+from logctl.admin.command_nesting import nested
+
 BEHAVIOUR_TESTS = Path(__file__).parents[1] / "interop" / "behaviour"
 OF_THIS_MACHINE = "it is about nodes and files of this machine: "
 EXCUSED = {
@@ -32,13 +34,13 @@ EXCUSED = {
     ),
     **dict.fromkeys(("service list", "service logs", "service stop"), OF_THIS_MACHINE + "tests/integration/services"),
     **dict.fromkeys(
-        ("connect run", "connect plugin install", "connect plugin list", "connect plugin remove"),
+        [f"service connect {verb}" for verb in ("run", "plugin install", "plugin list", "plugin remove")],
         OF_THIS_MACHINE + "tests/integration/services",
     ),
-    **dict.fromkeys(("sql run", "flink run"), OF_THIS_MACHINE + "tests/integration/services/sql"),
+    **dict.fromkeys(("sql run", "service flink run"), OF_THIS_MACHINE + "tests/integration/services/sql"),
     "metrics setup": OF_THIS_MACHINE + "tests/interop/admin/monitoring",
     "metrics run": OF_THIS_MACHINE + "tests/integration/services/exporter/test_exporter.py",
-    "registry run": OF_THIS_MACHINE + "tests/integration/services/registry",
+    "service registry run": OF_THIS_MACHINE + "tests/integration/services/registry",
     "engine install": OF_THIS_MACHINE + "tests/integration/cli/test_engine.py",
     "engine list": OF_THIS_MACHINE + "tests/integration/cli/test_engine.py",
     **dict.fromkeys(
@@ -76,7 +78,7 @@ EXCUSED = {
     "tls list": OF_THIS_MACHINE + "tests/unit/cli/test_tls.py",
     "apache link": OF_THIS_MACHINE + "tests/integration/cli/test_apache_scripts.py",
     "dash": "it needs a terminal: tests/integration/tui",
-    "observe": "it writes a file: tests/integration/cli/test_observe.py",
+    "dash observe": "it writes a file: tests/integration/cli/test_observe.py",
     **dict.fromkeys(
         ("context list", "context show", "context use", "context remove"),
         OF_THIS_MACHINE + "tests/unit/cli/test_context.py",
@@ -103,7 +105,7 @@ def used() -> set[str]:
     found = set()
     for path in BEHAVIOUR_TESTS.glob("test_*.py"):
         for words in words_in(ast.parse(path.read_text(encoding="utf-8"))):
-            found |= {" ".join(words[:count]) for count in (1, 2, 3)}
+            found |= {" ".join(nested(words[:count])) for count in (1, 2, 3)}
     pages = ("getting-started/install.md", "getting-started/tutorial.md")  # test_tutorial.py follows them
     scripts = [block.text for page in pages for block in blocks(page) if block.language == "sh"]
     for line in "".join(scripts).splitlines():

@@ -21,14 +21,14 @@ def missing(words: list[str]) -> str | None:
         if "commands" not in place or not re.fullmatch(r"[a-z][a-z-]*", word):
             return None
         if word not in place["commands"]:
-            return word
+            return None if "arguments" in place else word
         place = place["commands"][word]
     return None
 
 
 def unknown_commands(path: Path) -> list[str]:
     text = path.read_text(encoding="utf-8")
-    nouns = "|".join(TREE["commands"])
+    nouns = "|".join([*TREE["commands"], *TREE["parents"]])
     lines = re.findall(r"`logctl ([^`\n]+)`", text) + re.findall(rf"(?m)^ *(?:\$ )?logctl ((?:{nouns}) .*)$", text)
     lines = [line for line in lines if "# exits with 2" not in line and "${" not in line]
     return [line for line in lines if missing(line.split()) is not None]

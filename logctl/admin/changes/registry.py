@@ -36,6 +36,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from logctl.admin.changes.arguments import ChangeArgument, fields_of
 from logctl.admin.changes.risk import Risk
+from logctl.admin.command_nesting import nested
 from logctl.admin.plugins import load, service_commands
 from logctl.common.errors import UsageError
 
@@ -77,6 +78,11 @@ class CatalogueEntry:
         return f"{self.noun} {self.verb}"
 
     @property
+    def command(self) -> str:
+        """The shell's command without arguments: 'logctl sql query pause'."""
+        return " ".join(["logctl", *nested(self.name.split())])
+
+    @property
     def summary(self) -> str:
         return self.details.partition("\n\n")[0].replace("\n", " ")
 
@@ -98,7 +104,7 @@ class CatalogueEntry:
         given = self._converted(arguments)
         for field in self.fields:
             if field.required and given.get(field.name) in (None, "", (), {}):
-                usage = f"`logctl {self.name} --help` lists the arguments"
+                usage = f"`{self.command} --help` lists the arguments"
                 raise UsageError(field.missing, field.about.missing_hint or usage)
         return given
 
@@ -115,7 +121,7 @@ class CatalogueEntry:
         words = [*positional, *options]
         if any(word.startswith("-") for word in positional):
             words = [*options, "--", *positional]
-        return shell_words.join(["logctl", self.noun, *self.verb.split(), *words])
+        return shell_words.join([*self.command.split(), *words])
 
     def _converted(self, arguments: Mapping[str, Any]) -> dict[str, Any]:
         fields = {field.name: field for field in self.fields}

@@ -11,6 +11,7 @@ import shlex
 from collections.abc import Sequence
 from urllib.parse import urlsplit
 
+from logctl.admin.command_nesting import run_command_of
 from logctl.admin.contexts.service_kinds import KINDS, AmbiguousService, LocalServiceDown
 from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import ServiceKind, service_commands
@@ -73,7 +74,7 @@ def _chosen(kind: ServiceKind, present: list[LocalService], remembered: list[Loc
     if chosen := instances.get(next(iter(instances)) if len(instances) == 1 else default):
         return chosen
     choices = (f"{kind.identity_name} {name} ({_state(instances[name])})" for name in sorted(instances))
-    start = f", or start the default service with `logctl {kind.name} run`" if default in instances else ""
+    start = f", or start the default service with `{run_command_of(kind.name)}`" if default in instances else ""
     raise AmbiguousService(
         f"this machine has more than one {kind.title} for the Kafka cluster, and none was chosen: {', '.join(choices)}",
         f"give --{kind.name} URL, or set {kind.prefix}url in the context{start}",
@@ -92,10 +93,10 @@ def restart_hint(service: LocalService) -> str:
     if service.data is not None:
         return f"start the service with `logctl up --data {shlex.quote(service.data)} --detach`, {forget}"
     if (command := service_commands().get(service.kind)) and command.runs_between_clusters:
-        line = f"logctl {service.kind} run --name {service.name} --detach"
+        line = f"{run_command_of(service.kind)} --name {service.name} --detach"
         return f"start the service with `{line}` and its previous options, {forget}"
     cluster = ("-C", service.context) if service.context else ("-b", service.bootstrap)
-    words = ["logctl", service.kind, "run", *cluster, "--name", service.name]
+    words = [*run_command_of(service.kind).split(), *cluster, "--name", service.name]
     if port := urlsplit(service.url).port:
         words += ["--port", str(port)]
     if service.kind in KINDS and service.identity not in ("", DEFAULT_IDENTITIES[service.kind]):

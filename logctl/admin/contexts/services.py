@@ -17,6 +17,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple
 from urllib.parse import urlsplit
 
+from logctl.admin.command_nesting import run_command_of
 from logctl.admin.contexts.properties import Given, MergedProperties, from_file, from_flags, tls_settings
 from logctl.admin.contexts.property_names import ALIASES
 from logctl.admin.contexts.service_kinds import KINDS, NoService
@@ -53,7 +54,7 @@ def service_of(session: Session, kind: ServiceKind) -> JsonService:
         raise NoService(
             f"no {kind.title} is known",
             f"give --{kind.name} URL, set {kind.prefix}url in the context, or start a {kind.title} with "
-            f"`logctl {kind.name} run`",
+            f"`{run_command_of(kind.name)}`",
         )
     return service
 

@@ -93,6 +93,9 @@ def locate(root: dict[str, Any], before: Sequence[str]) -> Place:
         elif word in command.get("commands", {}):
             command = command["commands"][word]
             path.append(word)
+        elif parent := command.get("parents", {}).get(word):
+            command = command["commands"][parent]["commands"][word]
+            path += [parent, word]
         elif "commands" in command and "arguments" not in command:
             return Place({}, None, False, tuple(path))
         else:

@@ -1,1 +1,1 @@
-"""`logctl connect`: the Connect workers of this machine, and their plugins."""
+"""`logctl service connect`: the Connect workers of this machine, and their plugins."""

@@ -1,4 +1,4 @@
-"""logctl connect run: Apache's distributed worker, set up from the context."""
+"""logctl service connect run: Apache's distributed worker, set up from the context."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ _Home = Annotated[
 
 
 def register(app: typer.Typer) -> None:
-    """Add `logctl connect`."""
+    """Add `logctl service connect`."""
     help_text = "Run Kafka Connect workers on this machine, and install plugins."
     plugin.register(add_group(app, "connect", help_text, run=run_command))
 
@@ -82,9 +82,9 @@ def run_command(
 
     \b
     Examples (a worker, a second worker of the same group, and a systemd unit for a worker of another group):
-      logctl connect run --detach
-      logctl connect run --detach --port 8084
-      logctl connect run -C prod -c group.id=billing --systemd-unit
+      logctl service connect run --detach
+      logctl service connect run --detach --port 8084
+      logctl service connect run -C prod -c group.id=billing --systemd-unit
     """
     from logctl.admin.contexts.java_properties import java_properties
     from logctl.cli.local.terminal import TERMINAL

@@ -1,4 +1,4 @@
-"""logctl connect plugin: install, list, remove. These commands change files of this machine, and need no cluster."""
+"""logctl service connect plugin: install, list, remove. These commands change only files of this machine."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ PluginFolder = Annotated[
 
 
 def register(app: typer.Typer) -> None:
-    """Add `plugin` to `logctl connect`."""
+    """Add `plugin` to `logctl service connect`."""
     help_text = "Install, list and remove Kafka Connect plugins on this machine."
     add_group(app, "plugin", help_text, install=install_command, list=list_command, remove=remove_command)
 
@@ -61,9 +61,9 @@ def install_command(
 
     \b
     Examples:
-      logctl connect plugin install postgres jdbc
-      logctl connect plugin install io.debezium:debezium-connector-mysql:3.6.0.Final:tar.gz:plugin
-      logctl connect plugin install s3-sink-3.4.0.zip
+      logctl service connect plugin install postgres jdbc
+      logctl service connect plugin install io.debezium:debezium-connector-mysql:3.6.0.Final:tar.gz:plugin
+      logctl service connect plugin install s3-sink-3.4.0.zip
     """
     from logctl.services.connect.server.plugins import is_installed, plugin_source, plugins_home
 
@@ -112,7 +112,7 @@ def _name_stale_workers(home: Path) -> None:
         with suppress(OSError):
             is_worker = service.kind == "connect" and service.is_running
             if is_worker and Path((service_folder(service.name) / PLUGINS_FILE).read_text()).samefile(home):
-                start = "logctl up" if service.data else "logctl connect run"
+                start = "logctl up" if service.data else "logctl service connect run"
                 warn(
                     f"Connect worker {service.name} needs a restart for the plugin change: run `logctl service stop "
                     f"{service.name}`, then repeat its `{start}` command"
@@ -146,7 +146,7 @@ def list_command(_: None, plugins: PluginFolder = None) -> View:
 
     \b
     Example:
-      logctl connect plugin list
+      logctl service connect plugin list
     """
     from logctl.services.connect.server.plugins import installed_plugins, plugins_home
 
@@ -165,7 +165,8 @@ def _item(plugin: InstalledPlugin) -> ListedPluginFolder:
 
 def remove_command(
     names: Annotated[
-        list[str], typer.Argument(metavar="NAME...", help="The plugins to remove; see `logctl connect plugin list`.")
+        list[str],
+        typer.Argument(metavar="NAME...", help="The plugins to remove; see `logctl service connect plugin list`."),
     ],
     plugins: PluginFolder = None,
 ) -> None:
@@ -173,7 +174,7 @@ def remove_command(
 
     \b
     Example:
-      logctl connect plugin remove jdbc
+      logctl service connect plugin remove jdbc
     """
     from logctl.services.connect.server.plugins import installed_plugins, plugins_home, remove_plugin
 

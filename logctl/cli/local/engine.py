@@ -136,8 +136,8 @@ def install_command(
 ) -> None:
     """Download Apache Kafka or Apache Flink into ~/.local/share/logctl with Maven.
 
-    Apache Kafka is for `logctl up --engine apache`, Flink for `logctl flink run`. A version that is already installed
-    is kept; an incomplete download is fetched again.
+    Apache Kafka is for `logctl up --engine apache`, Flink for `logctl service flink run`. A version that is already
+    installed is kept; an incomplete download is fetched again.
 
     \b
     Examples:

@@ -17,6 +17,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
+from logctl.admin.command_nesting import run_command_of
 from logctl.cli.local.terminal import TERMINAL, carry_out_change
 from logctl.cli.shell.output import note, warn
 from logctl.common.atomic_write import atomic_write
@@ -87,7 +88,7 @@ def parse_services(text: str) -> Wanted:
                 f"give --with 'none', or a comma-separated list of these services: {', '.join(DEFAULT_PORTS)}",
             )
         if kind in wanted:
-            command = f"logctl {kind} run{' --port PORT' if DEFAULT_PORTS[kind] else ''}"
+            command = f"{run_command_of(kind)}{' --port PORT' if DEFAULT_PORTS[kind] else ''}"
             raise UsageError(
                 f"--with names service '{kind}' twice", f"start more instances of service '{kind}' with `{command}`"
             )

@@ -14,6 +14,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import IO, Final
 
+from logctl.admin.command_nesting import unnested
 from logctl.cli.shell.output import note, warn
 from logctl.cli.shell.session import waiting
 from logctl.common.detached import Detached
@@ -52,7 +53,8 @@ def start_in_background(
 
 def _spawn(words: Sequence[str], handed: str, output: IO[bytes]) -> Detached:
     reading, writing = os.pipe()
-    command = [sys.executable, "-P", "-m", "logctl", *words[:2], f"--announce={writing}", *words[2:]]
+    noun, verb, *options = unnested(words)
+    command = [sys.executable, "-P", "-m", "logctl", noun, verb, f"--announce={writing}", *options]
     # The words name the cluster; these variables would override the choice of `logctl up`.
     env = {name: text for name, text in os.environ.items() if name not in ("LOGCTL_BOOTSTRAP_SERVER", "LOGCTL_CONTEXT")}
     try:

@@ -21,7 +21,7 @@ _POLL_S: Final = 0.2
 
 def register(app: typer.Typer) -> None:
     """Add `logctl service`."""
-    help_text = "List and stop the services of this machine, and read their logs."
+    help_text = "Run, list and stop the services of this machine, and read their logs."
     add_group(app, "service", help_text, list=list_command, logs=logs_command, stop=stop_command)
 
 

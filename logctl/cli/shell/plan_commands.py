@@ -9,13 +9,14 @@ import shlex
 
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.registry import CatalogueEntry, changes, entries_of, is_noun
+from logctl.admin.command_nesting import nested, unnested
 from logctl.admin.plugins import service_commands
 from logctl.common.errors import UsageError
 
 
 def actions_of(words: str) -> set[str]:
     """Return the actions of the steps that a command plans: 'topic delete'. Empty for a command that declares none."""
-    noun, _, verb = words.partition(" ")
+    noun, _, verb = " ".join(unnested(words.split())).partition(" ")
     entry = entries_of(noun, CatalogueEntry).get(verb) if is_noun(noun) else service_commands().get(words)
     return set(entry.actions.split()) if entry else set()
 
@@ -31,6 +32,6 @@ def refuse_other_plan(plan: Plan, command: str, path: str) -> None:
     commands = {name: actions_of(name) for name in (*names, *service_commands())}
     if not needed <= set().union(*commands.values()):
         return  # an action that does not exist is refused later, with its place in the file
-    fitting = next((name for name, actions in commands.items() if needed <= actions), None)
-    hint = f"run the plan with `logctl {fitting} --plan {shlex.quote(path)}`" if fitting else ""
+    fitting = next((name for name, actions in commands.items() if needed <= actions), "")
+    hint = fitting and f"run the plan with `{shlex.join(['logctl', *nested(fitting.split()), '--plan', path])}`"
     raise UsageError(f"{path} is not a plan for `logctl {words}`: the plan would {plan.steps[0].sentence}", hint)

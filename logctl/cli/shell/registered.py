@@ -109,7 +109,7 @@ def _read_command(read: RegisteredRead) -> Command:
         poll = read.poller({field.name: _value(field, given) for field in read.fields})
         return lambda renewed: _completed(poll(renewed), read.listing, renewed)
 
-    _describe(begin, read, [f"logctl {read.name} {words}".rstrip() for words in read.example.splitlines() or [""]])
+    _describe(begin, read, [f"{read.command} {words}".rstrip() for words in read.example.splitlines() or [""]])
     return polling(begin, read.listing, read.watch)
 
 

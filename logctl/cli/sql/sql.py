@@ -21,6 +21,8 @@ if TYPE_CHECKING:
     from logctl.services.sql.admin.answer import SqlOptions
 
 _MEMORY_BYTES_RANGE: Final = range(64 << 20, (1 << 50) + 1)
+_QUERY_VERBS: Final = ("list", "ls", "describe", "apply", "pause", "resume", "restart", "terminate")
+"""Words that are no statement by themselves, and were meant for `logctl sql query`."""
 
 
 class SqlEngine(str, Enum):  # noqa: UP042 - Typer shows the values of a str enum as the choices
@@ -215,11 +217,13 @@ class _SqlGroup(TyperGroup):
     def make_context(self, info_name: str | None, args: list[str], parent: Any = None, **extra: Any) -> Any:
         if args and args[0] in self.commands:
             return self.commands[args[0]].make_context(f"{info_name} {args[0]}", args[1:], parent, **extra)
+        if args and args[0] in _QUERY_VERBS:
+            self.context_class(self, parent, info_name).fail(f"No such command {args[0]!r}.")
         return super().make_context(info_name, args, parent, **extra)
 
 
 def register(app: typer.Typer) -> None:
-    group = typer.Typer(cls=_SqlGroup, rich_markup_mode=None, subcommand_metavar="| run [OPTIONS]")
+    group = typer.Typer(cls=_SqlGroup, rich_markup_mode=None, subcommand_metavar="| run [OPTIONS] | query COMMAND")
     group.callback(invoke_without_command=True)(run_sql)
     group.command("run")(run_command)
     app.add_typer(group, name="sql")

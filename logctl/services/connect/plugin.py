@@ -29,10 +29,16 @@ _STATE = ".connect.admin.state_files"
 
 PLUGIN = Plugin(
     commands=(
-        ServiceCommand("connect", "Run services", shell="logctl.cli.connect.connect"),
+        ServiceCommand(
+            "connect",
+            "Run Kafka Connect workers, and install plugins.",
+            parent="service",
+            shell="logctl.cli.connect.connect",
+        ),
         ServiceCommand(
             "connector",
-            "Schemas and connectors",
+            "Manage the connectors of a Kafka Connect cluster.",
+            "Records and services",
             catalogue=".connect.admin.catalogue",
             shell="logctl.cli.connector",
             secret_verbs=("set", "set-offsets"),

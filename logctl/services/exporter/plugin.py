@@ -3,5 +3,12 @@
 from logctl.admin.plugins import Plugin, ServiceCommand
 
 PLUGIN = Plugin(
-    commands=(ServiceCommand("metrics", "Monitor a cluster", shell="logctl.cli.metrics.metrics"),),
+    commands=(
+        ServiceCommand(
+            "metrics",
+            "Export a cluster's metrics to Prometheus.",
+            "Clusters and nodes",
+            shell="logctl.cli.metrics.metrics",
+        ),
+    ),
 )

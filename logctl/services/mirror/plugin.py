@@ -12,7 +12,8 @@ PLUGIN = Plugin(
     commands=(
         ServiceCommand(
             "mirror",
-            "Run services",
+            "Copy a cluster, and move its consumer groups.",
+            "Records and services",
             catalogue=".mirror.admin.catalogue",
             shell="logctl.cli.mirror.mirror",
             runs_between_clusters=True,

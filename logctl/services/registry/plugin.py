@@ -32,8 +32,14 @@ _kind = partial(ResourceKind, service=REGISTRY.name)
 
 PLUGIN = Plugin(
     commands=(
-        ServiceCommand("registry", "Run services", shell="logctl.cli.registry"),
-        ServiceCommand("schema", "Schemas and connectors", catalogue=".registry.admin.catalogue", needs_broker=False),
+        ServiceCommand("registry", "Run a schema registry.", parent="service", shell="logctl.cli.registry"),
+        ServiceCommand(
+            "schema",
+            "Manage the schemas of a schema registry.",
+            "Records and services",
+            catalogue=".registry.admin.catalogue",
+            needs_broker=False,
+        ),
     ),
     views={
         "subjects": ViewEntry("subjects", ("schemas",), "Subjects of the schema registry with their latest schemas."),

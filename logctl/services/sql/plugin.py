@@ -23,15 +23,21 @@ FLINK = ServiceKind(
 
 PLUGIN = Plugin(
     commands=(
-        ServiceCommand("flink", "Run services", shell="logctl.cli.flink"),
+        ServiceCommand("flink", "Run Apache Flink with its SQL gateway.", parent="service", shell="logctl.cli.flink"),
         ServiceCommand(
             "sql",
-            "SQL",
+            "Query topics with SQL, and manage continuous queries.",
+            "Records and services",
             shell="logctl.cli.sql.sql",
             actions="definition.edit definition.pause definition.resume "
             "definition.submit_job definition.stop_job rows.insert",
         ),
-        ServiceCommand("query", "SQL", catalogue=".sql.admin.catalogue"),
+        ServiceCommand(
+            "query",
+            "List, define, pause and terminate continuous queries.",
+            parent="sql",
+            catalogue=".sql.admin.catalogue",
+        ),
     ),
     views={
         "sql": ViewEntry("sql", (), "Query the records of topics with SQL."),
@@ -44,10 +50,10 @@ PLUGIN = Plugin(
         ResourceKind(
             "query",
             observe=".sql.admin.definition_plans:observe_queries",
-            shown_by="query list",
+            shown_by="sql query list",
             implies=("acl",),  # the ACLs of the SQL service follow the query
         ),
-        ResourceKind("flink-job", observe=".sql.admin.definition_plans:observe_jobs", shown_by="query list"),
+        ResourceKind("flink-job", observe=".sql.admin.definition_plans:observe_jobs", shown_by="sql query list"),
         ResourceKind("definition", ".sql.admin.definition_actions"),
         ResourceKind("rows", ".sql.admin.insert_values"),
     ),

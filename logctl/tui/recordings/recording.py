@@ -200,7 +200,8 @@ def _checked_header(path: Path, line: bytes) -> str:
         is_ours = False
     if not is_ours:
         raise UsageError(
-            f"{path} is not a dashboard recording", "create a dashboard recording with `logctl observe --record FILE`"
+            f"{path} is not a dashboard recording",
+            "create a dashboard recording with `logctl dash observe --record FILE`",
         )
     if version > VERSION:
         raise UsageError(

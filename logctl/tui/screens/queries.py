@@ -70,7 +70,7 @@ class QueriesView(ReadView):
         return "there are no continuous queries; press n to define one"
 
     def command(self) -> str:
-        return "logctl query list"
+        return "logctl sql query list"
 
 
 VIEW = QueriesView

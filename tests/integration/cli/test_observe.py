@@ -1,4 +1,4 @@
-"""`logctl observe` records a cluster, and the dashboard shows the recording."""
+"""`logctl dash observe` records a cluster, and the dashboard shows the recording."""
 
 from __future__ import annotations
 

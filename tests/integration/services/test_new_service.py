@@ -15,7 +15,7 @@ PLUGIN = """
 from logctl.admin.plugins import Plugin, ServiceCheck, ServiceCommand, ViewEntry
 
 PLUGIN = Plugin(
-    commands=(ServiceCommand("beacon", "Run services", catalogue=".beacon.catalogue"),),
+    commands=(ServiceCommand("beacon", "List beacons.", "Records and services", catalogue=".beacon.catalogue"),),
     views={"beacons": ViewEntry("beacons", (), "The beacon of each broker.")},
     check=ServiceCheck(
         "beacon",

@@ -99,7 +99,7 @@ def test_a_query_is_listed_paused_and_its_result_is_opened(address):
         dash.wait_for("WHERE amount > 10")
         assert [(row["SINK"], row["STATE"], row["LAG"]) for row in dash.rows()] == [("LARGE", "unassigned", "2")]
         dash.press("Z")
-        dash.wait_for("logctl query pause")
+        dash.wait_for("logctl sql query pause")
         dash.press("enter")
         dash.wait_for("go ahead")
         dash.press("y")

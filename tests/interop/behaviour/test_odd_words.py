@@ -19,8 +19,8 @@ ODD = (
 )
 OF_THIS_MACHINE = ("logctl up", "logctl down", "logctl engine", "logctl node st", "logctl node format")
 LONG = (
-    "logctl record perf", "logctl compact watch", "logctl registry run", "logctl connect run", "logctl sql run",
-    "logctl flink run", "logctl mirror run", "logctl metrics run",
+    "logctl record perf", "logctl compact watch", "logctl service registry run", "logctl service connect run",
+    "logctl sql run", "logctl service flink run", "logctl mirror run", "logctl metrics run",
 )  # fmt: skip
 TALKING = [one for one in commands() + replaced_commands() if not one.path.startswith((*OF_THIS_MACHINE, *LONG))]
 

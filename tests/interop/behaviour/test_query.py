@@ -1,4 +1,4 @@
-"""logctl query on every cluster: definitions are written in transactions, and read back."""
+"""logctl sql query on every cluster: definitions are written in transactions, and read back."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""SQL statements and `logctl query` against a node without a SQL service."""
+"""SQL statements and `logctl sql query` against a node without a SQL service."""
 
 from __future__ import annotations
 

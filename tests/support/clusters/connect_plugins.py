@@ -1,4 +1,4 @@
-"""The jars of `logctl connect run`, and a folder with the plugins that have short names, fetched on first use.
+"""The jars of `logctl service connect run`, and a folder with the plugins that have short names, fetched on first use.
 
 PYTHONPATH=tests python tests/support/clusters/connect_plugins.py      fetches them ahead of the tests
 """

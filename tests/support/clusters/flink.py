@@ -1,4 +1,4 @@
-"""A real Flink, as `logctl flink run` starts it. The jars are fetched on first use.
+"""A real Flink, as `logctl service flink run` starts it. The jars are fetched on first use.
 
 PYTHONPATH=tests python tests/support/clusters/flink.py      fetches them ahead of the tests
 

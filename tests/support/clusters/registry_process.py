@@ -1,4 +1,4 @@
-"""`logctl registry run` as a process that a test may pause, kill and start again on the same port."""
+"""`logctl service registry run` as a process that a test may pause, kill and start again on the same port."""
 
 from __future__ import annotations
 

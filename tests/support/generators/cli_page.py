@@ -18,10 +18,12 @@ from typing import Any, NamedTuple
 import typer
 from support.generators import completion_tree, page_tables, settings_page
 
+from logctl.admin.command_nesting import PARENTS, nested, unnested
 from logctl.admin.listings.schema import schema_of
 from logctl.cli.completion.complete import TREE
 from logctl.cli.main import first_sentence, whole
 from logctl.cli.shell.command import FLAG_NAMES
+from logctl.cli.shell.known_words import KNOWN_WORDS
 
 DOCS = Path(__file__).parents[3] / "docs"
 INDEX = DOCS / "reference" / "cli.md"
@@ -77,6 +79,15 @@ about confirmation and plans. Exceptions are described with the command.
 """
 
 
+_KNOWN_WORDS = """\
+## Words of other tools
+
+Words of rpk, kafkactl and Apache Kafka's scripts work where they mean the same. Others, such as `group seek`, exit with
+2 and name logctl's command.
+
+"""
+
+
 class Command(NamedTuple):
     path: str
     click: Any
@@ -95,8 +106,16 @@ class Command(NamedTuple):
 
     @property
     def noun(self) -> str:
-        """The first word after `logctl`."""
-        return self.path.split()[1]
+        """The command's own first word, which names its page."""
+        return unnested(self.path.split()[1:])[0]
+
+    @property
+    def schema_file(self) -> str:
+        return f"{'-'.join(unnested(self.path.split()[1:]))}.json"
+
+
+def _shown(*words: str) -> str:
+    return " ".join(["logctl", *nested(words)])
 
 
 @cache
@@ -106,27 +125,27 @@ def whole_app() -> Any:
 
 def commands() -> list[Command]:
     """Every command that is not hidden, in the order of the help."""
-    return list(_below(whole_app(), "logctl"))
+    return list(_below(whole_app(), ()))
 
 
 def replaced_commands() -> list[Command]:
     """The hidden commands that are kept for existing scripts, with options and output of their own."""
     return [
-        Command(f"logctl {noun} {verb}", command)
+        Command(_shown(noun, verb), command)
         for noun, group in whole_app().commands.items()
         for verb, command in getattr(group, "commands", {}).items()
         if "kept for existing scripts" in (command.help or "")
     ]
 
 
-def _below(group: Any, path: str) -> Iterator[Command]:
+def _below(group: Any, path: tuple[str, ...]) -> Iterator[Command]:
     for name, one in group.commands.items():
         if one.hidden:
             continue
         if getattr(one, "invoke_without_command", True):
-            yield Command(f"{path} {name}", one)
+            yield Command(_shown(*path, name), one)
         if hasattr(one, "commands"):
-            yield from _below(one, f"{path} {name}")
+            yield from _below(one, (*path, name))
 
 
 def schemas() -> dict[str, str]:
@@ -134,7 +153,7 @@ def schemas() -> dict[str, str]:
     from support.generators.playbook_schema import playbook_schema
 
     return {"playbook.json": json.dumps(playbook_schema(), indent=2) + "\n"} | {
-        f"{one.anchor.removeprefix('logctl-')}.json": json.dumps(schema_of(one.listing), indent=2) + "\n"
+        one.schema_file: json.dumps(schema_of(one.listing), indent=2) + "\n"
         for one in [*commands(), *replaced_commands()]
         if one.listing is not None
     }
@@ -143,12 +162,23 @@ def schemas() -> dict[str, str]:
 def index() -> str:
     """The whole of docs/reference/cli.md."""
     rows = "".join(
-        f"| [{name}](cli/{name}.md) | {first_sentence(group.help or '')} |\n"
+        f"| [{' '.join(nested([name]))}](cli/{name}.md) | {first_sentence(group.help or '')} |\n"
         for name, group in whole_app().commands.items()
         if not group.hidden
     )
     common = _COMMON_OPTIONS + "".join(_common_options())
-    return f"{_HEAD}## Nouns\n\n| Command | Content |\n| --- | --- |\n{rows}\n{common}"
+    return f"{_HEAD}## Nouns\n\n| Command | Content |\n| --- | --- |\n{rows}\n{common}\n{_known_words()}"
+
+
+def _known_words() -> str:
+    """The section on the words of other tools that logctl accepts."""
+    spellings: dict[str, list[str]] = {}
+    for words, meaning in KNOWN_WORDS.items():
+        if isinstance(meaning, str):
+            command = words[:-1] if words[-1].startswith("-") else ()
+            spellings.setdefault(" ".join([*command, meaning]), []).append(f"`{' '.join(words[len(command) :])}`")
+    rows = "".join(f"| `{meaning}` | {', '.join(words)} |\n" for meaning, words in sorted(spellings.items()))
+    return f"{_KNOWN_WORDS}| logctl | Also accepted |\n| --- | --- |\n{rows}"
 
 
 def pages() -> dict[str, str]:
@@ -158,12 +188,16 @@ def pages() -> dict[str, str]:
 
 def _page(noun: str, found: list[Command]) -> str:
     common = "Options that many commands share, exit codes and output formats: [Commands](../cli.md).\n"
-    if found[0].path == f"logctl {noun}":
+    if noun in PARENTS:
+        common += f"\n`{PARENTS[noun]}` may be left out: existing scripts and systemd units begin with `{noun}`.\n"
+    if links := [f"[{_shown(word)}]({word}.md)" for word, parent in PARENTS.items() if parent == noun]:
+        common += f"\nOn pages of their own: {', '.join(links)}.\n"
+    if found[0].path == _shown(noun):
         return _section(found[0], "#") + f"\n{common}" + "".join(f"\n{_section(one, '##')}" for one in found[1:])
     group = whole_app().commands[noun]
     contents = "".join(f"- [{one.path}](#{one.anchor}): {first_sentence(one.click.help or '')}\n" for one in found)
     sections = "\n".join(_section(one, "##") for one in found)
-    return f"# logctl {noun}\n\n{_prose(group.help or '')}\n{common}\n{contents}\n{sections}"
+    return f"# {_shown(noun)}\n\n{_prose(group.help or '')}\n{common}\n{contents}\n{sections}"
 
 
 @cache
@@ -183,7 +217,7 @@ def _section(one: Command, level: str) -> str:
     if parameters:
         parts.append("\n" + "".join(parameters))
     if one.listing is not None:
-        name = f"{one.anchor.removeprefix('logctl-')}.json"
+        name = one.schema_file
         titles = ", ".join(column.title.lower() for column in one.listing.columns)
         parts.append(f"\nColumns: {titles}. JSON: [schemas/{name}](../../schemas/{name}).\n")
     return "".join(parts)

@@ -9,6 +9,7 @@ from typing import Any, Final
 
 import typer
 
+from logctl.admin.command_nesting import PARENTS
 from logctl.admin.contexts.contexts import COLOURS
 from logctl.admin.moves.limits import GATES
 from logctl.cli.main import first_sentence, whole
@@ -46,7 +47,10 @@ _OF_ARGUMENT: Final[dict[str, str | list[str]]] = {
 
 def command_tree() -> dict[str, Any]:
     """The tree of the whole app; hidden commands and options are not offered, though they work."""
-    return _described(typer.main.get_command(whole()), "")
+    root = _described(typer.main.get_command(whole()), "")
+    for word, parent in PARENTS.items():
+        root["commands"][parent].setdefault("commands", {})[word] = root["commands"].pop(word)
+    return {**root, "parents": PARENTS}
 
 
 def text_of(tree: dict[str, Any]) -> str:

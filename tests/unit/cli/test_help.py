@@ -6,6 +6,7 @@ import re
 
 import pytest
 
+from logctl.admin.command_nesting import PARENTS
 from logctl.cli.completion.complete import tree
 from logctl.cli.main import HEADINGS, main
 from logctl.tui.control.commands import completions, parsed
@@ -32,8 +33,24 @@ def listed_commands(text: str) -> list[str]:
 def test_every_command_is_listed_once_under_a_heading(capsys):
     text = help_of("", capsys)
     sections = dict(re.findall(r"(?m)^(\w.*):\n((?:  .*\n)+)", text))
-    assert {heading: tuple(listed_commands(sections[heading])) for heading in HEADINGS} == HEADINGS
+    assert {heading: tuple(listed_commands(sections[heading])) for heading in HEADINGS} == {
+        heading: tuple(words) for heading, words in HEADINGS.items()
+    }
     assert sorted(listed_commands(text)) == sorted(tree()["commands"])
+
+
+def test_the_help_opens_with_the_six_duties_and_fits_50_lines(capsys, monkeypatch):
+    monkeypatch.setenv("COLUMNS", "80")
+    text = help_of("", capsys)
+    assert listed_commands(text)[:6] == ["topic", "reassign", "quota", "acl", "compact", "group"]
+    assert len(text.splitlines()) <= 50
+    assert max(map(len, text.splitlines())) <= 80
+
+
+@pytest.mark.parametrize(("word", "parent"), PARENTS.items())
+def test_a_nested_command_is_named_in_the_help_of_its_parent(word, parent, capsys):
+    text = help_of(parent, capsys)
+    assert word in listed_commands(text) or f"logctl {parent} {word} " in text
 
 
 @pytest.mark.parametrize(("alias", "visible"), REPLACED.items())

@@ -19,7 +19,7 @@ NOWHERE = "127.0.0.1:1"
          "see `logctl topic --help` for the usage"),
         (["consume", "orders"], "No such command 'consume'.", "did you mean `logctl record consume`?"),
         (["lag"], "No such command 'lag'.", "did you mean `logctl group lag`?"),
-        (["list"], "No such command 'list'.", "did you mean `logctl node list`, `logctl engine list`, "),
+        (["list"], "No such command 'list'.", "did you mean `logctl topic list`, `logctl reassign list`, "),
         (["topic", "rm", "a"], "No such command 'rm'.\n", "did you mean `logctl topic delete`?"),
         (["topic", "list", "--frob"], "No such option: --frob", "see `logctl topic list --help` for the usage"),
         (["topic", "list", "--zookeeper", "z:1"], "No such option: --zookeeper", "use --bootstrap-server HOST:PORT"),

@@ -1,4 +1,4 @@
-"""The statements of `query apply`, as one operation."""
+"""The statements of `sql query apply`, as one operation."""
 
 from __future__ import annotations
 
@@ -22,7 +22,9 @@ class ApplyStatements(NamedTuple):
 
     def check(self) -> None:
         if (self.text is None) == (self.file is None):
-            raise UsageError("give either a SQL statement or --file", "`logctl query apply --help` lists the arguments")
+            raise UsageError(
+                "give either a SQL statement or --file", "`logctl sql query apply --help` lists the arguments"
+            )
 
     def resolve(self, session: Session) -> Operation:
         require_sql_packages()
@@ -46,7 +48,7 @@ class ApplyStatements(NamedTuple):
             elif isinstance(statement, Creation):
                 creations.append(CreateStatement(text, statement, options, place))
             else:
-                refusal = "`query apply` takes CREATE, INSERT INTO ... SELECT and SET, or a single DROP"
+                refusal = "`sql query apply` takes CREATE, INSERT INTO ... SELECT and SET, or a single DROP"
                 raise UsageError(
                     ": ".join(filter(None, (place, refusal))), "run statements such as SELECT or SHOW with `logctl sql`"
                 )

@@ -83,7 +83,7 @@ class QuerySelection(NamedTuple):
 
     def check(self) -> None:
         if self.is_all == bool(self.words):
-            raise UsageError("give either query ids or --all", "`logctl query list` shows the queries")
+            raise UsageError("give either query ids or --all", "`logctl sql query list` shows the queries")
 
     def chosen(self, definitions: SqlDefinitions) -> list[QueryDefinition]:
         if self.is_all:
@@ -210,7 +210,7 @@ class RestartQuery(NamedTuple):
         if status and not status.is_stale(now_ms()) and status.state not in ("failed", "paused"):
             raise OperationFailed(
                 f"query {query.id} is {status.state}, and only a query that has stopped can be restarted",
-                f"run `logctl query pause {query.id}`, and wait until `logctl query list` shows it as paused",
+                f"run `logctl sql query pause {query.id}`, and wait until `logctl sql query list` shows it as paused",
             )
 
 

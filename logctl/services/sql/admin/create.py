@@ -68,7 +68,7 @@ class CreateDefinitions(NamedTuple):
             if options.strict and not isinstance(statement, CreateRelation):
                 raise UsageError(
                     "--strict does not apply to a continuous query, which counts and skips unreadable records",
-                    "leave out --strict; `logctl query describe` shows the number of unreadable records",
+                    "leave out --strict; `logctl sql query describe` shows the number of unreadable records",
                 )
 
     def resolve(self, session: Session) -> PlannedStatement:
@@ -267,7 +267,9 @@ class _DefinitionDraft:
             if state == "failed" or (is_flink and state in (UNASSIGNED, "waiting")):
                 sentence = f"query {query.id} exists, but does not run: {problem}"
                 self._object(
-                    sentence, advice or "`logctl query list` shows the state of each query", is_tolerant or not is_flink
+                    sentence,
+                    advice or "`logctl sql query list` shows the state of each query",
+                    is_tolerant or not is_flink,
                 )
             elif is_flink and state == "unknown":
                 self._warnings.append(f"query {query.id} exists, but whether it is running is unknown: {problem}")

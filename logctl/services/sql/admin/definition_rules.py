@@ -128,7 +128,7 @@ def refuse_unreadable(definitions: SqlDefinitions, key: str) -> None:
 def unreadable_hint(key: str) -> str:
     removal = f"write a tombstone for the key {key} to topic {DEFINITIONS_TOPIC} to remove the stream or table"
     if key.startswith(QUERY_PREFIX):
-        removal = f"run `logctl query terminate {key.removeprefix(QUERY_PREFIX)}`"
+        removal = f"run `logctl sql query terminate {key.removeprefix(QUERY_PREFIX)}`"
     return f"use the version of logctl that stored the SQL definition, or {removal}"
 
 
@@ -143,7 +143,7 @@ def _check_drop(definitions: SqlDefinitions, relation: SqlRelation) -> None:
         uses = [*(f"query {query.id} reads it" for query in readers), *(f"query {q.id} writes to it" for q in writers)]
         ids = " ".join(dict.fromkeys(query.id for query in (*readers, *writers)))
         raise OperationFailed(
-            f"cannot drop {label(relation)}: {listed(uses, 5)}", f"first run `logctl query terminate {ids}`"
+            f"cannot drop {label(relation)}: {listed(uses, 5)}", f"first run `logctl sql query terminate {ids}`"
         )
 
 
@@ -164,7 +164,7 @@ def _check_query(definitions: SqlDefinitions, query: QueryDefinition) -> None:
         if (other.statement, other.inputs, other.sink) == (query.statement, query.inputs, query.sink):
             raise OperationFailed(
                 f"query {other.id} runs the same statement, and a second query would write each result twice",
-                f"to replace the query, first run `logctl query terminate {other.id}`",
+                f"to replace the query, first run `logctl sql query terminate {other.id}`",
             )
         if "TABLE" in (other.sink.kind, query.sink.kind):
             raise OperationFailed(
@@ -217,5 +217,5 @@ def find_queries(definitions: SqlDefinitions, word: str) -> list[QueryDefinition
             return found
     near = near_names(word.upper(), [*definitions.queries, *(q.sink.name for q in definitions.queries.values())])
     meant = (f"the query {one}" if one in definitions.queries else f"the query that writes to {one}" for one in near)
-    hint = f"did you mean {' or '.join(dict.fromkeys(meant))}?" if near else "`logctl query list` lists the queries"
+    hint = f"did you mean {' or '.join(dict.fromkeys(meant))}?" if near else "`logctl sql query list` lists the queries"
     raise OperationFailed(f"no query has the id {word} or writes to a stream or table of that name", hint)

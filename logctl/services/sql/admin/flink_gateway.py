@@ -98,7 +98,7 @@ class FlinkOperation:
             if deadline.left_s < 2 * _POLL_S:
                 raise DeadlineExceeded(
                     f"Flink did not finish a statement {deadline.limit}",
-                    "run `logctl query list` to see the state of the queries, and allow more time with --timeout",
+                    "run `logctl sql query list` to see the state of the queries, and allow more time with --timeout",
                 )
 
 

@@ -93,7 +93,7 @@ def findings_of_queries(queries: Sequence[tuple[QueryDefinition, QueryCondition]
             facts = [f"has skipped {', '.join(left_out)}"] if left_out else []
             facts += [f"has counted {counted(status.failed_rows, 'failed row')}"] if status.failed_rows else []
             if facts:
-                sentence, hint = f"the query {' and '.join(facts)}", f"`logctl query describe {query.id}`"
+                sentence, hint = f"the query {' and '.join(facts)}", f"`logctl sql query describe {query.id}`"
                 findings.append(HealthFinding(SQL_CHECK, Severity.INFO, subject, sentence, f"see {hint}"))
     if unassigned:
         several = f"{len(unassigned):,} continuous queries are"
@@ -104,7 +104,7 @@ def findings_of_queries(queries: Sequence[tuple[QueryDefinition, QueryCondition]
 
 def query_causes(unexplained: Unexplained) -> Iterator[Cause]:
     """Pure."""
-    listing = read_remedy("list the queries", ["query", "list"])
+    listing = read_remedy("list the queries", ["sql", "query", "list"])
     stopped = unexplained.take(lambda finding: isinstance(finding.code, QueryCode))
     if len(stopped) > _QUERIES_SHOWN:
         first, *effects = (f"{finding.subject}: {finding.sentence}" for finding in stopped)
@@ -113,7 +113,7 @@ def query_causes(unexplained: Unexplained) -> Iterator[Cause]:
         stopped = []
     for finding in stopped:
         query_id = finding.name
-        remedies = [read_remedy("describe the query", ["query", "describe", query_id])]
+        remedies = [read_remedy("describe the query", ["sql", "query", "describe", query_id])]
         event = "drops new records as late" if finding.code is QueryCode.WATERMARK_AHEAD else "has stopped"
         title, detail = f"Query {query_id} {event}", finding.sentence
         yield cause("query-stopped", "warning", finding.subject, title, detail, hint=finding.hint, remedies=remedies)
@@ -135,7 +135,7 @@ def _joined_cause(unexplained: Unexplained, subject: str, title: str) -> Iterato
             found[0].sentence,
             hint=found[0].hint,
             effects=[finding.sentence for finding in found[1:]],
-            remedies=[read_remedy("list the queries", ["query", "list"])],
+            remedies=[read_remedy("list the queries", ["sql", "query", "list"])],
         )
 
 
@@ -143,7 +143,7 @@ def amend_group_cause(group_cause: Cause, group: str) -> None:
     """Remove the remedy that resets the group of a continuous query: the offsets must match the query's state."""
     if (query_id := query_of_group(group)) is not None:
         kept = [remedy for remedy in group_cause["remedies"] if remedy["change"] != "group reset"]
-        group_cause["remedies"] = [read_remedy("describe the query", ["query", "describe", query_id]), *kept]
+        group_cause["remedies"] = [read_remedy("describe the query", ["sql", "query", "describe", query_id]), *kept]
         group_cause["hint"] = (
             f"group {group} holds the offsets of continuous query {query_id}; changing them breaks the query"
         )

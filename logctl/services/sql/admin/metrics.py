@@ -7,7 +7,7 @@ ALERTS = (
     AlertRule(
         "QueryFailed", "critical", MEDIUM,
         'max by (@cluster, query) (logctl_sql_query_state{@service, state="failed"})', "> 0",
-        "Continuous query {{ $labels.query }} has failed", "logctl query describe CLUSTER -- <query>",
+        "Continuous query {{ $labels.query }} has failed", "logctl sql query describe CLUSTER -- <query>",
     ),
 )  # fmt: skip
 PANELS = (

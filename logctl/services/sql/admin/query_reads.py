@@ -104,7 +104,7 @@ def _has_late_records(query: QueryDefinition) -> bool:
 
 
 def _job_condition(query: QueryDefinition, job: FlinkJob | None) -> QueryCondition:
-    restart = f"submit a new job with `logctl query restart {query.id} --from earliest`"
+    restart = f"submit a new job with `logctl sql query restart {query.id} --from earliest`"
     if job is None:
         return QueryCondition(UNASSIGNED, "Flink has no job for the query", restart)
     state = _FLINK_STATES.get(job.state, UNASSIGNED if job.has_ended else "starting")
@@ -125,8 +125,8 @@ def _lost_topic_conditions(
             problem = lost.problem("result" if lost.name == query.sink.topic else "input")
             repair = "check the topic's partitions and settings" if lost.is_replaced else f"create topic {lost.name}"
             advice = (
-                f"run `logctl query terminate {query.id}`; or {repair}, and run "
-                f"`logctl query restart {query.id} --from earliest`"
+                f"run `logctl sql query terminate {query.id}`; or {repair}, and run "
+                f"`logctl sql query restart {query.id} --from earliest`"
             )
             conditions[query.id] = QueryCondition("failed", problem, advice, of_jobs[query.id].instance)
     return conditions

@@ -148,7 +148,7 @@ def _service_grant(cluster: Cluster, queries: Collection[QueryDefinition], deadl
     except AccessDenied:
         warning = (
             f"this login cannot check or grant the rights of the SQL service, which needs {_text(needed)}; without "
-            "them the query waits, and `logctl query describe` shows the command for an administrator"
+            "them the query waits, and `logctl sql query describe` shows the command for an administrator"
         )
         return Plan("", warnings=(warning,))
     if access is None:

@@ -73,7 +73,7 @@ class ServiceLogin(NamedTuple):
         missing, warnings = missing_rules([*_OWN_RULES, *service_rules(queries)], access)
         warnings += [
             f"the SQL service gets the rights of the existing query {query.id}, which reads "
-            f"{', '.join(query.input_topics)} and writes {query.sink.topic}; `logctl query terminate` revokes them"
+            f"{', '.join(query.input_topics)} and writes {query.sink.topic}; `logctl sql query terminate` revokes them"
             for query in queries
             if service_rules([query])
         ]

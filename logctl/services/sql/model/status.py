@@ -36,8 +36,8 @@ def query_of_group(group: str) -> str | None:
 def skip_advice(query_id: str) -> str:
     """How to get past a record with a wrong time."""
     return (
-        f"run `logctl query pause {query_id}`, then `logctl query restart {query_id} --from latest`, which drops the "
-        "query's state and skips the unread records"
+        f"run `logctl sql query pause {query_id}`, then `logctl sql query restart {query_id} --from latest`, which "
+        "drops the query's state and skips the unread records"
     )
 
 

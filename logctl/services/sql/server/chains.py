@@ -24,9 +24,9 @@ from logctl.services.sql.model.status import QueryState
 from logctl.services.sql.server.problems import QueryProblem
 
 _OBSTACLES: Final = {
-    "paused": ("is paused", "run `logctl query resume {id}`, or terminate query {id}"),
-    "failed": ("has failed", "`logctl query describe {id}` shows why query {id} has failed"),
-    "waiting": ("is waiting", "`logctl query describe {id}` shows why query {id} is waiting"),
+    "paused": ("is paused", "run `logctl sql query resume {id}`, or terminate query {id}"),
+    "failed": ("has failed", "`logctl sql query describe {id}` shows why query {id} has failed"),
+    "waiting": ("is waiting", "`logctl sql query describe {id}` shows why query {id} is waiting"),
 }
 
 

@@ -52,7 +52,8 @@ def _check_exists(topic: Any, query: QueryDefinition, role: str) -> None:
     if topic.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
         raise OperationFailed(
             f"the query's {role} topic {topic.name} does not exist",
-            f"run `logctl query terminate {query.id}`, or create {role} topic {topic.name} and then restart the query",
+            f"run `logctl sql query terminate {query.id}`, or create {role} topic {topic.name} "
+            "and then restart the query",
         )
     if topic.error_code:
         raise refusal(f"topic {topic.name}", topic.error_code, name=topic.name)

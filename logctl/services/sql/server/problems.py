@@ -64,7 +64,7 @@ def is_out_of_memory(error: Exception) -> bool:
 
 def restart_advice(query: QueryDefinition) -> str:
     return (
-        f"restart the query with empty state: `logctl query restart {query.id} --from earliest` "
+        f"restart the query with empty state: `logctl sql query restart {query.id} --from earliest` "
         "(or --from committed or latest)"
     )
 

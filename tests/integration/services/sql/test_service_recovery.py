@@ -197,7 +197,7 @@ def test_a_damaged_database_is_rebuilt_until_the_records_are_trimmed(case_of) ->
     problem = case.problem("other")
     assert problem.is_final
     assert "deleted the records before offset 1" in problem.text
-    assert f"logctl query restart {case.query.id}" in problem.advice
+    assert f"logctl sql query restart {case.query.id}" in problem.advice
     case.send(case.s, "a")
     case.run_until(4)  # the instance with the state can still go on
     assert case.results() == [("a", 2), ("a", 3), ("a", 4)]
@@ -311,7 +311,7 @@ def test_a_refused_timestamp_names_the_setting_and_the_way_on(case_of) -> None:
     problem = case.problem()
     assert "message.timestamp.before.max.ms" in problem.text
     assert "line 1" not in problem.text
-    assert f"logctl query restart {case.query.id} --from latest" in problem.advice
+    assert f"logctl sql query restart {case.query.id} --from latest" in problem.advice
 
 
 @pytest.mark.parametrize("role", ["input", "result"])

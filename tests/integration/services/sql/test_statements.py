@@ -132,7 +132,7 @@ def test_refused_statements_leave_nothing_behind(operator) -> None:
         (into(f"KAFKA_TOPIC='{DEFINITIONS_TOPIC}'"), 5, "SQL statements do not change it"),
         (into("KAFKA_TOPIC='no topic'"), 2, "not a valid topic name"),
         (f"{TOTALS};\nCREATE STREAM s AS SELECT * FROM nowhere", 1, "the statement in line 2: there is no stream"),
-        (f"{TOTALS}; SHOW TABLES", 2, "`query apply` takes CREATE"),
+        (f"{TOTALS}; SHOW TABLES", 2, "`sql query apply` takes CREATE"),
     ]:
         assert message in operator.run("query", "apply", statement, code=code).err
     assert "INVALID_REPLICATION_FACTOR" in operator.run("query", "apply", into("REPLICAS=3"), code=1).err
@@ -325,7 +325,7 @@ def test_show_and_describe(operator) -> None:
     assert "did you mean the table TOTALS?" in operator.sql("DESCRIBE total", code=1).err
 
 
-# -- logctl query ------------------------------------------------------------------------------------------------------
+# -- logctl sql query --------------------------------------------------------------------------------------------------
 
 
 def test_a_query_is_listed_with_its_lag_and_its_counters(operator) -> None:
@@ -484,7 +484,7 @@ def test_a_repeated_statement_names_a_lost_job_and_another_engine(operator, jobs
     for statement, code in ((LARGE, 1), (insert, 1), (tolerant, 0)):
         printed = operator.sql(statement, "--engine", "flink", code=code).err
         assert "does not run: Flink has no job" in printed
-        assert "logctl query restart" in printed
+        assert "logctl sql query restart" in printed
         assert "on the SQL engine 'flink', not on 'logctl'" in operator.sql(statement, code=code).err
     assert len(operator.definitions().queries) == 2
 
@@ -528,7 +528,7 @@ def test_a_watermark_far_ahead_of_the_clock_is_a_warning_for_windows(operator) -
     assert "the query's event-time watermark is ahead of the clock by" in operator.listed("totals")[0]["problem"]
     [cause], query_id = health(operator, code=1)["causes"], operator.query("TOTALS").id
     assert cause["title"] == f"Query {query_id} drops new records as late"
-    assert f"logctl query restart {query_id} --from latest" in cause["hint"]
+    assert f"logctl sql query restart {query_id} --from latest" in cause["hint"]
 
 
 def test_without_the_right_to_read_definitions_topics_still_answer(operator) -> None:

@@ -1,4 +1,4 @@
-"""`logctl connect plugin` with a real Maven."""
+"""`logctl service connect plugin` with a real Maven."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Apache's real worker under `logctl connect run`: a secured cluster, and the PostgreSQL example of the manual."""
+"""Apache's real worker under `logctl service connect run`: a secured cluster, and the manual's PostgreSQL example."""
 
 from __future__ import annotations
 

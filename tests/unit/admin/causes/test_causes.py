@@ -429,7 +429,7 @@ def test_a_stalled_group_leads_to_its_record():
 def test_the_group_of_a_continuous_query_is_never_to_be_reset(word, start):
     member = MEMBER if word == "stalled" else None
     [cause] = causes(backlogs=[backlog(word, name="logctl-sql-CSAS_BIG_1A2B3C", member=member, start=start)])
-    assert commands(cause)[0] == "query describe CSAS_BIG_1A2B3C"
+    assert commands(cause)[0] == "sql query describe CSAS_BIG_1A2B3C"
     assert not any("reset" in text or "skip" in text for text in (cause["hint"], *commands(cause)))
 
 

@@ -186,7 +186,7 @@ def test_the_hint_for_a_dead_service_repeats_its_port_and_topic(local_service):
     local_service(REGISTRY, "cust", 7, "died", context="own")
     with pytest.raises(Unreachable) as down:
         local_ports(REGISTRY)
-    assert "`logctl registry run -C own --name at-7 --port 7 --topic cust --detach`" in down.value.hint
+    assert "`logctl service registry run -C own --name at-7 --port 7 --topic cust --detach`" in down.value.hint
 
 
 def test_a_service_that_was_stopped_is_not_known(local_service):

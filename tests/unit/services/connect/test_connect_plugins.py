@@ -1,4 +1,4 @@
-"""`logctl connect plugin`: archives, Maven coordinates, and archives that must be refused."""
+"""`logctl service connect plugin`: archives, Maven coordinates, and archives that must be refused."""
 
 from __future__ import annotations
 

@@ -60,7 +60,7 @@ _UNSUPPORTED: Final = {
     "SHOW TYPES": _TYPES,
     "SHOW VARIABLES": _VARIABLES,
     "PRINT": "To print a topic's records, use `logctl record consume TOPIC`, or SELECT * FROM the topic.",
-    "EXPLAIN": "`logctl query describe` shows the details of a running query.",
+    "EXPLAIN": "`logctl sql query describe` shows the details of a running query.",
     "ALTER": _REDEFINE,
     "DEFINE": _VARIABLES,
     "UNDEFINE": _VARIABLES,

@@ -1,0 +1,148 @@
+"""Words of rpk, kafkactl and Apache's scripts work where they mean the same, and otherwise name logctl's command."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+import pytest
+from support.generators.cli_page import whole_app
+from typer.core import TyperCommand
+
+from logctl import __version__
+from logctl.admin.command_nesting import unnested
+from logctl.cli.completion.complete import answer
+from logctl.cli.main import main
+from logctl.cli.shell.known_words import KNOWN_WORDS
+
+Parse = Callable[[str], tuple[list[str], dict[str, Any]]]
+
+
+@pytest.fixture
+def calls(monkeypatch: pytest.MonkeyPatch) -> list[Any]:
+    """The parsed commands; none of them runs."""
+    contexts: list[Any] = []
+    monkeypatch.setattr(TyperCommand, "invoke", lambda _, context: contexts.append(context))
+    return contexts
+
+
+@pytest.fixture
+def parse(calls: list[Any]) -> Parse:
+    def parsed(line: str) -> tuple[list[str], dict[str, Any]]:
+        assert main(line.split()) == 0
+        context = calls.pop()
+        return unnested(context.command_path.split()[1:]), context.params
+
+    return parsed
+
+
+@pytest.mark.parametrize(
+    ("given", "meant"),
+    [
+        ("broker list", "node list"),
+        ("topic consume t --num 3 --read-committed", "record consume t -n 3 --isolation read_committed"),
+        ("acl add --allow-principal User:a -t t", "acl grant --allow-principal User:a --topic t"),
+        ("security acl create --topic t", "acl grant --topic t"),
+        ("sql list", "query list"),
+        ("topic create t -p 3 -r2 -c a=-d -d",
+         "topic create t --partitions 3 --replication-factor 2 --config a=-d --dry-run"),
+        ("topic create t -c -d", "topic create t --config -d"),
+        ("topic alter-config t --set a=1 -d b --dry", "topic alter t --config a=1 --delete-config b --dry-run"),
+        ("get topics --format json --brokers a:1", "topic list -o json -b a:1"),
+        ("topics ls -i", "topic ls"),
+        ("connect plugin list", "service connect plugin list"),
+        ("registry run --port 1", "service registry run --port 1"),
+        ("flink run", "service flink run"),
+        ("query pause q --force", "sql query pause q -y"),
+        ("observe --record f", "dash observe --record f"),
+        ("topic delete a --force", "topic delete a --yes"),
+        ("group members g --verbose", "group members g --output wide"),
+        ("record produce a --sync --batch-size 10 --key k", "record produce a --key k"),
+        ("record produce a --producer-property linger.ms=5", "record produce a --command-property linger.ms=5"),
+        ("record produce a --producer-property=linger.ms=5", "record produce a --command-property linger.ms=5"),
+        ("record consume a --consumer.config c.properties", "record consume a --command-config c.properties"),
+        ("quota list --entity-type users --entity-name al", "quota list --user al"),
+        ("quota list --entity-type users --entity-default", "quota list --user-defaults"),
+        ("quota list --entity-type=users --entity-type clients --entity-name a --entity-name b",
+         "quota list --user a --client b"),
+        ("record produce a --sync --key --force", "record produce a --key --force"),
+        ("record produce a --sync -k --sync", "record produce a -k --sync"),
+        ("record produce a --sync -- --sync", "record produce a -- --sync"),
+    ],
+)  # fmt: skip
+def test_a_word_with_the_same_meaning_works(parse: Parse, given: str, meant: str) -> None:
+    assert parse(given) == parse(meant)
+
+
+@pytest.mark.parametrize(
+    ("given", "named"),
+    [
+        ("topic compact t", "`logctl compact trigger"),
+        ("topic reassign t", "`logctl reassign plan --topic"),
+        ("acl delete --topic t", "`logctl acl revoke`"),
+        ("quota delete", "`logctl quota unset"),
+        ("connect list", "`logctl connector list`"),
+        ("service connect list", "`logctl connector list`"),
+        ("sql pause q", "`logctl sql query"),
+        ("rebalance", "`logctl reassign plan --balance"),
+        ("group seek g --to start", "`logctl group reset"),
+        ("reset offset g -t t --oldest", "`logctl group reset"),
+        ("create topic t -v", "`logctl topic create`?"),
+        ("delete consumer-group g", "mean `logctl group delete`?"),
+        ("topic produce t -Z -k a", "--tombstones"),
+        ("topic delete -r a.*", "--matching"),
+        ("topic add-partitions t -n 2", "--partitions N"),
+        ("acl create --deny -p User:a -t t", "--deny-principal"),
+        ("topic --bootstrap-server a:1 --list", "`logctl topic list`"),
+        ("acl --remove", "`logctl acl revoke`"),
+        ("kafka-topics.sh --list", "`logctl apache kafka-topics`"),
+        ("cluster lag", "`logctl group lag`"),
+        ("sql query show q", "`logctl sql query describe`"),
+        ("-b a:1 topic list", "options follow the command"),
+        ("topic list --sync", "`logctl topic list --help`"),
+        ("topic create t -dy", "--dry-run"),
+    ],
+)
+def test_another_word_runs_nothing_and_names_the_right_one(calls: list[Any], capsys, given: str, named: str) -> None:
+    assert (main(given.split()), calls) == (2, [])
+    assert named in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("given", "printed"),
+    [
+        ("version", f"logctl {__version__}"),
+        ("help", "Usage: logctl [OPTIONS]"),
+        ("help topic", "Usage: logctl topic [OPTIONS]"),
+        ("help topic delete t -y", "Usage: logctl topic delete"),
+        ("topic help consume", "Usage: logctl record consume"),
+        ("help service connect run", "Usage: logctl service connect run"),
+    ],
+)
+def test_help_and_version_are_commands(calls: list[Any], capsys, given: str, printed: str) -> None:
+    assert (main(given.split()), calls) == (0, [])
+    assert printed in capsys.readouterr().out
+
+
+def command_of(words: list[str]) -> tuple[Any, list[str]]:
+    """The command that the first words name, and the other words."""
+    command, words = whole_app(), unnested(words)
+    while words and words[0] in getattr(command, "commands", {}):
+        command = command.commands[words.pop(0)]
+    return command, words
+
+
+def test_no_row_is_hidden_by_a_word_of_logctl() -> None:
+    hidden = []
+    for words in KNOWN_WORDS:
+        command, rest = command_of(list(words))
+        if not rest or (len(rest) == 1 and any(rest[0] in parameter.opts for parameter in command.params)):
+            hidden.append(words)
+    assert hidden == []
+
+
+def test_completion_offers_the_visible_spelling_and_continues_the_released_one() -> None:
+    assert answer(["conn"]).split("\t")[0] == "connector"
+    assert answer(["service", "conn"]).startswith("connect\t")
+    assert answer(["query", "pa"]) == answer(["sql", "query", "pa"]) != ""
+    assert answer(["observe", "--f"]) == answer(["dash", "observe", "--f"]) != ""
