@@ -46,6 +46,7 @@ if TYPE_CHECKING:
 
     from logctl.admin.changes.registry import RegisteredChange
     from logctl.tui.data.cluster import ShownCluster
+    from logctl.tui.menu.menu_screen import MenuScreen
 
 _STYLE_SHEETS: Final = ("theme.tcss", "dialogs/dialogs.tcss", "records/records.tcss")
 _RESTING_S: Final = 0.15
@@ -113,6 +114,7 @@ class DashboardApp(App[None], inherit_bindings=False):
         self._status = StatusLine(self.refresh_frame)
         self._prompt = Prompt(self._completions)
         self._more_sources: Sequence[PolledSource] = ()
+        self._menu: MenuScreen | None = None
         self._refresh_wanted = False
         self._mounted = False
         self._typed = TypedKeys(self, self._handle_typed)
@@ -285,6 +287,8 @@ class DashboardApp(App[None], inherit_bindings=False):
             return
         self.show_rows()
         self._prompt.complete_again()
+        if self._menu is not None and self._menu.is_mounted:
+            self._menu.refresh_from_store()
         for body in self.frame.body.children:
             if body.has_class("live"):
                 body.refresh_from_store()  # type: ignore[attr-defined]
@@ -365,10 +369,30 @@ class DashboardApp(App[None], inherit_bindings=False):
             self.do(action)
         return action is not None
 
-    def do(self, action: Action) -> None:
-        """Perform an action with what is chosen; say why where that cannot be done."""
-        table = self.table
-        items = table.chosen if table is not None else []
+    def open_menu(self) -> None:
+        """Show all actions for the selection, and read their present values while the menu is open."""
+        from logctl.tui.menu.entries import ActionMenu
+        from logctl.tui.menu.menu_screen import MenuScreen
+
+        menu = ActionMenu(self.view, self._current, self._chosen, self.refusal_of_changes)
+        if not menu.entries():
+            self.say("nothing that has actions is selected")
+            return
+        self._menu, self._more_sources = MenuScreen(menu), menu.sources()
+        self.push_screen(self._menu, self._menu_closed)
+        self._watch()
+
+    def _menu_closed(self, answer: None) -> None:
+        self._menu, self._more_sources = None, ()
+        self._watch()
+
+    @property
+    def _chosen(self) -> Sequence[Item]:
+        return self.table.chosen if self.table is not None else ()
+
+    def do(self, action: Action, items: Sequence[Item] | None = None) -> None:
+        """Perform an action with the items, by default with the chosen rows; say why where that cannot be done."""
+        items = self._chosen if items is None else items
         reason = self.refusal(action, len(items))
         if reason:
             self.say(f"{action.title if action.key else action.name}: {reason}", error=True)
@@ -448,7 +472,15 @@ class DashboardApp(App[None], inherit_bindings=False):
         if isinstance(meant, Action):
             self.do(meant)
         elif meant is not None:
-            self.open(*meant)
+            self._open_named(*meant)
+
+    def _open_named(self, view: str, argument: str) -> None:
+        """Without an argument, the view keeps the selected topic, group or broker."""
+        from logctl.tui.menu.subject import place_in, subject_of
+
+        subject = subject_of(self.view, self._current)
+        place = (argument, None) if argument else place_in(view, subject, needs_name=bool(view_class(view).needs))
+        self.open(view, *place)
 
     # -- for actions ---------------------------------------------------------------------------------------------------
 

@@ -135,6 +135,7 @@ def _details(dashboard: Dashboard, items: Sequence[Item]) -> None:
 
 
 ACTIONS: Final[Sequence[Action]] = (
+    Action("actions", "Actions", _app(lambda app: app.open_menu()), "a"),
     Action("go", "Command", _app(lambda app: app.prompt(":")), ":|ctrl+p"),
     Action("filter", "Filter", _app(lambda app: app.prompt("/")), "/"),
     Action("back", "Back", _app(lambda app: app.escape()), "escape|[", hint=False),

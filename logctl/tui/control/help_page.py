@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from logctl.tui.app import DashboardApp
 
 EVERYWHERE: Final = (
-    ("1-9", "go to a tab"), ("tab", "next panel or page"),
+    ("a", "actions for the selection"), ("1-9", "go to a tab"), ("tab", "next panel or page"),
     (":", "open the command prompt"), ("/", "filter rows, e.g. lag>100"),
     ("j k", "next row, previous row"), ("g G", "first row, last row"),
     ("space", "mark the table row"), ("V", "mark or unmark all rows"),

@@ -14,13 +14,15 @@ if TYPE_CHECKING:
 
 _GAP: Final = ClickTarget([("  ", "")])
 _LABEL_CELLS: Final = 40
+_PLACES: Final = {"actions": -1, "help": 1}
 
 
 def hint_targets(app: DashboardApp, width: int) -> list[ClickTarget]:
-    """The hint for the help is always there."""
+    """The hint for the menu is the first, and the hint for the help is always there."""
     rows = int(app.table is not None and app.table.current is not None)
     usable = [action for action in app.actions() if action.key and action.hint and not app.refusal(action, rows)]
-    *hints, last = (_target(app, action) for action in sorted(usable, key=lambda action: action.name == "help"))
+    usable.sort(key=lambda action: _PLACES.get(action.name, 0))
+    *hints, last = (_target(app, action) for action in usable)
     room = width - width_of(last.spans)
     targets: list[ClickTarget] = []
     for hint in hints:

@@ -16,6 +16,7 @@ _SERVICE_FLAGS: Final = (
     ("--connect", "connect.url", ("connector", "playbook", "state")),
     ("--registry", "schema.registry.url", ("schema", "playbook", "state")),
 )
+_ADDRESS_PROPERTIES: Final = ("bootstrap.servers", "metadata.broker.list")
 
 
 class ShownCluster(NamedTuple):
@@ -60,10 +61,14 @@ class ShownCluster(NamedTuple):
 
     @property
     def flags(self) -> list[str]:
-        """The flags that name the cluster in a shell command."""
-        target = self.target
-        flags = ["-C", target.context] if target.context else []
-        flags += ["-b", target.bootstrap] if target.bootstrap else []
+        """The flags that name the cluster in a shell command. The current context and the local node are named too:
+        either can be another cluster when the command is run."""
+        target, settings = self.target, self.connection_settings
+        flags = ["-C", settings.context.name] if settings.context is not None else []
+        # -X is not repeated, because a property may be a secret.
+        has_address_property = any(pair.partition("=")[0] in _ADDRESS_PROPERTIES for pair in target.properties)
+        if target.bootstrap or settings.context is None or has_address_property:
+            flags += ["-b", target.bootstrap or ",".join(map(str, settings.addresses))]
         flags += ["--command-config", target.command_config] if target.command_config else []
         return flags
 

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 HAND_MADE: Final = {
     "group reset": "reset_form:ResetForm",
     "topic create": "topic_forms:CreateTopicForm",
+    "topic alter": "topic_edit_form:EditTopicForm",
     "compact trigger": "topic_forms:CompactForm",
     "partition move": "move_forms:MoveForm",
     "reassign execute": "move_forms:RebalanceForm",

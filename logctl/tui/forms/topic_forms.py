@@ -29,8 +29,8 @@ if TYPE_CHECKING:
 
 _RETENTION: Final = "retention.ms"
 _POLICY: Final = "cleanup.policy"
-_FOREVER: Final = "forever"
-_POLICIES: Final = {"": "default", "delete": "delete", "compact": "compact", "compact,delete": "both"}
+FOREVER: Final = "forever"
+POLICIES: Final = {"": "default", "delete": "delete", "compact": "compact", "compact,delete": "both"}
 _RETENTION_UNITS_MS: Final = {"log.retention.ms": 1, "log.retention.minutes": 60_000, "log.retention.hours": 3_600_000}
 _DEFAULT_NOUNS: Final = {"partitions": "partition count", "replication_factor": "replication factor"}
 _BAR_CELLS: Final = 12
@@ -56,14 +56,20 @@ def broker_defaults(session: Session) -> dict[str, str]:
 
 
 def _retention_text(retention_ms: int) -> str:
-    return _FOREVER if retention_ms < 0 else duration_text(retention_ms)
+    return FOREVER if retention_ms < 0 else duration_text(retention_ms)
+
+
+def require_unit(retention: str | None) -> None:
+    """Raises FieldProblem for a plain number, which the setting would take as milliseconds."""
+    if retention and retention.isdecimal():
+        raise FieldProblem("retention", f"add a unit to the retention: {retention}d, {retention}h or {retention}ms")
 
 
 class CreateTopicForm(HandMadeForm):
     def values_of(self, name: str, given: Arguments) -> dict[str, Any]:
         self.title, self.first_field = "New topic", "topics"
         settings = pairs_of(texts_of(given.get("config")))
-        policy = settings.pop(_POLICY) if settings.get(_POLICY) in _POLICIES else ""
+        policy = settings.pop(_POLICY) if settings.get(_POLICY) in POLICIES else ""
         return {
             "topics": texts_of(given.get("topics")),
             "partitions": text_or_none(given.get("partitions")),
@@ -100,13 +106,13 @@ class CreateTopicForm(HandMadeForm):
             ),
             typed("partitions", "Partitions", "Number of partitions, which limits the active consumers per group."),
             typed("replication_factor", "Replicas", "Copies of each partition, at most one per broker."),
-            typed("retention", "Retention", f"How long records are kept: 12h, 7d or {_FOREVER}."),
-            FormField("policy", "Cleanup", FieldKind.CHOICE, cleanup, options=_POLICIES),
+            typed("retention", "Retention", f"How long records are kept: 12h, 7d or {FOREVER}."),
+            FormField("policy", "Cleanup", FieldKind.CHOICE, cleanup, options=POLICIES),
             FormField("config", "Settings", FieldKind.PAIRS, "Topic settings.", "name=value", names="topic setting"),
         ]
 
     def request(self, values: FieldValues) -> FormRequest:
-        retention = "-1" if values["retention"] == _FOREVER else values["retention"]
+        retention = "-1" if values["retention"] == FOREVER else values["retention"]
         chosen = [f"{name}={value}" for name, value in ((_RETENTION, retention), (_POLICY, values["policy"])) if value]
         counts = {name: values[name] for name in ("partitions", "replication_factor")}
         return change_request(
@@ -115,8 +121,8 @@ class CreateTopicForm(HandMadeForm):
 
     def check(self, values: FieldValues) -> None:
         require(values, "topics", "name the topic")
-        if (retention := values["retention"] or "").isdecimal() and retention != self.initial["retention"]:
-            raise FieldProblem("retention", f"add a unit to the retention: {retention}d, {retention}h or {retention}ms")
+        if values["retention"] != self.initial["retention"]:
+            require_unit(values["retention"])
 
     def effect(self, session: Session, request: FormRequest, width: int) -> list[Line]:
         from logctl.common.amounts import plain_setting
@@ -129,7 +135,7 @@ class CreateTopicForm(HandMadeForm):
         partitions, replicas = (given.get(name) or defaults.get(name) for name in ("partitions", "replication_factor"))
         retention = plain_setting(_RETENTION, config.get(_RETENTION, ""))
         if retention and not retention.removeprefix("-").isdecimal():
-            return [[(f"{retention!r} is not a duration: write 12h, 7d or {_FOREVER}", ALERT)]]
+            return [[(f"{retention!r} is not a duration: write 12h, 7d or {FOREVER}", ALERT)]]
         parts = [
             counted(int(count), noun) for count, noun in ((partitions, "partition"), (replicas, "replica")) if count
         ]
@@ -148,9 +154,9 @@ class CreateTopicForm(HandMadeForm):
 
 
 def _kept_records(policy: str, retention: str | None) -> list[str]:
-    span = "" if retention is None else f" {_FOREVER}" if retention == _FOREVER else f" for {retention}"
+    span = "" if retention is None else f" {FOREVER}" if retention == FOREVER else f" for {retention}"
     if "compact" in policy:
-        limit = span if retention in (None, _FOREVER) else f" until it is {retention} old"
+        limit = span if retention in (None, FOREVER) else f" until it is {retention} old"
         return [f"keeps each key's newest record{limit if 'delete' in policy else ''}"]
     return [f"keeps records{span}"] if span else []
 

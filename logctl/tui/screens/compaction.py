@@ -11,6 +11,7 @@ from logctl.admin.topics.listing import LISTED, SIZED, sized
 from logctl.tui.control.actions import changes, opens
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import read_rows, reasons
+from logctl.tui.screens.topics import is_service_state, to_compact
 from logctl.tui.view import Detail, ResourceView, field_lines
 from logctl.tui.widgets.columns import ALERT, ESSENTIAL, GOOD, MUTED, NOT_READ, TableColumn, figure, listed
 from logctl.tui.widgets.styled import Line
@@ -51,7 +52,8 @@ def _compacted(session: Session, visible: Sequence[str]) -> ReadItems:
         for name, configs in settings.items():
             values = {entry.name: entry.value for entry in configs}
             if "compact" in (values.get(_POLICY) or ""):
-                items.append({"name": name, "partitions": len(topics[name].partitions), **_settings(values)})
+                shape = {"name": name, "partitions": len(topics[name].partitions), "internal": topics[name].internal}
+                items.append(shape | _settings(values))
     return ReadItems(items, reasons(failures))
 
 
@@ -152,11 +154,6 @@ STATUS: Final = PolledSource("state of compaction", 5.0, _status, of_window=True
 SIZES: Final = PolledSource("sizes of compacted topics", 10.0, _sizes, of_window=True)
 
 
-def _to_compact(items: Sequence[Item]) -> Mapping[str, Any]:
-    """Waits, so that the result has the sizes before and after."""
-    return {"topics": [item["name"] for item in items], "wait": True}
-
-
 def _to_change(items: Sequence[Item]) -> Mapping[str, Any]:
     """The settings of the first as they are, to be edited."""
     shown = ("min.cleanable.dirty.ratio", "max.compaction.lag.ms")
@@ -171,7 +168,7 @@ class Compaction(ResourceView):
         opens("compaction.partitions", "Partitions", "partitions", "enter"),
         opens("compaction.configs", "Settings", "configs", "s"),
         opens("compaction.messages", "Records", "messages", "m"),
-        changes("compaction.trigger", "Compact now", ("compact", "trigger"), _to_compact, "X", review=True),
+        changes("compaction.trigger", "Compact now", ("compact", "trigger"), to_compact, "X", review=True),
         changes("compaction.change", "Edit settings", ("config", "set"), _to_change, "e"),
     )
 
@@ -198,11 +195,15 @@ class Compaction(ResourceView):
         )
 
     def internal(self, item: Item) -> bool:
-        """Most clusters have compacted topics of their own, and these matter here."""
-        return False
+        """Earlier recordings lack the field."""
+        return bool(item.get("internal", item["name"].startswith("__"))) or is_service_state(item["name"])
 
     def notice(self) -> str:
-        return "no topic is compacted"
+        return (
+            "no topic is compacted, apart from internal topics; i shows those"
+            if self.items()
+            else "no topic is compacted"
+        )
 
     def command(self) -> str:
         return f"logctl config get --topics-matching '*' {_POLICY} {' '.join(_NUMBERS)}"

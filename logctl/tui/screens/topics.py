@@ -76,22 +76,41 @@ _RATE: Final = frequency("RATE", "records_per_s", spare=3)
 _RETENTION: Final = Column("RETENTION", _retention, value=lambda item: item["retention_ms"], spare=5)
 
 
-def _to_alter(items: Sequence[Item]) -> Mapping[str, Any]:
-    return {"topic": items[0]["name"], "partitions": None}
+def _to_alter(first_argument: str) -> Callable[[Sequence[Item]], Mapping[str, Any]]:
+    return lambda items: {"topic": items[0]["name"], first_argument: None}
+
+
+def to_compact(items: Sequence[Item]) -> Mapping[str, Any]:
+    """Waits, so that the result has the sizes before and after."""
+    return {**names("topics")(items), "wait": True}
+
+
+def _to_grant(items: Sequence[Item]) -> Mapping[str, Any]:
+    return {"principal": None, "operation": None, **names("topic")(items)}
+
+
+def _to_empty(items: Sequence[Item]) -> Mapping[str, Any]:
+    return {**names("topics")(items), "to_latest": True}
 
 
 class Topics(ResourceView):
     name = "topics"
     title = "Topics"
     actions = (
-        opens("topics.messages", "Open", "messages", "enter|m"),
+        opens("topics.messages", "Records", "messages", "enter|m"),
+        opens("topics.readers", "Readers", "readers", "l"),
+        changes("topics.retention", "Retention", ("topic", "alter"), _to_alter("config"), takes=ONE),
+        changes("topics.trigger", "Compact now", ("compact", "trigger"), to_compact, "X", hint=False, review=True),
+        changes("topics.grant", "Grant access", ("acl", "grant"), _to_grant, "A", hint=False),
+        changes("topics.alter", "Edit, add partitions", ("topic", "alter"), _to_alter("partitions"), "e", ONE),
+        changes("topics.empty", "Empty", ("topic", "trim"), _to_empty, review=True),
+        changes("topics.delete", "Delete", ("topic", "delete"), names("topics"), "ctrl+d"),
         opens("topics.partitions", "Partitions", "partitions", "P", hint=False),
         opens("topics.configs", "Settings", "configs", "s"),
+        opens("topics.acls", "ACLs", "topic-acls"),
         opens_row("topics.sql", "SQL query", lambda item: ("sql", first_rows(item["name"])), "S")._replace(hint=False),
-        changes("topics.create", "New topic", ("topic", "create"), key="n", takes=0),
-        changes("topics.alter", "Edit", ("topic", "alter"), _to_alter, "e", ONE),
-        changes("topics.delete", "Delete", ("topic", "delete"), names("topics"), "ctrl+d"),
         changes("topics.clone", "Clone", ("topic", "clone"), lambda items: {"source": items[0]["name"]}, "K", ONE),
+        changes("topics.create", "New topic", ("topic", "create"), key="n", takes=0),
     )  # fmt: skip
 
     def __init__(self, store: ReadingStore, argument: str = "") -> None:
@@ -182,7 +201,7 @@ class Topics(ResourceView):
 
     def internal(self, item: Item) -> bool:
         """A fault is shown wherever it is."""
-        return (bool(item["internal"]) or _is_service_state(item["name"])) and not self._faults(item)
+        return (bool(item["internal"]) or is_service_state(item["name"])) and not self._faults(item)
 
     def _readers(self, item: Item) -> Sequence[tuple[str, int]] | None:
         """Each group with its members that read the topic; None until the groups were read."""
@@ -230,7 +249,7 @@ class Topics(ResourceView):
         return "logctl topic list"
 
 
-def _is_service_state(topic: str) -> bool:
+def is_service_state(topic: str) -> bool:
     """Only for names with an underscore in front, which would fill the top of the list."""
     if not topic.startswith("_"):
         return False

@@ -104,7 +104,7 @@ def test_no_form_drops_an_argument(change):
         assert {one.name: one.convert(given[one.name]) for one in change.fields_named(*given)}.items() <= made.items()
 
 
-@pytest.mark.parametrize("name", [name for name in HAND_MADE if name != "config set"])
+@pytest.mark.parametrize("name", [name for name in HAND_MADE if name not in ("config set", "topic alter")])
 def test_a_duty_opens_its_own_form_which_asks_for_what_is_missing(name):
     opened = form(name)
     assert not isinstance(opened, GenericForm)

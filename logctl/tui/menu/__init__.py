@@ -1,0 +1,1 @@
+"""The menu of all actions for the selected topic, group, broker or user."""

@@ -1,0 +1,104 @@
+"""The menu on the screen. An entry's key, enter or a double click performs the entry's action."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final, cast
+
+from textual import events
+from textual.app import ComposeResult
+from textual.containers import Vertical
+
+from logctl.admin.listings.text import neutral
+from logctl.tui.data.collect import Item
+from logctl.tui.dialogs.dialog import Dialog
+from logctl.tui.menu.entries import ActionMenu, MenuEntry
+from logctl.tui.widgets.columns import ALERT, MUTED, TableColumn, shortened
+from logctl.tui.widgets.lines_view import LinesView, set_title
+from logctl.tui.widgets.styled import KEY, key_hints
+from logctl.tui.widgets.table import ItemTable
+
+if TYPE_CHECKING:
+    from logctl.tui.app import DashboardApp
+
+_WIDTH_MAX: Final = 96
+_FRAME_LINES: Final = 3
+"""The border, and the line of keys."""
+_MOVES: Final = {"down": 1, "j": 1, "tab": 1, "up": -1, "k": -1, "shift+tab": -1, "pagedown": 10, "pageup": -10}
+_HINTS: Final = key_hints([("↑ ↓", "select"), ("enter", "choose"), ("esc", "close")])
+
+
+def _column(field: str, role: str, least: int) -> TableColumn:
+    def style(row: Item) -> str:
+        return role if row["entry"].present.applies else MUTED
+
+    return TableColumn(field, lambda row: neutral(row[field]), lambda row: None, style=style, least=least)
+
+
+_COLUMNS: Final = (_column("key", KEY, 6), _column("title", "", 32), _column("present", "", 8))
+
+
+class MenuScreen(Dialog[None]):
+    def __init__(self, menu: ActionMenu) -> None:
+        super().__init__()
+        self.menu = menu
+        self._entries: list[MenuEntry] = []
+        self._box = Vertical(classes="titled active")
+        self._table = ItemTable(_COLUMNS, has_titles=False)
+        self._last_line = LinesView(classes="bar")
+
+    def compose(self) -> ComposeResult:
+        with self._box:
+            yield self._table
+            yield self._last_line
+
+    def on_mount(self) -> None:
+        self._last_line.show([_HINTS])
+        self.refresh_from_store()
+
+    def on_resize(self) -> None:  # type: ignore[override]
+        self.refresh_from_store()
+
+    def refresh_from_store(self) -> None:
+        self._entries = self.menu.entries()
+        width = min(_WIDTH_MAX, self.app.size.width)
+        self._box.styles.width = width
+        self._box.styles.height = min(self.app.size.height, len(self._entries) + _FRAME_LINES)
+        set_title(self._box, [(shortened(neutral(self.menu.title), width - 6), "")])
+        self._table.show([_row(entry) for entry in self._entries])
+
+    def on_item_table_moved(self, message: ItemTable.Moved) -> None:
+        message.stop()
+        self._last_line.show([_HINTS])
+
+    def on_item_table_opened(self, message: ItemTable.Opened) -> None:
+        message.stop()
+        self._choose_current()
+
+    def on_key(self, event: events.Key) -> None:
+        event.stop()
+        event.prevent_default()
+        key = event.character if event.is_printable else event.key
+        if key in ("escape", "q", "a"):
+            self.close()
+        elif key in _MOVES:
+            self._table.move(_MOVES[key])
+        elif key == "enter":
+            self._choose_current()
+        elif entry := next((entry for entry in self._entries if entry.key == key), None):
+            self._choose(entry)
+
+    def _choose_current(self) -> None:
+        if self._table.current is not None:
+            self._choose(self._table.current["entry"])
+
+    def _choose(self, entry: MenuEntry) -> None:
+        if not entry.present.applies:
+            self._last_line.show([[(f"{entry.action.title}: {entry.present.text}", ALERT)]])
+        elif self.app.screen is self:
+            self.close()
+            cast("DashboardApp", self.app).do(entry.action, entry.items)
+
+
+def _row(entry: MenuEntry) -> Item:
+    title = entry.action.title[:1].upper() + entry.action.title[1:]
+    return {"name": entry.action.name, "key": entry.key, "title": title, "present": entry.present.text, "entry": entry}
