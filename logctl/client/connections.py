@@ -93,6 +93,12 @@ class Client:
         return f"User:{login.user}" if isinstance(login, Login) and not login.is_token else None
 
     @property
+    def is_anonymous(self) -> bool:
+        """Whether brokers see User:ANONYMOUS: the client has neither a login nor a certificate."""
+        tls = self._access.tls
+        return self._access.login is None and (tls is None or tls.identity is None)
+
+    @property
     def requests_sent(self) -> int:
         """Of all connections since the client was made, including those for versions and logins."""
         return self._traffic.requests

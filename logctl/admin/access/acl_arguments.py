@@ -14,6 +14,7 @@ from logctl.admin.access.acl_rules import (
     word_from,
 )
 from logctl.admin.access.acls import Grant, RevokeRules
+from logctl.admin.access.unmatchable import acl_mismatches, refuse_certain
 from logctl.common.errors import UsageError
 from logctl.wire.addresses import java_spelling
 
@@ -90,6 +91,12 @@ def operations_of(operations: Names) -> list[str]:
     return [word_from("operation", one) for one in operations]
 
 
+def grant_of(rules: Sequence[Rule]) -> Grant:
+    """Return the grant of a command. Raises UsageError for an ACL that can never match."""
+    refuse_certain(mismatch for rule in rules for mismatch in acl_mismatches(rule))
+    return Grant(tuple(rules))
+
+
 def preset_of(rules: Sequence[Rule], remove: bool) -> Grant | RevokeRules:
     """Grant the rules of a preset, or revoke them."""
-    return RevokeRules(tuple(rules)) if remove else Grant(tuple(rules))
+    return RevokeRules(tuple(rules)) if remove else grant_of(rules)

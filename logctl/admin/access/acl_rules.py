@@ -169,17 +169,6 @@ def check_literal(principals: Iterable[str], hosts: Iterable[str]) -> None:
             )
 
 
-def ineffective(rule: Rule) -> str:
-    """Why an ACL that Kafka stores would miss the clients that it seems to name; empty when there is no doubt."""
-    if rule.host != ANYWHERE and network_of(rule.host) is None:
-        return "the ACL's host is not an IP address or range, and ACLs never match host names"
-    if rule.host != java_spelling(rule.host):
-        return f"Apache Kafka matches the ACL's host only when written as {java_spelling(rule.host)}"
-    if any(name != name.strip() for name in (*rule.principal.split(":", 1), rule.resource_name)):
-        return "the principal or resource name begins or ends with white space, which counts as part of the name"
-    return ""
-
-
 def _word(text: str) -> str:
     """The text, in quotes where it could be taken for more than one word."""
     return text if text and text.isascii() and text.isprintable() and not set(text) & set(' "') else json.dumps(text)

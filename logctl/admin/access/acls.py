@@ -9,7 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Any, Final, NamedTuple, NotRequired, TypedDict
 
-from logctl.admin.access.acl_rules import Filter, Rule, entry_of, ineffective, rule_from, rule_of
+from logctl.admin.access.acl_rules import Filter, Rule, entry_of, rule_from, rule_of
+from logctl.admin.access.unmatchable import acl_mismatches
 from logctl.admin.changes.acl_ranges import RANGES, unmatched_ranges
 from logctl.admin.changes.events import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
@@ -100,8 +101,7 @@ class Grant(NamedTuple):
             _refuse_ranges(missing)
         notes = tuple(f"the ACL '{rule}' already exists" for rule in wanted if rule in present)
         changes = tuple(Change(_resource(rule), None, _state(rule)) for rule in missing)
-        doubts = (f"the ACL '{rule}' may have no effect: {reason}" for rule in missing if (reason := ineffective(rule)))
-        warnings = (*doubts, *unmatched_ranges((rule.host for rule in wanted), snapshot), *_lockouts(missing, present))
+        warnings = (*_doubts(missing), *unmatched_ranges((rule.host for rule in wanted), snapshot))
         for service_warnings in hooks(lambda plugin: plugin.grant_warnings):
             warnings += tuple(service_warnings(missing, present))
         plan = Plan(f"add {_count(missing or self.rules)}", changes, (), notes, warnings, snapshot.cluster_id)
@@ -198,15 +198,10 @@ def _risk(rules: Iterable[Rule]) -> Risk:
     return Risk.DISRUPTIVE if any(rule.permission == "deny" for rule in rules) else Risk.SAFE
 
 
-def _lockouts(missing: Iterable[Rule], present: Iterable[Rule]) -> Iterable[str]:
-    """Resources that get their first rule: with allow.everyone.if.no.acl.found all principals had access until now."""
-    had = {(rule.resource_type, rule.resource_name, rule.pattern_type) for rule in present}
-    fresh = {rule.resource: None for rule in missing if (rule.resource_type, *rule[3:5]) not in had}
-    for resource in fresh:
-        yield (
-            f"{resource} gets its first ACL: if allow.everyone.if.no.acl.found=true, principals without an ACL "
-            "lose access"
-        )
+def _doubts(rules: Iterable[Rule]) -> list[str]:
+    """Return one warning for each name that may match nothing, however many ACLs have the name."""
+    first_with = {mismatch: rule for rule in reversed(list(rules)) for mismatch in acl_mismatches(rule)}
+    return [f"the ACL '{rule}' may have no effect: {mismatch}" for mismatch, rule in reversed(first_with.items())]
 
 
 def _rules_text(rules: Sequence[Rule]) -> str:

@@ -13,6 +13,7 @@ import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any, Final, NamedTuple, TypedDict
 
+from logctl.admin.access.unmatchable import quota_mismatches
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State
 from logctl.admin.contexts.session import Session
@@ -23,7 +24,7 @@ from logctl.client.names import near_names, or_near
 from logctl.client.routing import Cluster
 from logctl.common.amounts import is_small_rate, size_factor, small_rate_warning
 from logctl.common.errors import LogctlError, UsageError
-from logctl.security.quotas import normalized, user_of
+from logctl.security.quotas import normalized
 
 EVERY: Final = Resource("quota", "*")
 """Looking at it shows every subject that has limits: {'subjects': [{'entity': ..., 'limits': ...}]}."""
@@ -105,13 +106,6 @@ class Subject(NamedTuple):
                 "the quota's user, client id or IP address is empty",
                 "for a default quota, give --user-defaults, --client-defaults or --ip-defaults",
             )
-
-
-def principal_warnings(user: str | None) -> tuple[str, ...]:
-    """The warning about a user's name that is written as the principal of an ACL."""
-    if user is None or not user.startswith("User:"):
-        return ()
-    return (f"a quota for {user} does not limit the user {user_of(user)}: write the name without 'User:'",)
 
 
 def _word(text: str) -> str:
@@ -291,14 +285,7 @@ class ChangeQuota(NamedTuple):
         change = Change(self.subject.resource, {"limits": before}, {"limits": needed})
         step, doubts = self._step(before, needed), tuple(_doubts(needed))
         if any(needed.values()):
-            doubts += principal_warnings(dict(self.subject.parts).get("user"))
-        if needed.get("producer_byte_rate") and all(name is None for _, name in self.subject.parts):
-            flags = " ".join(f"--{kind.removesuffix('-id')}-defaults" for kind, _ in self.subject.parts)
-            removal = f"logctl quota unset producer_byte_rate {flags}"
-            doubts += (
-                "this default quota limits ALL producers without a quota of their own, on every topic, "
-                f"until you run `{removal}`",
-            )
+            doubts += tuple(map(str, quota_mismatches(self.subject.parts)))
         return Plan(
             title, (change,), (step,), notes, doubts, cluster_id, SnapshotRequest(resources=(self.subject.resource,))
         )

@@ -172,6 +172,8 @@ class CreateUser(NamedTuple):
         warnings = _not_enabled(mechanisms, snapshot)
         if self.name == NODE_USER:
             warnings += (f"{NODE_USER} is reserved for logctl's nodes, which refuse SCRAM logins with this name",)
+        elif self.name.lower().startswith("user:"):
+            warnings += (f"ACLs for User:{self.name[5:]} do not apply to this user: write the name without its type",)
         elif f"User:{self.name}" in (snapshot.states.get(LOGIN_SETTINGS) or {}).get("super_users", ()):
             warnings += (f"User:{self.name} is in super.users: this user has full access, regardless of ACLs",)
         wants = SnapshotRequest(resources=(resource,))

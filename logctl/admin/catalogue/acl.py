@@ -144,9 +144,8 @@ def grant(
 
     Replaces kafka-acls --add.
     """
-    from logctl.admin.access.acl_arguments import operations_of, principals_of, resources_of
+    from logctl.admin.access.acl_arguments import grant_of, operations_of, principals_of, resources_of
     from logctl.admin.access.acl_rules import pattern_meant, rules_for
-    from logctl.admin.access.acls import Grant
 
     principals = principals_of(principal, deny_principal, host, deny_host)
     resources = resources_of(topic, group, cluster, transactional_id, delegation_token, user_principal)
@@ -158,7 +157,7 @@ def grant(
     spelt = pattern_meant(resources, pattern)
     if not operation:
         raise UsageError("no ACL operation was named", "name the ACL operation with --operation, such as read or all")
-    return Grant(tuple(rules_for(principals, resources, operations_of(operation), spelt)))
+    return grant_of(rules_for(principals, resources, operations_of(operation), spelt))
 
 
 @change(

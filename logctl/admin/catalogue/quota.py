@@ -73,12 +73,13 @@ def explain_(session: Session, *, user: User = None, client: Client = None, ip: 
     Without --user, the user is ANONYMOUS, as for every unauthenticated client. Only logctl nodes report usage.
     """
     from logctl.admin.access.quota_explanations import explain, names_of
-    from logctl.admin.access.quotas import list_quotas, principal_warnings
+    from logctl.admin.access.quotas import list_quotas
+    from logctl.admin.access.unmatchable import quota_mismatches
     from logctl.client.admin.quotas import quota_usage
 
     names = names_of(user, client, ip)
-    for warning in principal_warnings(user):
-        session.front_end.warn(warning)
+    for mismatch in quota_mismatches([("user", user), ("client-id", client)]):
+        session.front_end.warn(mismatch.reason)
     session.cluster.refresh(session.deadline)
     quotas = list_quotas(session.cluster, session.deadline)
     observed, failures = quota_usage(session.cluster, names, session.deadline)
@@ -130,8 +131,10 @@ def set_(
     Replaces kafka-configs --alter --add-config.
     """
     from logctl.admin.access.quotas import ChangeQuota, parse_limit, parts_of, subject_of
+    from logctl.admin.access.unmatchable import quota_mismatches, refuse_certain
 
     subject = subject_of(parts_of(user, client, ip, user_defaults, client_defaults, ip_defaults))
+    refuse_certain(quota_mismatches(subject.parts))
     return ChangeQuota(subject, {key: parse_limit(key, text) for key, text in limits.items()})
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -112,3 +113,54 @@ def test_a_client_named_like_the_default_is_exported_as_itself(node: ScramNode, 
 def test_an_empty_value_is_not_taken_for_a_missing_option(node: ScramNode) -> None:
     done = node.logctl("acl", "revoke", "--topic", "s", "--permission", "", "-y")
     assert (done.code, "`permission`" in done.err) == (2, True)
+
+
+def consequences(node: ScramNode, line: str) -> dict[str, dict]:
+    done = node.logctl(*line.split(), "--dry-run", "-o", "json", P="secret")
+    assert done.code == 0, done.err
+    return {entry["kind"]: entry for entry in done.json.get("consequences", ())}
+
+
+def test_a_deleted_user_names_what_stays_and_the_commands_that_remove_it(node: ScramNode) -> None:
+    node.logctl("user", "create", "gil", *PASSWORD, P="secret")
+    for line in (
+        "acl grant --principal User:gil --deny-principal User:gil --operation read --topic of-gil",
+        "quota set request_percentage=50 --user gil --client-defaults",
+    ):
+        assert node.logctl(*line.split(), "-y").code == 0
+    commands = consequences(node, "user delete gil")["user-leftovers"]["fields"]["commands"]
+    assert "2 ACLs, 1 quota" in " ".join(node.logctl("user", "delete", "gil", "-y").err.split())
+    inherited = consequences(node, "user create gil --password env:P")["user-inherits"]["fields"]
+    assert inherited["quotas"] == ["user=gil client-id=<default>"]
+    for command in commands:
+        assert node.logctl(*shlex.split(command)[1:], "-y").code == 0
+    assert "user-inherits" not in consequences(node, "user create gil --password env:P")
+
+
+def test_a_revocation_names_the_acl_that_still_allows_the_access(node: ScramNode) -> None:
+    for line in ("--principal User:hal --topic ledger", "--principal User:* --topic led --pattern prefixed"):
+        node.logctl("acl", "grant", "--operation", "read", *line.split(), "-y")
+    revoked = consequences(node, "acl revoke --principal User:hal")
+    assert revoked["access-kept"]["fields"]["decided_by"] == "allow User:* read on topic prefix led"
+    assert revoked["access-lost"]["fields"]["changes"] == []
+
+
+def test_misspelt_names_in_acls_and_quotas_are_named(node: ScramNode) -> None:
+    node.logctl("user", "create", "shipping", *PASSWORD, P="secret")
+    node.logctl("topic", "create", "parcels")
+    granted = consequences(node, "acl grant --principal User:shiping --operation read --topic parcel")
+    assert "did you mean shipping" in granted["unknown-user"]["message"]
+    assert "did you mean parcels" in granted["unknown-resource"]["message"]
+    assert "unknown-user" in consequences(node, "quota set request_percentage=50 --user shiping")
+    assert "unknown-user" not in consequences(node, "quota set request_percentage=50 --user shipping")
+
+
+def test_a_state_file_is_assessed_as_a_whole(node: ScramNode, tmp_path: Path) -> None:
+    node.logctl("acl", "grant", "--principal", "User:ida", "--operation", "read", "--topic", "stock", "-y")
+    file = tmp_path / "state.yaml"
+    acl = "{principal: 'User:ida', resource_type: topic, resource_name: stock, operation: write}"
+    file.write_text(f"owner: team\nscope: {{acls: ['User:ida']}}\ntopics: [{{name: stock}}]\nacls: [{acl}]\n")
+    applied = consequences(node, f"state apply {file} --delete")
+    changes = [applied[kind]["fields"]["changes"] for kind in ("access-lost", "access-gained")]
+    assert [change["operations"] for [change] in changes] == [["read"], ["write"]]
+    assert "unknown-resource" not in applied

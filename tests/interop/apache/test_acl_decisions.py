@@ -3,11 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from contextlib import closing
+from pathlib import Path
 
 import pytest
 from support.clusters.engine_matrix import OUR_SETTINGS
-from support.clusters.engines import started
+from support.clusters.engines import Node, started
 from support.command_runner import CommandResult, run_command
+from support.fakes.live_server import Client
+from support.shared.acl_consequences import hold_previews_to_decisions
 
 Logctl = Callable[..., CommandResult]
 ME = "User:ANONYMOUS"
@@ -15,18 +19,24 @@ pytestmark = pytest.mark.xdist_group("acl-decisions")
 
 
 @pytest.fixture(scope="module", params=["logctl", "apache"])
-def logctl(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Logctl]:
-    """Commands of a client at 127.0.0.1 that is no super user, and has every right on the cluster."""
+def node(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
     folder = tmp_path_factory.mktemp(request.param)
-    with started(request.param, folder / "data", {**OUR_SETTINGS, "super.users": "User:root"}) as node:
+    with started(request.param, folder / "data", {**OUR_SETTINGS, "super.users": "User:root"}) as running:
+        yield running
 
-        def run(line: str, code: int = 0, stdin: str = "") -> CommandResult:
-            done = run_command(*line.split(), "-b", node.address, stdin=stdin.encode(), env={"HOME": str(folder)})
-            assert done.code == code, done.err
-            return done
 
-        run(f"acl grant --principal {ME} --operation all --cluster")
-        yield run
+@pytest.fixture(scope="module")
+def logctl(node: Node, tmp_path_factory: pytest.TempPathFactory) -> Logctl:
+    """Commands of a client at 127.0.0.1 that is no super user, and has every right on the cluster."""
+    variables = {"HOME": str(tmp_path_factory.mktemp("home")), "LOGCTL_BOOTSTRAP_SERVER": node.address}
+
+    def run(line: str, code: int = 0, stdin: str = "") -> CommandResult:
+        done = run_command(*line.split(), stdin=stdin.encode(), env=variables)
+        assert done.code == code, done.err
+        return done
+
+    run(f"acl grant --principal {ME} --operation all --cluster")
+    return run
 
 
 def explained(logctl: Logctl, question: str) -> dict[str, object]:
@@ -64,3 +74,25 @@ def test_a_right_on_the_cluster_outweighs_a_denial_on_the_topic(logctl: Logctl, 
     assert explained(logctl, f"--operation {operation} --topic {topic}")["allowed"] is True
     logctl(f"topic create {topic}")
     logctl(f"topic delete {topic} -y")
+
+
+def test_previews_state_what_first_and_last_acls_change(node: Node, logctl: Logctl, tmp_path: Path) -> None:
+    """Apache Kafka hides that resources without ACLs are open, so its previews state the changes for both cases."""
+    port = int(node.address.rpartition(":")[2])
+    with closing(Client(port)) as near, closing(Client(port, source="127.0.0.2")) as far:
+        hold_previews_to_decisions(
+            lambda *words: logctl(" ".join(words)),
+            lambda: logctl("audit list -o name"),
+            {(ME, "127.0.0.1"): near, (ME, "127.0.0.2"): far},
+            tmp_path,
+            range(3, 6),
+            is_open=True,
+            named=(ME, "User:ann"),
+            kinds=("topic", "group"),
+        )
+
+
+def test_the_operator_is_warned_of_losing_the_right_to_change_acls(logctl: Logctl) -> None:
+    preview = logctl("acl grant --deny-principal User:* --operation alter --cluster --dry-run -o json").json
+    [own] = [row for row in preview["consequences"] if row["kind"] == "own-access-lost"]
+    assert (own["severity"], own["fields"]) == ("warning", {"principal": ME, "locks_out": True})

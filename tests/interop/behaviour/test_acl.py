@@ -63,7 +63,7 @@ def test_what_is_granted_is_seen_by_others_and_can_be_taken_back(
     logctl(*grant, "--dry-run")
     settles(lambda: seen_by(reference, who), set())
     first = logctl(*grant)
-    assert f"topic {topic} gets its first ACL" in first.err
+    assert "the first ACL is added" in " ".join(first.err.split())
     read = (who, "*", "READ", "ALLOW", "TOPIC", topic, "LITERAL")
     settles(lambda: seen_by(reference, who), {read, (*read[:2], "DESCRIBE", *read[3:])})
     assert "nothing to do" in logctl(*grant).err

@@ -87,9 +87,9 @@ def logctl_with(properties, folder, *words, code=0):
     return done
 
 
-def logged_in(port, user):
+def logged_in(port, user, source=""):
     """A connection for single requests, to be used with `with`."""
-    client = Client(port)
+    client = Client(port, source=source)
     client.ask(SaslHandshakeRequest(mechanism="PLAIN"), 1)
     assert not client.ask(SaslAuthenticateRequest(auth_bytes=f"\0{user}\0{PASSWORD}".encode()), 2).error_code
     return closing(client)

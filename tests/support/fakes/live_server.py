@@ -99,8 +99,10 @@ class LiveServer:
 class Client:
     """A peer on a blocking socket: sends frames whole or in pieces, reads answers one by one."""
 
-    def __init__(self, port: int, receive_buffer_bytes: int = 0, host: str = "127.0.0.1") -> None:
+    def __init__(self, port: int, receive_buffer_bytes: int = 0, host: str = "127.0.0.1", source: str = "") -> None:
         self.sock = socket.socket()
+        if source:
+            self.sock.bind((source, 0))
         if receive_buffer_bytes:
             self.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, receive_buffer_bytes)
         self.sock.settimeout(10)

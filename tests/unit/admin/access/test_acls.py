@@ -223,12 +223,9 @@ def test_what_is_there_already_is_nothing_to_do() -> None:
     assert plan.notes
 
 
-def test_a_deny_rule_is_disruptive_and_a_first_rule_may_exclude_other_principals() -> None:
+def test_a_deny_rule_is_disruptive() -> None:
     plan = Grant((rule(permission="deny"),)).plan(seen())
-    assert plan.risk is Risk.DISRUPTIVE
-    [warning] = plan.warnings
-    assert "topic orders gets its first ACL" in warning
-    assert not Grant((rule(operation="write"),)).plan(seen(rule())).warnings
+    assert (plan.risk, plan.warnings) == (Risk.DISRUPTIVE, ())
 
 
 def test_a_revocation_names_what_was_seen_and_nothing_else() -> None:

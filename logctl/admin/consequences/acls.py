@@ -1,0 +1,265 @@
+"""Who gains and who loses access by a change of ACLs, and what the change leaves as it was."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from functools import lru_cache
+from typing import Any, Final
+
+from logctl.admin.access.access_changes import AccessChange, AclTransition, NamePattern
+from logctl.admin.access.access_settings import ALLOW_WITHOUT_ACL, SUPER_USERS, AuthorizerSettings, read_settings
+from logctl.admin.access.acl_explanations import AccessCase, explain
+from logctl.admin.access.acl_rules import ANYONE, ANYWHERE, CLUSTER_NAME, OPERATIONS, Filter, Rule, code_of, rule_from
+from logctl.admin.access.acls import list_rules
+from logctl.admin.changes.consequence import Consequence, Severity, note, unknown, warning
+from logctl.admin.changes.operation import Plan
+from logctl.admin.consequences.principals import unknown_users
+from logctl.admin.contexts.session import Session
+from logctl.admin.groups.groups import group_names
+from logctl.admin.wording import counted, listed
+from logctl.client.admin.acls import needs_parsing, range_support
+from logctl.client.admin.cluster import cluster_operations
+from logctl.client.names import or_near
+from logctl.common.errors import LogctlError
+from logctl.security.quotas import user_of
+
+_ROWS_SHOWN: Final = 8
+_LABELS: Final = {False: "Loses access", True: "Gains access"}
+_KINDS: Final = {False: "access-lost", True: "access-gained"}
+_text_of: Final = lru_cache(maxsize=1024)(Rule.__str__)
+
+
+def of_acls(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield the changes of access, the ACLs that change nothing, and names that match nothing yet."""
+    added, removed = planned_rules(plan, "acl.grant"), planned_rules(plan, "acl.revoke")
+    if not added and not removed:
+        return
+    present = list_rules(session.cluster, Filter(), session.deadline)
+    settings = read_settings(session.cluster, session.deadline)
+    if any(needs_parsing(host) for host in {rule.host for rule in (*present, *added)}):
+        settings = settings._replace(parses_hosts=range_support(session.cluster, session.deadline).matched)
+    operator = _operator(session)
+    is_hidden = settings.super_users is None
+    if is_hidden and operator and _is_super_user(session, operator, present, settings):
+        settings = settings._replace(super_users=frozenset([operator]))
+    transition = AclTransition(present, added, removed, settings)
+    changes = transition.changes()
+    topics = _names(session, "topic") if any(rule.resource_type == "topic" for rule in (*added, *removed)) else None
+    yield from _own_losses(changes, operator, settings)
+    yield from access_rows(changes, topics)
+    yield from _overruled(transition)
+    if is_hidden and any(not change.outcome.gained for change in changes):
+        yield unknown(f"super users keep all access, and the brokers do not show {SUPER_USERS}", setting=SUPER_USERS)
+    yield from _unknown_resources(plan, session, transition.added, topics)
+    known = {ANYONE, *(settings.super_users or ()), *(rule.principal for rule in present)}
+    principals = {rule.principal for rule in transition.added if rule.principal.startswith("User:")} - known
+    yield from unknown_users(plan, session, map(user_of, principals))
+
+
+def planned_rules(plan: Plan, action: str) -> list[Rule]:
+    return [rule_from(fields) for step in plan.steps if step.action == action for fields in step.arguments["rules"]]
+
+
+# -- gains and losses --------------------------------------------------------------------------------------------------
+
+
+def access_rows(changes: Iterable[AccessChange], topics: Sequence[str] | None) -> Iterator[Consequence]:
+    """Yield a row for each principal and set of operations; the last row of many holds all remaining changes.
+    `topics`: the sorted names of the existing topics, if known."""
+    rows: dict[bool, dict[object, list[AccessChange]]] = {False: {}, True: {}}
+    for change in changes:
+        key = change.principal, change.resource_type, change.outcome, _is_by_default(change)
+        rows[change.outcome.gained].setdefault(key, []).append(change)
+    for gained, by_key in rows.items():
+        groups = sorted(by_key.values(), key=lambda group: (not _is_by_default(group[0]), group[0].principal != ANYONE))
+        if not groups:
+            yield _row(gained, "nobody", [])
+        yield from (_row(gained, _row_text(group, topics), group) for group in groups[:_ROWS_SHOWN])
+        if rest := [change for group in groups[_ROWS_SHOWN:] for change in group]:
+            principals = listed(dict.fromkeys(change.principal for change in rest))
+            yield _row(gained, f"{counted(len(rest), 'more change')} for {principals}; -o json lists all", rest)
+
+
+def _row(gained: bool, message: str, changes: Sequence[AccessChange]) -> Consequence:
+    severity = Severity.WARNING if any(map(_is_by_default, changes)) else Severity.NOTE
+    fields = {"changes": [_document(change) for change in changes]}
+    return Consequence(_KINDS[gained], severity, message, fields, label=_LABELS[gained])
+
+
+def _is_by_default(change: AccessChange) -> bool:
+    """Return whether the change comes from a resource's first or last ACL, which no command states."""
+    return None in change.before or None in change.after
+
+
+def _document(change: AccessChange) -> dict[str, Any]:
+    return {
+        "principal": change.principal,
+        "except_principals": list(change.except_principals),
+        "host": change.outcome.host,
+        "except_hosts": list(change.outcome.except_hosts),
+        "operations": list(change.operations),
+        "resource_type": change.resource_type,
+        "resource": change.pattern._asdict(),
+        "except_resources": [pattern._asdict() for pattern in change.except_patterns],
+        "if_allow_without_acl": change.outcome.if_open,
+        "decided_before_by": [_text_of(rule) for rule in change.before if rule],
+        "decided_after_by": [_text_of(rule) for rule in change.after if rule],
+    }
+
+
+def _row_text(group: Sequence[AccessChange], topics: Sequence[str] | None) -> str:
+    """Return 'User:ann: read on topic orders (was allowed by: ...)' for changes that differ only in their resources."""
+    first, outcome = group[0], group[0].outcome
+    hosts = "" if outcome.host == ANYWHERE else f" from {outcome.host}"
+    if outcome.except_hosts:
+        hosts += f"{hosts and ','} except from {listed(outcome.except_hosts)}"
+    condition = ""
+    if outcome.if_open is not None:
+        condition = f", if {ALLOW_WITHOUT_ACL}={str(outcome.if_open).lower()}, which the brokers do not show"
+    access = f"{_operations_text(first)} on {_resources_text(group, topics)}{hosts}"
+    return f"{_principals_text(group)}: {access}{_reason_text(group)}{condition}"
+
+
+def _principals_text(group: Sequence[AccessChange]) -> str:
+    if group[0].principal != ANYONE:
+        return group[0].principal
+    excepted = {change.except_principals for change in group}
+    names = sorted({name for principals in excepted for name in principals})
+    return f"everyone{' (on some resources)' * (len(excepted) > 1)} except {listed(names)}" if names else "everyone"
+
+
+def _operations_text(change: AccessChange) -> str:
+    operations, possible = change.operations, OPERATIONS[change.resource_type]
+    lacking = [operation for operation in possible if operation not in operations]
+    if len(operations) <= max(3, len(lacking)):
+        return ", ".join(operations)
+    return f"all operations but {', '.join(lacking)}" if lacking else "all operations"
+
+
+def _resources_text(group: Sequence[AccessChange], topics: Sequence[str] | None) -> str:
+    kind = group[0].resource_type
+    if kind == "cluster":
+        return "the cluster"
+    included = dict.fromkeys(change.pattern for change in group)
+    excepted = dict.fromkeys(pattern for change in group for pattern in change.except_patterns)
+    patterns = [pattern for pattern in included if pattern not in excepted]
+    text = listed(_pattern_text(kind, pattern) for pattern in patterns)
+    if exceptions := [_pattern_text(kind, pattern) for pattern in excepted if pattern not in included]:
+        text += f" except {listed(exceptions)}"
+    if kind == "topic" and topics is not None and any(pattern.is_prefix for pattern in patterns):
+        existing = sorted({name for change in group for name in _matching(change, topics)})
+        text += f" [now {listed(existing) or 'no topic'}]"
+    return text
+
+
+def _pattern_text(kind: str, pattern: NamePattern) -> str:
+    if not pattern.is_prefix:
+        return f"{kind} {pattern.name}"
+    return f"every {kind} beginning with {pattern.name}" if pattern.name else f"every {kind}"
+
+
+def _matching(change: AccessChange, names: Sequence[str]) -> set[str]:
+    def named(pattern: NamePattern) -> Sequence[str]:
+        end = pattern.name + ("\U0010ffff" if pattern.is_prefix else "\0")
+        return names[bisect_left(names, pattern.name) : bisect_left(names, end)]
+
+    return set(named(change.pattern)).difference(*map(named, change.except_patterns))
+
+
+def _reason_text(group: Sequence[AccessChange]) -> str:
+    gained = group[0].outcome.gained
+    if _is_by_default(group[0]):
+        if gained:
+            return " (the last ACL is removed, and a resource without ACLs is open to everyone)"
+        return " (the first ACL is added; without ACLs the resource was open to everyone)"
+    rules = dict.fromkeys(rule for change in group for rule in change.before)
+    return f" (was {'denied' if gained else 'allowed'} by: {listed(rules, 2)})" if rules else ""
+
+
+def _overruled(transition: AclTransition) -> Iterator[Consequence]:
+    """Yield the changed ACLs whose purpose another ACL, or super.users, defeats."""
+    added, super_users = set(transition.added), transition.settings.super_users or ()
+    changed = (*transition.added, *transition.removed)
+    for principal in sorted({rule.principal for rule in changed}.intersection(super_users)):
+        yield note("super-user", f"{principal} is a super user, to whom ACLs do not apply", principal=principal)
+    defeated: dict[Rule, list[Rule]] = {}
+    for rule in changed:
+        should_allow = (rule.permission == "allow") == (rule in added)
+        deciding = None if rule.principal in super_users else transition.deciding_after(rule)
+        is_replacement = deciding in added and rule not in added
+        if deciding and (deciding.permission == "allow") != should_allow and not is_replacement:
+            defeated.setdefault(deciding, []).append(rule)
+    for deciding, rules in list(defeated.items())[:_ROWS_SHOWN]:
+        kind, state = ("access-kept", "allowed") if deciding.permission == "allow" else ("access-withheld", "denied")
+        access = listed(f"{rule.principal} {rule.operation} on {rule.resource}" for rule in rules)
+        yield warning(kind, f"{access} stays {state} by: {deciding}", acls=[*map(str, rules)], decided_by=str(deciding))
+    if len(defeated) > _ROWS_SHOWN:
+        rest = [str(rule) for rules in list(defeated.values())[_ROWS_SHOWN:] for rule in rules]
+        yield warning("more-acls-overruled", f"other ACLs overrule {counted(len(rest), 'more change')}", acls=rest)
+
+
+# -- the operator ------------------------------------------------------------------------------------------------------
+
+
+def _operator(session: Session) -> str | None:
+    """Return the session's own principal; None where the broker derives it from a certificate, ticket or token."""
+    client = session.cluster.client
+    return "User:ANONYMOUS" if client.is_anonymous else client.principal
+
+
+def _is_super_user(session: Session, operator: str, present: Sequence[Rule], settings: AuthorizerSettings) -> bool:
+    """Return whether the cluster gives the operator a right that the ACLs do not give."""
+    granted = cluster_operations(session.cluster, session.deadline)
+    rules = [rule for rule in present if rule.resource_type == "cluster"]
+    return any(
+        explain(rules, AccessCase(operator, "", operation, "cluster", CLUSTER_NAME), settings).allowed is False
+        for operation in OPERATIONS["cluster"]
+        if granted > 0 and granted >> code_of("operation", operation) & 1
+    )
+
+
+def _own_losses(
+    changes: Sequence[AccessChange], operator: str | None, settings: AuthorizerSettings
+) -> Iterator[Consequence]:
+    losses = [change for change in changes if not change.outcome.gained]
+    if operator is not None:
+        losses = [change for change in losses if change.is_for(operator)]
+    locking = [change for change in losses if change.resource_type == "cluster" and "alter" in change.operations]
+    advice = "without alter on the cluster you cannot change ACLs, nor undo this change" if locking else ""
+    if operator is None and locking:
+        message = f"you may lose your own access: {_row_text(locking[:1], None)}; your login's principal is unknown"
+        yield warning("own-access-lost", message, advice, principal=None, locks_out=True)
+    elif operator is not None and losses and operator not in (settings.super_users or ()):
+        is_certain = any(loss.outcome[2:] == (None, ANYWHERE, ()) for loss in locking or losses)
+        ordered = [*locking, *(loss for loss in losses if loss not in locking)]
+        access = listed((f"{_operations_text(loss)} on {_resources_text([loss], None)}" for loss in ordered), 2)
+        message = f"you ({operator}) {'lose' if is_certain else 'may lose'} {access}"
+        yield warning("own-access-lost", message, advice, principal=operator, locks_out=bool(locking))
+
+
+# -- names that match nothing ------------------------------------------------------------------------------------------
+
+
+def _names(session: Session, kind: str) -> list[str] | None:
+    """Return the sorted names of the topics or groups; None if they cannot be listed."""
+    with suppress(LogctlError):
+        if kind == "group":
+            return sorted(group_names(session.cluster, session.deadline))
+        return sorted(topic.name for topic in session.cluster.refresh(session.deadline, None).topics if topic.name)
+    return None
+
+
+def _unknown_resources(
+    plan: Plan, session: Session, added: Sequence[Rule], topics: Sequence[str] | None
+) -> Iterator[Consequence]:
+    """Yield the topics and groups that do not exist: an ACL may precede its resource, but the name may be misspelt."""
+    for kind in ("topic", "group"):
+        named = {rule.resource_name for rule in added if (rule.resource_type, rule.pattern_type) == (kind, "literal")}
+        named -= {"*", *(change.resource.name for change in plan.changes if change.resource.kind == kind)}
+        existing = None if not named else topics if kind == "topic" else _names(session, kind)
+        if existing is not None and (missing := sorted(named.difference(existing))):
+            message = f"no {kind} {listed(missing)} exists yet"
+            message = or_near(message, missing, existing) if len(missing) == 1 else message
+            yield note("unknown-resource", message, resource_type=kind, names=missing)

@@ -1,0 +1,141 @@
+"""The ACLs, quotas and delegation tokens that outlast a deleted user or pass to a new user, and the ends of logins."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import Final, NamedTuple, TypeVar
+
+from logctl.admin.access.acl_rules import Filter
+from logctl.admin.access.acls import list_rules
+from logctl.admin.access.quotas import Quota, list_quotas, subject_from
+from logctl.admin.changes.consequence import Consequence, Severity, note, unknown, warning
+from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.registry import find
+from logctl.admin.consequences.acls import planned_rules
+from logctl.admin.contexts.session import Session
+from logctl.admin.wording import counted, listed
+from logctl.client.admin.tokens import list_tokens
+from logctl.client.link import NotOffered
+from logctl.common.errors import LogctlError
+
+_USERS_SHOWN: Final = 10
+_ABSENT: Final = ("SECURITY_DISABLED", "DELEGATION_TOKEN_AUTH_DISABLED")
+"""The errors of a cluster that has no ACLs or no tokens."""
+_Item = TypeVar("_Item")
+
+
+class _Belonging(NamedTuple):
+    """An ACL, a quota or a token that names a principal, with the command that removes it."""
+
+    noun: str
+    name: str
+    removal: str
+
+
+def of_users(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield what stays of each deleted user, what each new user inherits, and the end of the operator's own login."""
+    changes = [change for change in plan.changes if change.resource.kind == "user"]
+    deleted = [change.resource.name for change in changes if change.after is None]
+    created = [change.resource.name for change in changes if change.before is None]
+    for resource, before, _ in changes:
+        had_password = before is not None and any(before["mechanisms"].values())
+        if had_password and f"User:{resource.name}" == session.cluster.client.principal:
+            message = f"you are logged in as user {resource.name}: your next login may fail"
+            yield warning("own-login-changed", message, user=resource.name)
+    if not deleted and not created:
+        return
+    doubts: dict[str, str] = {}
+    belongings = _belongings(plan, session, {f"User:{name}" for name in (*deleted, *created)}, doubts)
+    named = [name for name in (*deleted, *created) if f"User:{name}" in belongings]
+    for name in named[:_USERS_SHOWN]:
+        yield _of_user(name, belongings[f"User:{name}"], is_deleted=name in deleted)
+    if rest := named[_USERS_SHOWN:]:
+        yield warning("more-user-leftovers", f"ACLs, quotas or tokens also name the users {listed(rest)}", users=rest)
+    if deleted:
+        yield note("connections-stay", "open connections of a deleted user keep working until they log in again")
+        yield from (
+            unknown(f"{noun} of a deleted user stay, and cannot be listed: {why}") for noun, why in doubts.items()
+        )
+
+
+def of_tokens(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield whose access a new delegation token carries, and whose logins an expired token ends."""
+    for step in plan.steps:
+        if step.action == "token.create":
+            owner = step.arguments["owner"] or session.cluster.client.principal
+            message = f"whoever reads {step.arguments['path']} can log in with all access of {owner or 'your login'}"
+            yield note("token-access", message, owner=owner)
+        elif step.action == "token.expire":
+            message = "clients that use the token cannot log in once it has expired; the owner's other logins stay"
+            yield note("token-logins-end", message, token=step.arguments["token_id"])
+
+
+def _of_user(name: str, belongings: Sequence[_Belonging], *, is_deleted: bool) -> Consequence:
+    names: dict[str, list[str]] = {"ACL": [], "quota": [], "token": []}
+    for belonging in belongings:
+        names[belonging.noun].append(belonging.name)
+    amounts = ", ".join(counted(len(items), noun) for noun, items in names.items() if items)
+    commands = list(dict.fromkeys(belonging.removal for belonging in belongings))
+    fields = {"user": name, **{f"{noun.lower()}s": items for noun, items in names.items()}, "commands": commands}
+    if not is_deleted:
+        message = f"user {name} gets what the cluster already has for that name: {amounts}"
+        return Consequence("user-inherits", Severity.NOTE, message, fields)
+    message = f"user {name} leaves behind {amounts}, which the next user of that name gets"
+    if names["token"]:
+        message += "; a token logs in without the password"
+    return Consequence("user-leftovers", Severity.WARNING, message, fields, f"to remove them: {'; '.join(commands)}")
+
+
+def _belongings(
+    plan: Plan, session: Session, principals: set[str], doubts: dict[str, str]
+) -> dict[str, list[_Belonging]]:
+    """Return what names each principal and is not removed by the plan. Adds the listings that fail to `doubts`."""
+
+    def read(noun: str, items: Callable[[], list[_Item]]) -> list[_Item]:
+        try:
+            return items()
+        except LogctlError as error:
+            if error.kafka_name not in _ABSENT and not isinstance(error, NotOffered):
+                doubts[noun] = error.kafka_name or error.message
+            return []
+
+    cluster, deadline = session.cluster, session.deadline
+    belongings: dict[str, list[_Belonging]] = {}
+    revoked = set(planned_rules(plan, "acl.revoke"))
+    for rule in read("ACLs", lambda: list_rules(cluster, Filter(), deadline)):
+        if rule.principal in principals and rule not in revoked:
+            argument = "deny_principal" if rule.permission == "deny" else "principal"
+            removal = find("acl", "revoke").command_line({argument: [rule.principal]})
+            belongings.setdefault(rule.principal, []).append(_Belonging("ACL", str(rule), removal))
+    for quota in _remaining(plan, read("quotas", lambda: list_quotas(cluster, deadline))):
+        user = dict(quota.subject.parts).get("user")
+        if user is not None and f"User:{user}" in principals:
+            belongings.setdefault(f"User:{user}", []).append(_Belonging("quota", str(quota.subject), _unset(quota)))
+    if not cluster.client.is_anonymous:  # brokers refuse token requests without a login
+        for token in read("delegation tokens", lambda: list(list_tokens(cluster, deadline).values())):
+            if token.owner in principals:
+                removal = f"logctl token expire {token.token_id}"
+                belongings.setdefault(token.owner, []).append(_Belonging("token", token.token_id, removal))
+    return belongings
+
+
+def _remaining(plan: Plan, quotas: Sequence[Quota]) -> Iterator[Quota]:
+    """Yield the quotas without the limits that the plan removes."""
+    removed = {
+        (subject_from(step.arguments["entity"]), key)
+        for step in plan.steps
+        if step.action == "quota.change"
+        for key, value in step.arguments["limits"].items()
+        if value is None
+    }
+    for subject, limits in quotas:
+        if kept := {key: value for key, value in limits.items() if (subject, key) not in removed}:
+            yield Quota(subject, kept)
+
+
+def _unset(quota: Quota) -> str:
+    arguments: dict[str, object] = {"limits": list(quota.limits)}
+    for kind, name in quota.subject.parts:
+        flag = kind.removesuffix("-id")
+        arguments |= {f"{flag}_defaults": True} if name is None else {flag: name}
+    return find("quota", "unset").command_line(arguments)
