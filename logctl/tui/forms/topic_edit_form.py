@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.configs.readable import readable_value
+from logctl.admin.listings.setting_values import readable_value
 from logctl.common.errors import UsageError
 from logctl.tui.forms.fields import FieldKind, FieldProblem, FieldValues, FormField, pairs_of, text_or_none, texts_of
 from logctl.tui.forms.form import HandMadeForm
