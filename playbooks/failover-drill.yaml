@@ -5,6 +5,10 @@ description: |
   Producers and consumers of replicated topics keep working during the drill.
 parameters:
   data: {type: text, description: The data folder of the nodes; by default your own data folder., default: null}
+  blocking:
+    type: boolean
+    description: Restart a node even if partitions become unreadable or refuse writes meanwhile.
+    default: false
 steps:
   - name: the cluster can lose a node
     check: size(brokers) >= 3 && cluster.under_replicated == 0
@@ -14,7 +18,7 @@ steps:
     steps:
       - name: restart node ${broker.id}, the active controller
         change: node restart
-        with: {nodes: ["${string(broker.id)}"], data: "${data}"}
+        with: {nodes: ["${string(broker.id)}"], data: "${data}", blocking: "${blocking}"}
         undo: none
       - name: another node is the controller
         until: cluster.controller >= 0 && cluster.controller != broker.id

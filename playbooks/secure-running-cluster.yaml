@@ -5,17 +5,21 @@ description: |
   Clients without a login keep working. Once all clients log in, run `logctl node secure require` to require logins.
 parameters:
   data: {type: text, description: The data folder of the nodes; by default your own data folder., default: null}
+  blocking:
+    type: boolean
+    description: Restart a node even if partitions become unreadable or refuse writes meanwhile.
+    default: false
 steps:
   - name: no replica is missing
     check: cluster.under_replicated == 0 && size(cluster.missing_brokers) == 0
     otherwise: cannot restart brokers while replicas are missing; run `logctl cluster health` for details
   - name: listeners accept TLS and logins
     change: node secure
-    with: {stage: allow, data: "${data}"}
+    with: {stage: allow, data: "${data}", blocking: "${blocking}"}
     undo: none
   - name: nodes use TLS among themselves
     change: node secure
-    with: {stage: prefer, data: "${data}"}
+    with: {stage: prefer, data: "${data}", blocking: "${blocking}"}
     gate: [offline-partitions, under-replicated]
     undo: none
   - name: elect the preferred leaders

@@ -212,6 +212,13 @@ def add_command(
         held.append(after._replace(current=name) if use else after)
     for sentence in relative_paths(from_file(context.command_config)[0] if context.command_config else ()):
         output.warn(sentence)
+    if before is not None and before.cluster_id and not context.cluster_id:
+        output.warn(
+            f"context {name} no longer expects cluster id {before.cluster_id}, and accepts any cluster; "
+            f"`logctl context test {name} --remember` stores the id again"
+        )
+    if before is not None and before.guard != "none" and guard == "none":
+        output.warn(f"context {name} no longer has the guard {before.guard}; to keep it, add --guard {before.guard}")
     output.note(f"added context {name}" + (", which is now the current context" if use else ""))
 
 

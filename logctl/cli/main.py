@@ -274,7 +274,7 @@ def _invoke(arguments: list[str]) -> int:
             if type(error).__name__ == "NoArgsIsHelpError":
                 print(error.format_message(), file=sys.stderr)
                 return Exit.USAGE
-            from logctl.cli.shell.misuse import corrected
+            from logctl.cli.misuse import corrected
 
             arguments = corrected(arguments, error)
 

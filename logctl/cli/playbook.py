@@ -52,6 +52,10 @@ Secrets = Annotated[
 Approve = Annotated[
     bool, typer.Option("--approve", help="Approve all of the playbook's approval steps without asking.")
 ]
+Reload = Annotated[
+    bool,
+    typer.Option("--reload", help="Continue with the edited playbook file. Steps that have started must be unchanged."),
+]
 RunId = Annotated[
     str | None,
     typer.Argument(metavar="ID", help="A run id from `logctl playbook history`, a prefix of the id, or 'last'."),
@@ -134,7 +138,9 @@ def lint(
     wrong = 0
     for path in files:
         try:
-            read_file(Path(path)) if Path(path).is_file() else _open(path)
+            playbook = read_file(Path(path)) if Path(path).is_file() else _open(path)
+            for warning in playbook.warnings:
+                output.warn(warning)
             output.note(f"playbook {path}: no fault found")
         except InvalidPlaybook as invalid:
             wrong += len(invalid.faults)
@@ -186,17 +192,20 @@ def run(call: CommonOptions, name: Name = None, parameters: Parameters = None, a
 
 
 @journal_command
-def resume(call: CommonOptions, run_id: RunId = None, secrets: Secrets = None, approve: Approve = False) -> int:
+def resume(
+    call: CommonOptions, run_id: RunId = None, secrets: Secrets = None, approve: Approve = False, reload: Reload = False
+) -> int:
     """Continue an interrupted or failed playbook run at the step where it stopped.
 
-    The run uses the playbook text and the cluster that it started with.
+    The run uses the playbook text and the cluster that it started with. If the file has been edited since, the
+    command offers to continue with the edited file.
 
     \b
     Example:
       logctl playbook resume last
     """
     from logctl.admin.changes.history import DONE
-    from logctl.admin.playbooks.reader import read_playbook
+    from logctl.admin.playbooks.edits import recorded_playbook, reloaded_playbook
     from logctl.cli.shell.session import connected
 
     record = _settled(run_id, "resumed")
@@ -208,7 +217,7 @@ def resume(call: CommonOptions, run_id: RunId = None, secrets: Secrets = None, a
             f"playbook run {record.run_id} cannot be resumed: its rollback has started",
             f"finish the rollback with `logctl playbook rollback {record.run_id}`",
         )
-    playbook = read_playbook(record.text, record.source)
+    playbook = reloaded_playbook(record) if reload or _takes_edit(record, call) else recorded_playbook(record)
     values = _recorded_values(playbook, record, secrets)
     with connected(_target(call.target, record), call.timeout) as session:
         return _carry_out(session, playbook, values, call, approve, record)
@@ -222,7 +231,7 @@ def rollback(call: CommonOptions, run_id: RunId = None, secrets: Secrets = None,
     Example:
       logctl playbook rollback last
     """
-    from logctl.admin.playbooks.reader import read_playbook
+    from logctl.admin.playbooks.edits import recorded_playbook
     from logctl.admin.playbooks.rollback import plan_rollback
     from logctl.admin.playbooks.run import PlaybookRun
     from logctl.cli.shell.confirm import confirm_plan
@@ -230,7 +239,7 @@ def rollback(call: CommonOptions, run_id: RunId = None, secrets: Secrets = None,
     from logctl.cli.shell.session import connected
 
     record = _settled(run_id, "rolled back")
-    playbook = read_playbook(record.text, record.source)
+    playbook = recorded_playbook(record)
     values = _recorded_values(playbook, record, secrets)
     with connected(_target(call.target, record), call.timeout) as session:
         back = plan_rollback(session, playbook, record)
@@ -321,6 +330,20 @@ def _values(playbook: Playbook, pairs: list[str] | None) -> dict[str, Any]:
     return values_of(playbook, {**given, **{name: value for name, value in typed.items() if value is not None}})
 
 
+def _takes_edit(record: PlaybookRecord, call: CommonOptions) -> bool:
+    """Return whether the operator wants to continue with an edited file. Where nobody can be asked, warn instead."""
+    from logctl.admin.playbooks.edits import is_edited
+    from logctl.cli.shell.confirm import approved, can_ask
+
+    if not is_edited(record):
+        return False
+    edited = f"{record.path} was edited after the run began"
+    if can_ask() and not call.flags.yes:
+        return approved(f"{edited}. Continue with the edited file?", record.context or record.bootstrap)
+    output.warn(f"{edited}, and the run ignores the edit; to use it: `logctl playbook resume {record.run_id} --reload`")
+    return False
+
+
 def _recorded_values(playbook: Playbook, record: PlaybookRecord, pairs: list[str] | None) -> dict[str, Any]:
     """The parameters of an earlier run. Its secrets are not in the journal: they are given or asked for again."""
     from logctl.admin.playbooks.model import SECRET
@@ -328,14 +351,18 @@ def _recorded_values(playbook: Playbook, record: PlaybookRecord, pairs: list[str
     from logctl.cli.shell.playbook_run import asked
 
     given = given_pairs(pairs or [])
-    secrets = {one.name: one for one in playbook.parameters if one.type == SECRET and record.parameters[one.name]}
+    secrets = {
+        one.name: one
+        for one in playbook.parameters
+        if one.type == SECRET and record.parameters.get(one.name, one.required)
+    }
     if others := sorted(given.keys() - secrets.keys()):
         raise UsageError(
             f"cannot set {others[0]!r}: playbook run {record.run_id} uses no secret parameter of that name",
             "pass only secret parameters when you resume or roll back a playbook run; the other parameters keep "
             "the values that the run started with",
         )
-    values = dict(record.parameters)
+    values = {one.name: record.parameters.get(one.name) for one in playbook.parameters}
     for name, parameter in secrets.items():
         values[name] = given[name] if name in given else asked(parameter)
         if values[name] is None:

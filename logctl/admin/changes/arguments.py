@@ -85,6 +85,11 @@ class ChangeArgument(NamedTuple):
         return self.type is Secret
 
     @property
+    def takes_list_as_text(self) -> bool:
+        """Whether the shell writes a list as one word, such as 1,2 or 1:2,2:3. A file may write the list itself."""
+        return self.type is str and "," in self.about.value
+
+    @property
     def noun(self) -> str:
         """What one value is, in a sentence: 'topic'."""
         return (self.about.value or self.name).partition("[")[0].lower()
@@ -102,6 +107,8 @@ class ChangeArgument(NamedTuple):
             return ValueType(self.type, f"one of {', '.join(one.value for one in self.type)}").read(self.name, given)
         if self.element is int:
             return tuple(VALUE_TYPES[int].read(self.name, one) for one in VALUE_TYPES[tuple].read(self.name, given))
+        if self.takes_list_as_text and isinstance(given, list | tuple):
+            given = ",".join(":".join(VALUE_TYPES[tuple].read(self.name, entry)) for entry in given)
         value = VALUE_TYPES[self.type].read(self.name, given)
         if self.choices and value not in self.choices:
             raise UsageError(f"{self.name}: {value!r} is not one of {', '.join(self.choices)}")

@@ -40,7 +40,7 @@ _REQUEST_S: Final = 10.0
 _VOTER_LAG_MS: Final = 10_000
 _BLOCKING_HINT: Final = (
     "start the nodes that are down, add replicas to the affected topics, or add --blocking to accept an outage "
-    "(playbooks: -p blocking=true; dashboard: Allow outage)"
+    "(dashboard: Allow outage)"
 )
 
 

@@ -26,6 +26,10 @@ _COLUMN: Final = re.compile(r"<input>:(\d+):(\d+): (?:Syntax error: )?(.*)")
 _HINT: Final = "write expressions in CEL (Common Expression Language), as in size(topics) > 3 && broker.rack == 'a'"
 
 
+class FaultyExpression(OperationFailed):
+    """An expression that fails whatever the state of the cluster is."""
+
+
 class Expression(NamedTuple):
     """A compiled expression. `names`: the variables that it reads. `where`: FILE:LINE:COLUMN."""
 
@@ -35,18 +39,32 @@ class Expression(NamedTuple):
 
     def value(self, facts: Mapping[str, Any]) -> Any:
         """What it is with these variables. Raises OperationFailed."""
+        variables = {name: facts[name] for name in self.names if name in facts}
         try:
-            variables = {name: facts[name] for name in self.names if name in facts}
             return _program(self.text).execute({"to_ms": _to_ms, **variables})
         except (ArithmeticError, LookupError, RuntimeError, TypeError, ValueError) as error:
-            raise OperationFailed(f"{self.where}: `{self.text}` cannot be evaluated: {_reason(error)}", _HINT) from None
+            failure = OperationFailed if self._may_pass_later(error, variables) else FaultyExpression
+            raise failure(f"{self.where}: `{self.text}` cannot be evaluated: {_reason(error)}", _HINT) from None
+
+    def _may_pass_later(self, error: Exception, variables: Mapping[str, Any]) -> bool:
+        """Return whether other values could mend the error: a missing entry, a zero, or a null that the text names."""
+        if isinstance(error, KeyError):
+            return "[" in self.text or not re.search(rf"\.\s*{re.escape(str(error.args[0]))}\b", self.text)
+        return isinstance(error, ArithmeticError | IndexError) or _has_null(variables, {*re.findall(r"\w+", self.text)})
 
     def truth(self, facts: Mapping[str, Any]) -> bool:
         """The same for a condition. Raises OperationFailed when it is neither true nor false."""
         value = self.value(facts)
         if not isinstance(value, bool):
-            raise OperationFailed(f"{self.where}: condition `{self.text}` is {value!r}, neither true nor false", _HINT)
+            failure = OperationFailed if value is None else FaultyExpression
+            raise failure(f"{self.where}: condition `{self.text}` is {value!r}, neither true nor false", _HINT)
         return value
+
+
+def _has_null(value: Any, names: set[str]) -> bool:
+    if isinstance(value, Mapping):
+        return any(entry is None or _has_null(entry, names) for name, entry in value.items() if name in names)
+    return isinstance(value, list | tuple) and any(_has_null(entry, names) for entry in value)
 
 
 def _to_ms(duration: str) -> int:

@@ -159,7 +159,7 @@ def only_reports(steps: tuple[PlaybookStep, ...]) -> bool:
 
 class Playbook(NamedTuple):
     """`contexts`: shell patterns of the contexts in which it may run; none: everywhere. `text`: of the file, which the
-    journal keeps. `source`: the file's name."""
+    journal keeps. `source`: the file's name. `warnings`: about text that is valid, and probably not meant."""
 
     name: str
     description: str
@@ -168,6 +168,7 @@ class Playbook(NamedTuple):
     steps: tuple[PlaybookStep, ...]
     text: str = ""
     source: str = ""
+    warnings: tuple[str, ...] = ()
 
     @property
     def summary(self) -> str:

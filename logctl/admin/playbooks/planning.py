@@ -3,7 +3,7 @@
 The plan is a forecast. A wait, an approval, a remote step and a change of nodes leave the cluster in a state that no
 projection knows, and the projection of other changes is incomplete. A step behind these is never refused, skipped or
 called unnecessary because of the cluster's state: it is planned when it is reached, and is confirmed with its highest
-risk. A wrong argument or host is refused wherever it stands.
+risk. A wrong argument, host or expression is refused wherever it stands.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from logctl.admin.configs.losses import inherited
 from logctl.admin.configs.setting_names import OF_TOPICS, settings_known
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text
-from logctl.admin.playbooks.expressions import shown
+from logctl.admin.playbooks.expressions import FaultyExpression, shown
 from logctl.admin.playbooks.model import (
     CONTINUE,
     MACHINE,
@@ -44,6 +44,7 @@ from logctl.admin.playbooks.projection import Projection
 from logctl.admin.playbooks.remote_nodes import NodeAccess, host_names
 from logctl.admin.playbooks.retries import can_retry
 from logctl.admin.playbooks.runs import PlaybookRecord, plans_of, taken_up
+from logctl.admin.playbooks.spelling import playbook_spelling
 from logctl.admin.playbooks.variables import PlaybookVariables, item_name
 from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable, UsageError
 
@@ -84,7 +85,7 @@ class PlaybookPlan(NamedTuple):
     @property
     def warnings(self) -> tuple[str, ...]:
         found = [warning for one in self.steps if one.plan is not None for warning in one.plan.warnings]
-        return tuple(dict.fromkeys(found))
+        return tuple(dict.fromkeys([*self.playbook.warnings, *found]))
 
     def whole(self, verb: str = "run") -> Plan:
         """All changes as one plan, which the context's guard decides about."""
@@ -103,6 +104,7 @@ class PlaybookPlanner:
         self._session = session
         self._record = record
         self._nodes = nodes
+        self._playbook: Playbook
         self.projection = Projection()
         self._unforeseen = ""
         """The key of the last step so far whose effect on the cluster is not projected."""
@@ -111,6 +113,7 @@ class PlaybookPlanner:
 
     def whole(self, playbook: Playbook, values: dict[str, Any]) -> PlaybookPlan:
         """Raises Unreachable when no broker answers."""
+        self._playbook = playbook
         variables = PlaybookVariables(values, self.projection)
         steps = tuple(self._steps(playbook.steps, "", variables))
         return PlaybookPlan(playbook, steps, self._session.cluster.refresh(self._session.deadline).cluster_id)
@@ -177,7 +180,8 @@ class PlaybookPlanner:
             else:
                 yield _with_retries(self._planned(step, key, title, variables), step)
         except LogctlError as error:
-            if behind and variables.reads_cluster(read) and not self._session.deadline.cancelled:
+            may_pass = behind and variables.reads_cluster(read) and not isinstance(error, FaultyExpression)
+            if may_pass and not self._session.deadline.cancelled:
                 self._session.deadline.renew()
                 may_fail = f"playbook step {key} may fail: {error.message}"
                 yield self._later(step, key, title, variables, _depends(behind, key), may_fail)
@@ -213,7 +217,8 @@ class PlaybookPlanner:
     def _planned(self, step: PlaybookStep, key: str, title: str, variables: PlaybookVariables) -> PlannedStep:
         kind = step.kind
         if isinstance(kind, ChangeStep):
-            return self._change(step, kind, key, title, variables)
+            with playbook_spelling(kind, self._playbook):
+                return self._change(step, kind, key, title, variables)
         if step.register:
             variables.unknown.add(step.register)
         if isinstance(kind, CheckStep):
@@ -224,7 +229,18 @@ class PlaybookPlanner:
             self._unforeseen = key
             return PlannedStep(key, title, ASKED, (shown(variables.filled(kind.question, self._session)),))
         assert isinstance(kind, TellStep)
+        if self._unforeseen or self._projected:
+            self._try_text(kind, variables)
         return PlannedStep(key, title, TOLD)
+
+    def _try_text(self, kind: TellStep, variables: PlaybookVariables) -> None:
+        """Raise FaultyExpression for a text that would fail after the changes before it."""
+        try:
+            variables.filled(kind.text, self._session)
+        except FaultyExpression:
+            raise
+        except LogctlError:
+            self._session.deadline.renew()
 
     def _remote(self, kind: RemoteStep, key: str, title: str, variables: PlaybookVariables) -> PlannedStep:
         hosts = host_names(variables.filled(kind.hosts, self._session))

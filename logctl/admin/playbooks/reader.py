@@ -19,15 +19,18 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from difflib import get_close_matches
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.arguments import ChangeArgument
 from logctl.admin.changes.registry import RegisteredChange, find
+from logctl.admin.command_nesting import unnested
 from logctl.admin.nodes.checks import CHECKS
 from logctl.admin.playbooks.expressions import Expression, Template, expression, names_in, template
-from logctl.admin.playbooks.facts import FACTS, ORDERS, UNRESERVED, fields_of
+from logctl.admin.playbooks.facts import FACTS, ORDERS, UNRESERVED
+from logctl.admin.playbooks.field_paths import FACT_TYPES, Types, item_type, unknown_fields
 from logctl.admin.playbooks.fields import FaultList, PlaybookField, root
 from logctl.admin.playbooks.model import (
     CONTINUE,
@@ -56,6 +59,7 @@ from logctl.common.files.text import read_text
 
 _NAME: Final = re.compile(r"[a-z][a-z0-9-]*")
 _VARIABLE: Final = re.compile(r"[a-z][a-z0-9_]*")
+_FOREIGN_TEMPLATE: Final = re.compile(r"\{\{\s*([A-Za-z_][\w.]*)\s*(?:\|[^{}]*)?\}\}")
 _FIELDS: Final = ("name", "description", "parameters", "contexts", "steps")
 _OF_PARAMETER: Final = ("type", "description", "default", "choices", "check")
 _RESERVED: Final = FACTS.keys() - UNRESERVED
@@ -63,16 +67,15 @@ COMMON_FIELDS: Final = ("name", "when", "register", "on_failure", "undo", "gate"
 
 
 class _Scope(NamedTuple):
-    """What an expression may name here. `alike`: a variable -> the fact whose fields it has. `secrets`: the
-    variables that must not be shown."""
+    """What an expression may name here. `types`: of the variables whose fields are checked; None checks no fields.
+    `secrets`: the variables that must not be shown."""
 
     names: frozenset[str]
-    alike: Mapping[str, str]
+    types: Types | None
     secrets: frozenset[str] = frozenset()
 
-    def plus(self, name: str, like: str = "") -> _Scope:
-        alike = {variable: fact for variable, fact in {**self.alike, name: like}.items() if fact}
-        return _Scope(self.names | {name}, alike, self.secrets)
+    def plus(self, name: str, hint: type | None = None) -> _Scope:
+        return _Scope(self.names | {name}, None if self.types is None else {**self.types, name: hint}, self.secrets)
 
     def with_result(self, name: str, kind: StepKind) -> _Scope:
         """The scope behind a step that registers `name`."""
@@ -80,11 +83,11 @@ class _Scope(NamedTuple):
         return self.plus(name)._replace(secrets=self.secrets | hidden)
 
 
-def read_playbook(text: str, source: str) -> Playbook:
+def read_playbook(text: str, source: str, *, checks_fields: bool = True) -> Playbook:
     """The playbook in the text of a file. Raises InvalidPlaybook with everything that is wrong with it."""
     faults = FaultList()
     with faults.collecting():
-        return _Reader(faults).playbook(text, source)
+        return _Reader(faults).playbook(text, source, checks_fields)
     faults.raise_any()
     raise AssertionError("a playbook or its faults")
 
@@ -104,7 +107,7 @@ class _Reader:
         self._faults = faults
         self._collecting = faults.collecting
 
-    def playbook(self, text: str, source: str) -> Playbook:
+    def playbook(self, text: str, source: str, checks_fields: bool) -> Playbook:
         top = root(text, source)
         fields = top.table(_FIELDS, "a playbook")
         for name in ("name", "description", "steps"):
@@ -116,12 +119,12 @@ class _Reader:
         parameters = self._parameters(fields["parameters"]) if "parameters" in fields else ()
         known = frozenset(fields["parameters"].table()) if "parameters" in fields else frozenset()
         secrets = frozenset(parameter.name for parameter in parameters if parameter.type == SECRET)
-        tables = {name: name for name in ("cluster", "quorum") if name not in known}
-        steps = self._steps(fields["steps"], _Scope(known | _RESERVED, tables, secrets))
+        types = {**FACT_TYPES, **dict.fromkeys(known)} if checks_fields else None
+        steps = self._steps(fields["steps"], _Scope(known | _RESERVED, types, secrets))
         description = fields["description"].text()
         contexts = fields["contexts"].texts() if "contexts" in fields else ()
         self._faults.raise_any()
-        return Playbook(name, description, parameters, contexts, steps, text, source)
+        return Playbook(name, description, parameters, contexts, steps, text, source, tuple(_foreign_templates(top)))
 
     # -- parameters ----------------------------------------------------------------------------------------------------
 
@@ -191,9 +194,9 @@ class _Reader:
         return self._steps(given, scope)
 
     def change(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> StepKind:
-        noun, _, verb = given.text().partition(" ")
+        noun, _, verb = " ".join(unnested(given.text().split())).partition(" ")
         with given.locating_errors():
-            change = find(noun, verb.strip())
+            change = find(noun, verb)
         table = fields["with"].table() if "with" in fields else {}
         arguments: dict[str, Any] = {}
         for name, field in table.items():
@@ -206,7 +209,7 @@ class _Reader:
             if one.required and one.name not in arguments and len(arguments) == len(table):
                 given.refuse(
                     f"`{change.name}` needs the argument `{one.name}`: {one.about.help}",
-                    f"`logctl {change.name} --help` lists the arguments",
+                    f"`{change.command} --help` lists the arguments",
                 )
         with given.locating_errors():
             change.refuse_empty(arguments)
@@ -227,7 +230,7 @@ class _Reader:
                 f"playbook variable {variable} is already defined",
                 "set `as: NAME` on the playbook's `for_each` step to give its loop variable another name",
             )
-        inside = scope.plus(variable, f"{noun}s")
+        inside = scope.plus(variable, item_type(noun))
         order = fields["order"].one_of(tuple(ORDERS[noun])) if "order" in fields else next(iter(ORDERS[noun]))
         where = _condition(fields["where"], inside) if "where" in fields else None
         return LoopStep(noun, variable, order, where, self._steps(fields["steps"], inside))
@@ -322,21 +325,22 @@ def _converted(parameter: PlaybookParameter, field: PlaybookField) -> Any:
 
 def arguments_by_name(change: RegisteredChange) -> dict[str, ChangeArgument]:
     """The arguments by their names, and by what the command's help calls them where only one is called so: `topic` for
-    TOPIC, `all` for --all."""
+    TOPIC, `all` for --all, and both `replication_factor` and `replication-factor`."""
     called = [
         (one.noun.partition("=")[0] if one.positional else one.option.strip("-").replace("-", "_"), one)
         for one in change.fields
     ]
     count = Counter(name for name, _ in called)
-    return {name: one for name, one in called if count[name] == 1} | {one.name: one for one in change.fields}
+    known = {name: one for name, one in called if count[name] == 1} | {one.name: one for one in change.fields}
+    return known | {name.replace("_", "-"): one for name, one in known.items()}
 
 
 def _argument(change: RegisteredChange, name: str, field: PlaybookField) -> ChangeArgument:
     known = arguments_by_name(change)
-    if name not in known:
+    if name.removeprefix("--") not in known:
         there = ", ".join(one.name for one in change.fields)
         field.refuse(f"`{change.name}` has no argument {name!r}", f"valid arguments: {there}")
-    return known[name]
+    return known[name.removeprefix("--")]
 
 
 def _argument_value(argument: ChangeArgument, field: PlaybookField, scope: _Scope) -> Any:
@@ -400,11 +404,21 @@ def _check_names(found: Expression, field: PlaybookField, scope: _Scope) -> None
             f"`{found.text}` reads the variable `{name}`, which is not defined at this point of the playbook",
             f"defined names: {known}",
         )
-    for name, fact in scope.alike.items():
-        for attribute in re.findall(rf"(?<![\w.]){name}\.(\w+)(?!\s*\()", found.text):
-            if attribute not in fields_of(fact):
-                valid = f"valid fields: {', '.join(fields_of(fact))}"
-                field.refuse(f"variable `{name}` has no field `{attribute}`", valid)
+    for owner, name, valid in unknown_fields(found.text, scope.types) if scope.types else ():
+        near = "".join(f"did you mean `{match}`? " for match in get_close_matches(name, valid, 1))
+        of_list = "read the fields of a list's entries with all, exists, filter, map or an index"
+        hint = f"{near}valid fields: {', '.join(valid)}" if valid else of_list
+        field.refuse(f"variable `{owner}` has no field `{name}`", hint)
+
+
+def _foreign_templates(field: PlaybookField) -> Iterator[str]:
+    """Yield a warning for each `{{ name }}`, which Ansible and Helm replace, and which is plain text here."""
+    if field.node.id == "scalar":
+        for match in _FOREIGN_TEMPLATE.finditer(field.node.value):
+            yield f"{field.where}: `{match[0]}` is used as it is written; for an expression write ${{{match[1]}}}"
+        return
+    for entry in field.node.value:
+        yield from _foreign_templates(PlaybookField(entry[1] if isinstance(entry, tuple) else entry, field.source))
 
 
 def _matching(field: PlaybookField, form: re.Pattern[str], expected: str) -> str:

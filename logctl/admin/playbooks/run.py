@@ -68,6 +68,7 @@ from logctl.admin.playbooks.runs import (
     read_runs,
     taken_up,
 )
+from logctl.admin.playbooks.spelling import playbook_spelling
 from logctl.admin.playbooks.variables import PlaybookVariables, item_name
 from logctl.admin.remote.events import RemoteOutput
 from logctl.admin.runner import Answer, ChangeRun, Origin, plan_change
@@ -227,7 +228,8 @@ class PlaybookRun:
 
     def _begin(self, cluster_id: str | None) -> None:
         if self._record is not None:
-            self._writes.take_up(self._record, "resumed")
+            edited = {"text": self._playbook.text, "source": self._playbook.source, "parameters": self._values}
+            self._writes.take_up(self._record, "resumed", **({} if edited["text"] == self._record.text else edited))
             return
         target = self._session.target
         facts = {
@@ -239,6 +241,7 @@ class PlaybookRun:
             "cluster_id": cluster_id,
             "name": self._playbook.name,
             "source": self._playbook.source,
+            "path": os.path.abspath(self._playbook.source),
             "text": self._playbook.text,
             "parameters": self._values,
         }
@@ -367,7 +370,8 @@ class PlaybookRun:
     def _act(self, step: PlaybookStep, key: str, variables: PlaybookVariables) -> Events:
         kind = step.kind
         if isinstance(kind, ChangeStep):
-            return (yield from self._change(kind, key, variables))
+            with playbook_spelling(kind, self._playbook):
+                return (yield from self._change(kind, key, variables))
         if isinstance(kind, CheckStep):
             return (yield from self._check(kind, key, variables))
         if isinstance(kind, RemoteStep):

@@ -3,7 +3,7 @@
 The journal of changes holds their entries too, under ids of the same kind:
 
     playbook            the file's text, the parameters, its author, the machine and the cluster
-    playbook-resumed    a run that continues it; playbook-rollback: one that takes it back
+    playbook-resumed    a run that continues it, with the text of an edited file; playbook-rollback: one that undoes it
     playbook-items      what a loop goes through, found out when it began
     playbook-step       a step began, began another attempt or ended; `value`: what it registers
     playbook-ended      how the run, or the rollback, ended
@@ -58,6 +58,7 @@ class PlaybookRecord:
         self.pid: int = begun["pid"]
         self.name: str = begun["name"]
         self.source: str = begun["source"]
+        self.path: str = begun.get("path", self.source)
         self.text: str = begun["text"]
         self.parameters: dict[str, Any] = dict(begun["parameters"])
         self.context: str | None = begun["context"]
@@ -98,6 +99,8 @@ class PlaybookRecord:
         elif event in ("resumed", "rollback"):
             self.outcome, self.error, self.pid = None, "", entry["pid"]
             self.is_rollback = event == "rollback"
+            if "text" in entry:
+                self.text, self.source, self.parameters = entry["text"], entry["source"], dict(entry["parameters"])
         elif event == "ended":
             self.outcome, self.error = entry["outcome"], entry["error"]
 
@@ -172,11 +175,11 @@ class RunJournal:
         self.run_id, self._lock = self._journal.new_id()
         self._write("", **written_by(), **facts)
 
-    def take_up(self, record: PlaybookRecord, event: str) -> None:
+    def take_up(self, record: PlaybookRecord, event: str, **edited: Any) -> None:
         """Go on with a run: 'resumed', or 'rollback'."""
         self.run_id = record.run_id
         self._lock = self._journal.take(record.run_id)
-        self._write(event, **written_by())
+        self._write(event, **written_by(), **edited)
 
     def turn_back(self) -> None:
         """From here on the run is taken back."""

@@ -21,9 +21,9 @@ from support.generators import completion_tree, page_tables, settings_page
 from logctl.admin.command_nesting import PARENTS, nested, unnested
 from logctl.admin.listings.schema import schema_of
 from logctl.cli.completion.complete import TREE
+from logctl.cli.known_words import KNOWN_WORDS
 from logctl.cli.main import first_sentence, whole
 from logctl.cli.shell.command import FLAG_NAMES
-from logctl.cli.shell.known_words import KNOWN_WORDS
 
 DOCS = Path(__file__).parents[3] / "docs"
 INDEX = DOCS / "reference" / "cli.md"

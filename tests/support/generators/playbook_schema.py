@@ -133,6 +133,8 @@ def _argument(field: ChangeArgument) -> dict[str, Any]:
     kinds = dict.fromkeys([_TYPES.get(field.type, "string"), "string", "null"])
     if field.type is dict:
         kinds["array"] = None  # of KEY=VALUE, as on the command line
+    if field.takes_list_as_text:
+        kinds["array"] = None
     if field.type in (str, tuple):
         kinds |= dict.fromkeys(["integer", "number", "boolean"])
     return {"type": list(kinds), "description": field.about.help}

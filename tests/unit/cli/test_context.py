@@ -250,3 +250,12 @@ def test_without_a_terminal_there_is_no_prompt(run: Run, cluster: ScriptedCluste
     _, said = run("topic", "list", code=2)
     assert "no password was given for user ann: there is no terminal" in said
     assert "env:NAME, file:PATH, keyring:SERVICE/USER or prompt:" in said
+
+
+def test_replacing_a_context_names_the_protections_that_it_loses(run: Run) -> None:
+    guarded = "context", "add", "prod", "-b", "a:1", "--cluster-id", "MkU3OEVBNTcwNTJENDM2Qg", "--guard", "read-only"
+    run(*guarded)
+    assert "no longer" not in run(*guarded, "--replace")[1]
+    _, said = run("context", "add", "prod", "-b", "b:1", "--replace")
+    assert "MkU3OEVBNTcwNTJENDM2Qg" in said
+    assert "--guard read-only" in said

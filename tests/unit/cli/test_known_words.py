@@ -12,8 +12,8 @@ from typer.core import TyperCommand
 from logctl import __version__
 from logctl.admin.command_nesting import unnested
 from logctl.cli.completion.complete import answer
+from logctl.cli.known_words import KNOWN_WORDS
 from logctl.cli.main import main
-from logctl.cli.shell.known_words import KNOWN_WORDS
 
 Parse = Callable[[str], tuple[list[str], dict[str, Any]]]
 

@@ -146,6 +146,30 @@ def test_a_run_that_is_killed_while_it_takes_itself_back_is_not_resumed(shell: P
     assert (shell.topic(name), shell.last["state"]) == (None, "undone")
 
 
+@pytest.mark.parametrize("step", ["check: cluster.under_replicated < 'a'", "tell: ${topics.map(t, [t][0]).count()}"])
+def test_a_plan_with_a_step_that_cannot_be_evaluated_does_not_start(shell: PlaybookShell, name: str, step: str) -> None:
+    path = shell.write(f"  - change: topic create\n    with: {{topic: {name}}}\n  - {step}\n")
+    assert "step 2 would be refused" in shell("playbook", "run", path, "-y", code=1).err
+    assert shell.topic(name) is None
+
+
+def test_resume_offers_an_edited_file_whose_started_steps_are_the_same(shell: PlaybookShell, name: str) -> None:
+    create = f"  - change: topic create\n    with: {{topic: {name}}}\n"
+    path = shell.write(f"{create}  - check: 1 > 2\n")
+    shell("playbook", "run", path, "-y", code=1)
+    assert "--reload" not in shell("playbook", "resume", "last", "-y", code=1).err
+    assert "`if_not_exists: true`" in shell("playbook", "run", path, "-y", code=1).err
+    shell.write(f"  - tell: new\n{create}")
+    assert "step 1 has already started" in shell("playbook", "resume", "last", "-y", "--reload", code=2).err
+    copy = f"  - change: topic create\n    with: {{topic: '{name}-${{end}}'}}\n"
+    shell.write(f"{create}  - check: 1 < 2\n{copy}", "parameters:\n  end: {type: text, description: A., default: b}\n")
+    assert "--reload" in shell("playbook", "resume", "last", "-y", code=1).err
+    shell("playbook", "resume", "last", "-y", "--reload")
+    assert shell.topic(f"{name}-b") is not None
+    shell("playbook", "rollback", "last", "-y")
+    assert (shell.topic(name), shell.topic(f"{name}-b")) == (None, None)
+
+
 def test_a_run_asks_as_the_guard_demands(shell: PlaybookShell, name: str) -> None:
     path = shell.write(f"  - change: topic create\n    with: {{topics: [{name}]}}\n")
     shell("context", "add", "prod", "-b", shell.address, "--guard", "confirm")

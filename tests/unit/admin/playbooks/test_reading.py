@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from logctl.admin.changes.registry import find
 from logctl.admin.playbooks.catalogue import every_playbook, open_playbook
 from logctl.admin.playbooks.fields import InvalidPlaybook
 from logctl.admin.playbooks.model import ChangeStep, CheckStep, LoopStep, Playbook
@@ -171,3 +172,67 @@ def test_a_playbook_is_listed_under_the_name_that_finds_it(tmp_path, monkeypatch
     assert open_playbook(own["name"]).source == str(path)
     path.write_text(path.read_text().replace("size(brokers)", "size(brokkers)"))
     assert list(every_playbook()[1]) == ["nightly"]
+
+
+@pytest.mark.parametrize(
+    ("condition", "wrong", "valid"),
+    [
+        ("lags.all(g, g.lag < 100)", "lag", "records"),
+        ("topics.filter(t, t.name != 'a').exists(u, u.size_byte > 1)", "size_byte", "did you mean `size_bytes`"),
+        ("size(brokers) > 0 && brokers[size(brokers) - 1].rak == 'a'", "rak", "rack"),
+        ("lags.exists(g, topics.all(t, t.name != g.grup))", "grup", "group"),
+        ("lags.records == 0", "records", "a list's entries"),
+    ],
+)
+def test_a_field_that_a_fact_lacks_is_named_with_the_right_ones(condition: str, wrong: str, valid: str) -> None:
+    text = f"{HEAD}steps:\n  - check: {condition}\n"
+    with pytest.raises(InvalidPlaybook) as caught:
+        read_playbook(text, "a.yaml")
+    assert f"`{wrong}`" in caught.value.message
+    assert valid in caught.value.hint
+    assert read_playbook(text, "a.yaml", checks_fields=False).steps
+
+
+@pytest.mark.parametrize(
+    "condition",
+    [
+        "topics.all(t, t.name != 'cluster.x' && t.name != \"it's t.x\" && t.name.startsWith(r'\\') && 1.5 > 1)",
+        "topics.map(t, {'n':t.name}).all(t, t.n != '')",
+        "topics.all(x, lags.all(x, x.records > 0) && x.name != '')",
+        "topics.all(cluster, cluster.name != '') // cluster.x",
+        "causes.anything",
+    ],
+)
+def test_texts_and_variables_of_other_types_are_not_taken_for_facts(condition: str) -> None:
+    assert read(f"  - check: |\n      {condition}\n", "parameters:\n  causes: {type: text, description: A.}\n").steps
+
+
+def test_a_list_and_the_spelling_of_the_shell_are_accepted() -> None:
+    moved, created, paused = read("""
+  - change: partition move
+    with: {partitions: [a], to: [1, 2]}
+  - change: topic create
+    with: {topic: a, replica-assignment: [[1, 2], [2, 3]], --if-not-exists: true}
+  - change: sql query pause
+    with: {query: q}
+""").steps
+    assert "--to 1,2" in find("partition", "move").command_line(moved.kind.arguments)
+    assert "1:2,2:3 --if-not-exists" in find("topic", "create").command_line(created.kind.arguments)
+    assert paused.kind[:2] == ("query", "pause")
+
+
+def test_a_template_of_another_tool_gets_a_warning() -> None:
+    [warning] = read("  - tell: done for {{ team }} # {{ x }}\n  - tell: docker prints {{.State}}\n").warnings
+    assert warning.startswith("a.yaml:4:11: `{{ team }}`")
+    assert "${team}" in warning
+
+
+def test_a_ready_made_playbook_that_restarts_nodes_can_accept_an_outage() -> None:
+    def changes(steps: tuple) -> list[ChangeStep]:
+        inner = [change for step in steps if isinstance(step.kind, LoopStep) for change in changes(step.kind.steps)]
+        return [*inner, *(step.kind for step in steps if isinstance(step.kind, ChangeStep))]
+
+    for listed in every_playbook()[0]:
+        for change in changes(open_playbook(listed["name"]).steps):
+            if find(change.noun, change.verb).fields_named("blocking"):
+                assert "blocking" in change.arguments, listed["name"]

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from logctl.admin.command_nesting import unnested
 from logctl.cli.completion.complete import locate, tree
-from logctl.cli.shell.known_words import KNOWN_WORDS, SYNONYMS, Advice, Unneeded
+from logctl.cli.known_words import KNOWN_WORDS, SYNONYMS, Advice, Unneeded
 from logctl.common.errors import UsageError
 
 _UNKNOWN: Final = re.compile(r"(No such command '(.*?)'\.)")

@@ -1,0 +1,70 @@
+"""The file of a playbook that was edited after its run began, and whether the run can continue with that file."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
+
+from logctl.admin.playbooks.expressions import Expression
+from logctl.admin.playbooks.model import LoopStep, Playbook, PlaybookStep
+from logctl.admin.playbooks.reader import read_playbook
+from logctl.admin.playbooks.runs import PlaybookRecord
+from logctl.admin.playbooks.variables import item_name
+from logctl.common.errors import UsageError
+from logctl.common.files.text import read_text
+
+
+def recorded_playbook(record: PlaybookRecord) -> Playbook:
+    """Return the playbook as the journal has it. Its fields are not checked: a run with such a fault can be undone."""
+    return read_playbook(record.text, record.source, checks_fields=False)
+
+
+def is_edited(record: PlaybookRecord) -> bool:
+    """Return whether the run's file is still there, with another text than the run has."""
+    try:
+        return read_text(record.path) != record.text
+    except UsageError:
+        return False
+
+
+def reloaded_playbook(record: PlaybookRecord) -> Playbook:
+    """Return the playbook in the run's file. Raises UsageError if a step that is done or has started is no longer the
+    same at its place: the journal names a step by its number."""
+    playbook = read_playbook(read_text(record.path), record.path)
+    for key in _altered_steps(record, recorded_playbook(record).steps, playbook.steps, ""):
+        raise UsageError(
+            f"playbook run {record.run_id} cannot continue with {record.path}: step {key} has already started, and "
+            "the file has another step at that place",
+            f"restore step {key}, or undo the run with `logctl playbook rollback {record.run_id}` and start a new run",
+        )
+    return playbook
+
+
+def _altered_steps(
+    record: PlaybookRecord, before: Sequence[PlaybookStep], after: Sequence[PlaybookStep], prefix: str
+) -> Iterator[str]:
+    for number, old in enumerate(before, 1):
+        key = f"{prefix}{number}"
+        if not (record.is_over(key) or record.has_started(key)):
+            continue
+        new = after[number - 1] if number <= len(after) else None
+        if new is None or _effect(old) != _effect(new):
+            yield key
+        elif isinstance(old.kind, LoopStep) and isinstance(new.kind, LoopStep):
+            for item in record.items.get(key, ()):
+                inner = f"{key}.{item_name(old.kind.noun, item)}."
+                yield from _altered_steps(record, old.kind.steps, new.kind.steps, inner)
+
+
+def _effect(step: PlaybookStep) -> Any:
+    """Return what the step itself does, for comparison."""
+    kind = step.kind._replace(steps=()) if isinstance(step.kind, LoopStep) else step.kind
+    return type(kind), _without_positions([*kind, step.register])
+
+
+def _without_positions(value: Any) -> Any:
+    if isinstance(value, Expression):
+        return value._replace(where="")
+    if isinstance(value, Mapping):
+        return {name: _without_positions(entry) for name, entry in value.items()}
+    return [_without_positions(entry) for entry in value] if isinstance(value, list | tuple) else value

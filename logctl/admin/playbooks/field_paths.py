@@ -1,0 +1,96 @@
+"""Finds the fields that an expression reads and its facts do not have, without evaluating the expression.
+
+The type of a variable is followed through fields, indexes and CEL's macros: in `lags.filter(g, g.records > 0)[0].name`
+both `g` and the first result are entries of `lags`. The result of a function or of `map` is not checked.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from functools import cache
+from types import GenericAlias, NoneType, UnionType
+from typing import Any, Final, NamedTuple, Union, get_args, get_origin, get_type_hints, is_typeddict
+
+from logctl.admin.playbooks.facts import FACTS, MachineFacts
+from logctl.admin.playbooks.model import MACHINE
+
+_TOKEN: Final = re.compile(
+    r"""//.*|[bB]?[rR](?:'[^']*'|"[^"]*")|(?:'{3}[\s\S]*?'{3}|"{3}[\s\S]*?"{3})|'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|\w+|\S"""
+)
+_MACROS: Final = ("all", "exists", "exists_one", "map", "filter")
+_BRACKETS: Final = {"(": 1, "[": 1, "{": 1, ")": -1, "]": -1, "}": -1}
+
+Types = Mapping[str, Any]
+"""Name of a variable or field -> its type hint; None where the type is unknown."""
+FACT_TYPES: Final[Types] = {
+    name: fields if name in ("cluster", "quorum") else GenericAlias(list, fields) for name, fields in FACTS.items()
+}
+
+
+class UnknownField(NamedTuple):
+    """`owner`: the variable at which the path begins. `valid`: the fields at that place; empty for a list."""
+
+    owner: str
+    name: str
+    valid: tuple[str, ...]
+
+
+def item_type(noun: str) -> type:
+    """Return the type of a loop's item."""
+    return MachineFacts if noun == MACHINE else FACTS[f"{noun}s"]
+
+
+def unknown_fields(text: str, variables: Types) -> Iterator[UnknownField]:
+    """Yield each field that the expression reads from a table or list that lacks it."""
+    return _in_tokens([token for token in _TOKEN.findall(text) if not token.startswith("//")], variables)
+
+
+def _in_tokens(tokens: Sequence[str], variables: Types) -> Iterator[UnknownField]:
+    owner, hint, at = "", None, 0
+    while at < len(tokens):
+        token, name = tokens[at], "".join(tokens[at + 1 : at + 2])
+        if token == "." and "".join(tokens[at + 2 : at + 3]) == "(":
+            end = _closing(tokens, at + 2)
+            if name in _MACROS:
+                yield from _in_tokens(tokens[at + 4 : end], {**variables, tokens[at + 3]: _entry(hint)})
+            else:
+                yield from _in_tokens(tokens[at + 3 : end], variables)
+            hint, at = hint if name == "filter" else None, end + 1
+        elif token == ".":
+            fields = _fields(hint)
+            if (fields or _entry(hint)) and name not in fields:
+                yield UnknownField(owner, name, tuple(fields))
+            hint, at = fields.get(name), at + 2
+        elif token == "[":
+            end = _closing(tokens, at)
+            yield from _in_tokens(tokens[at + 1 : end], variables)
+            hint, at = _entry(hint), end + 1
+        else:
+            owner, hint, at = token, variables.get(token), at + 1
+
+
+def _closing(tokens: Sequence[str], opening: int) -> int:
+    depth = 0
+    for at in range(opening, len(tokens)):
+        depth += _BRACKETS.get(tokens[at], 0)
+        if depth == 0:
+            return at
+    return len(tokens)
+
+
+def _entry(hint: Any) -> Any:
+    """Return the type of a list's entries; None for another type."""
+    return get_args(hint)[0] if get_origin(hint) is list else None
+
+
+@cache
+def _fields(hint: Any) -> Types:
+    """Return the fields of a table; none for another type."""
+    hints = get_type_hints(hint) if is_typeddict(hint) else {}
+    return {name: _without_null(field) for name, field in hints.items()}
+
+
+def _without_null(hint: Any) -> Any:
+    kinds = [kind for kind in get_args(hint) if kind is not NoneType]
+    return kinds[0] if get_origin(hint) in (Union, UnionType) and len(kinds) == 1 else hint
