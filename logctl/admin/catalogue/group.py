@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Annotated, Final, TypedDict
+from typing import TYPE_CHECKING, Annotated, TypedDict
 
 from logctl.admin.catalogue.read_registry import Poll, Repeat, RowsFact, read
 from logctl.admin.catalogue.reset_arguments import ByDuration, FromFile, ShiftBy, ToDatetime, ToLatest, ToOffset
@@ -82,10 +82,17 @@ Span = Annotated[
     str | None,
     Argument("Sample the lag for this long to compute rates and detect stalled groups.", "DURATION", "--for"),
 ]
-Patience = Annotated[str, Argument("How long a group may go without a commit before it counts as stalled.", "DURATION")]
-
-_MAX_INTERVALS: Final = 12
-_MIN_INTERVAL_S: Final = 0.5
+Patience = Annotated[
+    str | None,
+    Argument(
+        "How long an offset may stand still before it is stalled, or a transaction stay open before it blocks. "
+        "Default: two of the group's commit intervals, and 90s until these are known.",
+        "DURATION",
+    ),
+]
+ReadTopics = Annotated[
+    tuple[str, ...], Argument("Show only the groups that read this topic, with their lag in the topic.", "TOPIC")
+]
 
 
 # -- reads -------------------------------------------------------------------------------------------------------------
@@ -188,6 +195,8 @@ class GroupLagFacts(TypedDict):
     time_ms: Annotated[int | None, "age of the oldest unread record; null if it was not fetched"]
     unknown: Annotated[int, "number of partitions whose lag is unknown and left out of the total lag"]
     members: int
+    topics: Annotated[list[str], "the topics in which the group has an offset or an assignment"]
+    verdict: Annotated[str | None, "as in `group lag`, from a single sample, so never stalled; null: unknown"]
 
 
 def _lag_facts(row: LaggingGroup) -> GroupLagFacts:
@@ -197,12 +206,14 @@ def _lag_facts(row: LaggingGroup) -> GroupLagFacts:
         "time_ms": row["time_lag_ms"],
         "unknown": row["unknown_count"],
         "members": row["member_count"],
+        "topics": sorted({partition["topic"] for partition in row["partitions"]}),
+        "verdict": row["diagnosis"],
     }
 
 
 @read(
     LAG,
-    example="billing --for 30s\n--summary --lag '>1000' --time-lag '>5m' --fail-on stopped",
+    example="billing --for 30s\n--topic orders --summary\n--summary --lag '>1000' --time-lag '>5m' --fail-on stopped",
     watch=Repeat(),
     fact=RowsFact("lags", GroupLagFacts, _lag_facts, reserved=False),
 )
@@ -214,19 +225,20 @@ def lag(
     all_groups: EveryGroup = False,
     state: States = None,
     kind: Kinds = None,
+    topic: ReadTopics = (),
     summary: Annotated[bool, Argument("Show one row per group instead of per partition, the worst lag first.")] = False,
     lag: LagLimit = None,
     time_lag: TimeLagLimit = None,
     fail_on: Annotated[
         FailOn | None,
         Argument(
-            "Exit with code 1 if a listed group's lag verdict is at least this severe (from mild to severe: warning, "
-            "rewinding, stalled, stopped). With 'any', exit with code 1 if any group is listed."
+            "Exit with code 1 if a listed group's lag verdict is at least this severe (the choices are in order; "
+            "'warning' covers every fault). With 'any', exit with code 1 if any group is listed."
         ),
     ] = None,
     time: Times = None,
     window: Span = None,
-    patience: Patience = "30s",
+    patience: Patience = None,
 ) -> Poll:
     """Show the lag of groups in records and in time, and whether the groups keep up.
 
@@ -237,23 +249,47 @@ def lag(
 
     With --fail-on the exit code is 1 if a group has the given verdict or a worse verdict, 0 if no group does, 4 if
     part of the cluster did not respond, and 7 if no broker responded. Brokers omit the groups and topics that the user
-    may not describe, so lag in those never causes exit code 1: give a monitoring user `describe` on both.
+    may not describe, so lag in those never causes exit code 1: give a monitoring user `describe` on both. With
+    --patience, or --fail-on 'stalled' or milder, sampling goes on until each lagging partition has moved or stalled.
     """
     from logctl.admin.groups.lag_monitor import LagMonitor
 
     limits = alerts(lag, time_lag, fail_on)
-    monitor = LagMonitor(_selection(groups, named, state, kind), parse_duration_s(patience))
+    patience_s = None if patience is None else parse_duration_s(patience)
+    monitor = LagMonitor(_selection(groups, named, state, kind), patience_s, topics=topic or None)
     span_s = None if window is None else parse_duration_s(window)
 
     def look(now: Session) -> View:
-        if span_s is not None and monitor.looks == 0:
-            found = _sample_for(now, monitor, span_s, time)
+        from logctl.admin.groups.lag_sampling import sample_for, sample_until_judged
+
+        if topic and not monitor.looks:
+            _check_topics(now, topic)
+        if span_s is not None and not monitor.looks:
+            found = sample_for(now, monitor, span_s, time)
         else:
             with _no_collector():
                 found = monitor.look(now.cluster, now.deadline, time)
-        return _lag_view(found, monitor, limits, summary, now.watched)
+        if not now.watched and (limits.needs_samples or patience is not None):
+            found = sample_until_judged(now, monitor, found, limits, time)
+        if monitor.looks == 1 and not now.watched and any(lag.group.members and lag.total for lag in found.groups):
+            now.front_end.note("one sample cannot tell a slow consumer from a stalled one: add --for 30s, or --watch")
+        view = _lag_view(found, monitor, limits, summary, now.watched)
+        return view._replace(empty=f"no listed group reads {' or '.join(topic)}") if topic else view
 
     return look
+
+
+def _check_topics(session: Session, topics: tuple[str, ...]) -> None:
+    """Raises for a topic that does not exist or may not be described, which would seem to have no readers."""
+    from logctl.admin.topics.topics import TopicSelection, list_topics
+    from logctl.client.names import is_pattern
+
+    if pattern := next(filter(is_pattern, topics), None):
+        raise UsageError(
+            f"--topic {pattern}: a topic's name was expected, not a pattern", "repeat --topic for each topic"
+        )
+    for error in list_topics(session.cluster, TopicSelection(topics), session.deadline).failures.values():
+        raise error
 
 
 def _lag_view(found: FoundGroups, monitor: LagMonitor, limits: Alerts, summary: bool, watched: bool) -> View:
@@ -280,18 +316,6 @@ def _no_collector() -> Iterator[None]:
         yield
     finally:
         gc.enable()
-
-
-def _sample_for(session: Session, monitor: LagMonitor, span_s: float, times: bool | None) -> FoundGroups:
-    """Sample the lag at even intervals over `span_s`; returns the last sample."""
-    intervals = max(1, min(_MAX_INTERVALS, int(span_s / _MIN_INTERVAL_S)))
-    began_s = time.monotonic()
-    with session.front_end.progress() as show:
-        for number in range(1, intervals + 1):
-            monitor.look(session.cluster, session.renewed().deadline, False)
-            show(f"sampling the lag, {began_s + span_s - time.monotonic():.0f} s left")
-            time.sleep(max(0.0, began_s + span_s * number / intervals - time.monotonic()))
-    return monitor.look(session.cluster, session.renewed().deadline, times)
 
 
 @read(PEEKED, example="billing -n 3")

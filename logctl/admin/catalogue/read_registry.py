@@ -19,6 +19,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
+from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from logctl.admin.changes.arguments import ChangeArgument, fields_of
@@ -34,13 +35,14 @@ Poll = Callable[["Session"], View]
 
 
 class RowsFact(NamedTuple):
-    """A playbook variable that holds the rows of a read without arguments. `fields`: the TypedDict of an entry, which
+    """A playbook variable that holds the rows of a read with `arguments`. `fields`: the TypedDict of an entry, which
     `of_row` makes of a row. A playbook's own variable takes precedence over a fact that is not `reserved`."""
 
     name: str
     fields: type
     of_row: Callable[[Any], Mapping[str, Any]] = dict
     reserved: bool = True
+    arguments: Mapping[str, Any] = MappingProxyType({})
 
 
 class SnapshotFact(NamedTuple):

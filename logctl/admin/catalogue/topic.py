@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain
-from typing import TYPE_CHECKING, Annotated, TypedDict
+from typing import TYPE_CHECKING, Annotated, Final, TypedDict
 
 from logctl.admin.catalogue.move_arguments import (
     PER_BROKER,
@@ -14,7 +14,7 @@ from logctl.admin.catalogue.move_arguments import (
     Throttle,
     ThrottleOrDefault,
 )
-from logctl.admin.catalogue.read_registry import Repeat, SnapshotFact, read
+from logctl.admin.catalogue.read_registry import Repeat, RowsFact, SnapshotFact, read
 from logctl.admin.catalogue.topic_arguments import ExcludeInternal, TopicPatterns, TopicRegex
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
@@ -28,6 +28,7 @@ from logctl.admin.topics.listing import (
     REMOTE_SIZES,
     SIZED,
     DescribedTopic,
+    ListedTopic,
     described,
     listed_topics,
     size_headline,
@@ -35,6 +36,8 @@ from logctl.admin.topics.listing import (
     with_faults,
     with_moves,
 )
+from logctl.admin.topics.usage_listing import USAGE_COLUMNS, TopicUsage
+from logctl.common.durations import parse_duration_s
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
@@ -42,7 +45,7 @@ if TYPE_CHECKING:
     from logctl.admin.changes.snapshot import Topic
     from logctl.admin.contexts.session import Session
     from logctl.admin.nodes.health import ClusterView
-    from logctl.admin.topics.topics import TopicSelection
+    from logctl.admin.topics.topics import FoundTopics, TopicSelection
     from logctl.common.errors import LogctlError
 
 Topics = Annotated[tuple[str, ...], Argument("The names of the topics.", "TOPIC", also=("--topic",))]
@@ -56,6 +59,12 @@ IfNotExists = Annotated[bool, Argument("Do not fail if the topic already exists.
 WithOverrides = Annotated[
     bool, Argument("Show only topics that override a default setting.", option="--topics-with-overrides")
 ]
+Idle = Annotated[
+    str | None, Argument("Show only topics without a write for this long and without a running reader.", "DURATION")
+]
+
+_FEW_TOPICS: Final = 20
+_USAGE_TIMEOUT_S: Final = 5.0
 
 
 # -- reads -------------------------------------------------------------------------------------------------------------
@@ -99,7 +108,18 @@ def _facts_of(view: ClusterView, topic: Topic, size_bytes: int | None) -> TopicF
 _TOPICS_FACT = SnapshotFact("topics", TopicFacts, ("topics", "log_dirs", "tiers"), _topic_facts)
 
 
-@read(LISTED, example="'order*' -o json", fact=_TOPICS_FACT)
+class TopicUsageFacts(TopicUsage):
+    name: str
+
+
+def _usage_facts(row: ListedTopic) -> TopicUsageFacts:
+    return {"name": row["name"], **row["usage"]}
+
+
+_USAGE_FACT = RowsFact("topic_usage", TopicUsageFacts, _usage_facts, reserved=False, arguments={"usage": True})
+
+
+@read(LISTED, example="'order*' -o json\n--idle 30d", fact=[_TOPICS_FACT, _USAGE_FACT])
 def list_(
     session: Session,
     topics: TopicPatterns = (),
@@ -108,23 +128,53 @@ def list_(
     exclude_internal: ExcludeInternal = False,
     with_overrides: WithOverrides = False,
     if_exists: Annotated[bool, Argument("Ignore topics that do not exist.", hidden=True)] = False,
+    usage: Annotated[
+        bool, Argument("Also show each topic's size, records, last write, retention and readers.")
+    ] = False,
+    idle: Idle = None,
 ) -> View:
     """List topics.
 
-    Replaces kafka-topics --list.
+    The last write is the newest record timestamp, which producers set unless the topic has
+    message.timestamp.type=LogAppendTime. Readers are groups: a consumer that joins no group is not seen. --idle names
+    the topics that it cannot judge, and does not list them. Replaces kafka-topics --list.
     """
     from logctl.admin.topics.partitions import moves_if_lagging
     from logctl.admin.topics.topics import describe_topics, list_topics
 
+    idle_s = None if idle is None else parse_duration_s(idle)
     meant = _selection(topics, regex, exclude_internal, missing_ok=if_exists)._replace(empty_ok=True)
     look = describe_topics if with_overrides else list_topics
     found = look(session.cluster, meant, session.deadline)
     firsts = (topic.partitions[0] for topic in found.topics if topic.partitions)
     moving = found.moving if with_overrides else moves_if_lagging(session.cluster, firsts, session.deadline)
-    return LISTED.view(
-        listed_topics((topic for topic in found.topics if topic.configs or not with_overrides), moving),
-        found.failures,
-        cluster_id=found.cluster_id,
+    found = found._replace(topics=[topic for topic in found.topics if topic.configs or not with_overrides])
+    view = LISTED.view(listed_topics(found.topics, moving), found.failures, cluster_id=found.cluster_id)
+    return _with_usage(session, view, found, idle_s) if usage or idle_s is not None else view
+
+
+def _with_usage(session: Session, view: View, found: FoundTopics, idle_s: float | None) -> View:
+    from logctl.admin.groups.topic_usage import idle_topics, topic_usage
+    from logctl.admin.listings.units import duration_text
+    from logctl.admin.wording import listed
+
+    usage, failures = topic_usage(session.cluster, found.topics, session.deadline)
+    items = [{**item, "usage": usage[item["name"]]} for item in view.items]
+    columns = [column._replace(wide=True) if column.title == "REPLICATION" else column for column in view.columns]
+    view = view._replace(items=items, columns=(*columns, *USAGE_COLUMNS), errors={**view.errors, **failures})
+    if idle_s is None:
+        return view
+    names, unchecked = idle_topics(session.cluster, found.topics, usage, idle_s * 1000, session.renewed().deadline)
+    for doubt in dict.fromkeys(unchecked.values()):
+        topics = listed((topic for topic in unchecked if unchecked[topic] == doubt), 10)
+        session.front_end.note(f"may be idle, but could not be checked ({doubt}): {topics}")
+    if any(usage[name]["last_write_ms"] and usage[name]["timestamp_type"] != "LogAppendTime" for name in names):
+        session.front_end.note("producers set the timestamps: a topic that was filled with old records looks idle too")
+    idle = set(names)
+    return view._replace(
+        items=[item for item in items if item["name"] in idle],
+        extra={**view.extra, "unchecked": unchecked},
+        empty=f"no topic is known to have been idle for {duration_text(idle_s * 1000)}",
     )
 
 
@@ -148,8 +198,16 @@ def describe(
         bool, Argument("Show only partitions with exactly min.insync.replicas in-sync replicas.")
     ] = False,
     if_exists: IfExists = False,
+    usage: Annotated[
+        bool | None,
+        Argument(
+            "Show each topic's size, records, last write, retention and readers. "
+            f"Default: for up to {_FEW_TOPICS} topics, unless partitions are selected.",
+            option="--usage/--no-usage",
+        ),
+    ] = None,
 ) -> View:
-    """Show topics with their settings and every partition's leader, replicas and in-sync replicas.
+    """Show topics with their size, last write, readers, settings, and every partition's leader and replicas.
 
     Replaces kafka-topics --describe, and selects partitions by the same rules.
     """
@@ -162,7 +220,7 @@ def describe(
         partitions.UNDER_MIN_ISR: under_min_isr_partitions,
         partitions.AT_MIN_ISR: at_min_isr_partitions,
     }
-    return _descriptions(session, meant, {name for name, wanted in flags.items() if wanted}, with_overrides)
+    return _descriptions(session, meant, {name for name, wanted in flags.items() if wanted}, with_overrides, usage)
 
 
 @read(SIZED, example="--sort -size", watch=Repeat())
@@ -201,7 +259,9 @@ def _selection(
     return selection_of(names, regex, internal=not exclude_internal, topic_id=topic_id, missing_ok=missing_ok)
 
 
-def _descriptions(session: Session, meant: TopicSelection, faults: set[str], with_overrides: bool) -> View:
+def _descriptions(
+    session: Session, meant: TopicSelection, faults: set[str], with_overrides: bool, usage: bool | None
+) -> View:
     """The first page of topics has been asked for; the others are as they are read."""
     from logctl.admin.topics.topics import pages
 
@@ -209,15 +269,28 @@ def _descriptions(session: Session, meant: TopicSelection, faults: set[str], wit
     first = next(following)
     failures: dict[str, LogctlError] = {**first.failures}
 
+    def usage_of(page: FoundTopics) -> Mapping[str, TopicUsage]:
+        """What was not asked for may stay unknown: it neither fails the command nor delays it for long."""
+        if not (usage or (usage is None and not faults and page is first and len(first.topics) <= _FEW_TOPICS)):
+            return {}
+        from logctl.admin.groups.topic_usage import topic_usage
+
+        deadline = session.deadline if usage else session.deadline.at_most(_USAGE_TIMEOUT_S)
+        by_topic, missing = topic_usage(session.cluster, page.topics, deadline)
+        failures.update(missing if usage else {})
+        return by_topic
+
     def items() -> Iterator[DescribedTopic]:
         for page in chain([first], following):
             failures.update(page.failures)
+            by_topic = usage_of(page)
             for topic in page.topics:
                 if with_overrides and not topic.configs:
                     continue
                 chosen = with_faults(topic, page, faults)
                 if chosen.partitions or not faults:
-                    yield described(chosen, topic, page)
+                    item = described(chosen, topic, page)
+                    yield {**item, "usage": by_topic[topic.name]} if by_topic else item
 
     view = DESCRIBED.view(items(), failures, cluster_id=first.cluster_id)
     return view._replace(columns=with_moves(view.columns)) if first.moving else view

@@ -1,4 +1,4 @@
-"""Groups that are stalled at a record, have stopped, or lose unread records to retention."""
+"""Groups that are stalled, have stopped, fall behind, have left a topic, or lose unread records to retention."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from logctl.admin.causes.evidence import Backlog, Evidence, RetentionRules
 from logctl.admin.causes.model import LEVELS, Cause, Remedy, cause, change_remedy, read_remedy
 from logctl.admin.causes.settings import duration_setting, size_setting
-from logctl.admin.groups.lag_verdict import PATIENCE_S
+from logctl.admin.groups.lag_words import MORE_CONSUMERS
 from logctl.admin.listings.units import duration_text, rate_count_text, size_text
 from logctl.admin.plugins import hooks
 from logctl.admin.wording import counted, listed
@@ -27,16 +27,21 @@ _PLURAL_TITLES: Final = {
     "group-stalled": "are stalled",
     "group-stopped": "have no members",
     "group-losing-records": "lose unread records",
+    "group-falling-behind": "fall behind",
+    "group-unsubscribed": "have offsets in topics that they do not read",
 }
 
 
 def group_causes(evidence: Evidence) -> Iterator[Cause]:
     """The worst groups of each kind; the other groups of that kind are merged into one cause."""
     by_kind: dict[str, list[Cause]] = {}
-    for backlog in evidence.backlogs:
+    for whole in evidence.backlogs:
+        backlog = whole._replace(partitions=tuple(pair for pair in whole.partitions if pair[1].word != "unsubscribed"))
         losing = _lost(backlog) or _about_to_lose(evidence, backlog)
         standing = _stalled(evidence, backlog) or (None if losing else _stopped(evidence, backlog))
-        for found in filter(None, (standing, losing)):
+        for found in filter(
+            None, (standing, losing, None if standing or losing else _slow(backlog), _unsubscribed(whole))
+        ):
             for amend in hooks(lambda plugin: plugin.amend_group_cause):
                 amend(found, backlog.group)
             by_kind.setdefault(found["kind"], []).append(found)
@@ -74,11 +79,11 @@ def _stalled(evidence: Evidence, backlog: Backlog) -> Cause | None:
     more = f" and {len(stuck) - 1:,} more" if len(stuck) > 1 else ""
     hint = "check the consumer's log for an error at the committed offset"
     if not certain:
-        hint = "the group may be slow rather than stalled: `logctl group lag --for 30s` shows whether it is stalled"
+        hint = "the group may be slow rather than stalled: `logctl group lag --fail-on stalled` waits for a verdict"
     if backlog.members:
         hint += (
             "; a group with members cannot be reset, so skipping its next record needs `logctl group reset "
-            "--remove-members`; the removed members then rejoin"
+            "--remove-members`; the removed members then rejoin, which rewinds those that have read past their commit"
         )
     return cause(
         "group-stalled",
@@ -113,7 +118,7 @@ def _is_new(evidence: Evidence, entry: PartitionLag) -> bool:
 
 
 def _is_suspect(evidence: Evidence, entry: PartitionLag, verdict: LagVerdict) -> bool:
-    is_old = entry.oldest_ms is not None and evidence.now_ms - entry.oldest_ms >= PATIENCE_S * 1000
+    is_old = entry.oldest_ms is not None and evidence.now_ms - entry.oldest_ms >= verdict.patience_s * 1000
     is_unjudged = is_old and verdict.word is None and not verdict.commit_rate
     return entry.member is not None and (is_unjudged or (verdict.is_overdue and not _is_new(evidence, entry)))
 
@@ -183,6 +188,42 @@ def _reset(label: str, backlog: Backlog, topics: list[str], **target: object) ->
 
 def _name(entry: PartitionLag) -> str:
     return f"{entry.topic}:{entry.partition}"
+
+
+# -- a group that reads too little -------------------------------------------------------------------------------------
+
+
+def _slow(backlog: Backlog) -> Cause | None:
+    slow = [judged for judged in backlog.partitions if judged[1].word == "falling-behind"]
+    if not slow:
+        return None
+    unread, growth = sum(entry.lag or 0 for entry, _ in slow), sum(verdict.lag_rate or 0.0 for _, verdict in slow)
+    return cause(
+        "group-falling-behind",
+        "info",
+        f"group {backlog.group}",
+        f"Group {backlog.group} is falling behind",
+        f"{counted(unread, 'record')} unread (+{rate_count_text(growth)})",
+        hint=MORE_CONSUMERS,
+        effects=_partition_effects(slow),
+    )
+
+
+def _unsubscribed(backlog: Backlog) -> Cause | None:
+    left = [judged for judged in backlog.partitions if judged[1].word == "unsubscribed"]
+    if not left:
+        return None
+    topics = sorted({entry.topic for entry, _ in left})
+    return cause(
+        "group-unsubscribed",
+        "info",
+        f"group {backlog.group}",
+        f"Group {backlog.group} is unsubscribed from {listed(topics)}",
+        f"no member subscribes, {counted(sum(entry.lag or 0 for entry, _ in left), 'record')} unread",
+        hint="start the consumer that reads these records, or delete the offsets if the group no longer needs them",
+        effects=_partition_effects(left),
+        remedies=[change_remedy("delete the offsets", "group delete-offsets", group=backlog.group, topic=topics)],
+    )
 
 
 # -- retention ---------------------------------------------------------------------------------------------------------

@@ -19,6 +19,8 @@ KINDS: Final = (
     "group-stalled",
     "group-losing-records",
     "group-stopped",
+    "group-falling-behind",
+    "group-unsubscribed",
     "uncompacted-log",
     "tier-misconfigured",
     "tier-failing",

@@ -19,7 +19,8 @@ records behind the start may be finished already.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+import time
+from collections.abc import Collection, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.groups.groups import FoundGroups, GroupSelection, meant, unknown_group
@@ -117,17 +118,21 @@ def lag_of_groups(
     *,
     times: bool | None = None,
     markers: MarkerFilter | None = None,
+    topics: Collection[str] | None = None,
 ) -> FoundGroups:
     """The lag of the groups selected; `groups` of the answer are GroupLag.
 
-    `times`: look into the records of lagging partitions; None: when these are few. Raises OperationFailed, with near
-    names, when none of the groups named exists.
+    `times`: look into the records of lagging partitions; None: when these are few. `topics`: only the groups that read
+    these, with their partitions in these. Raises OperationFailed, with near names, when none of the groups named
+    exists.
     """
     coordinators = Coordinators(cluster)
     groups, failures = _groups(coordinators, selection, deadline)
     learnt = _Learnt(cluster, failures, deadline)
     positions = positions_of(coordinators, groups, failures, deadline, learnt)
     readers = {name: _readers(groups[name]) for name in positions}
+    if topics is not None:
+        positions, readers = _of_topics(positions, readers, set(topics))
     wanted = _wanted(positions, readers)
     learnt.topics(wanted)
     ends = edges(cluster, wanted, deadline)
@@ -182,6 +187,14 @@ def _readers(group: Group) -> dict[TopicPartition, Member]:
         for topic, numbers in (member.assignment or {}).items()
         for number in numbers
     }
+
+
+def _of_topics(
+    positions: Mapping[str, Entries], readers: Mapping[str, Mapping[TopicPartition, Member]], topics: set[str]
+) -> tuple[dict[str, Entries], dict[str, dict[TopicPartition, Member]]]:
+    owned = {name: {at: member for at, member in readers[name].items() if at[0] in topics} for name in readers}
+    committed = {name: {topic: held[topic] for topic in held if topic in topics} for name, held in positions.items()}
+    return {name: held for name, held in committed.items() if held or owned[name]}, owned
 
 
 def _wanted(
@@ -338,7 +351,8 @@ def _number(entry: PartitionLag) -> int:
 
 
 class OldestUnread(NamedTuple):
-    """The first record at a position. `read_all`: there is no record to read before the end."""
+    """The first record at a position. `timestamp_ms`: None if it has none, or one in the future. `read_all`: there is
+    no record to read before the end."""
 
     timestamp_ms: int | None
     offset: int | None
@@ -361,6 +375,7 @@ def oldest_unread(
     cluster: Cluster, ends: Mapping[Position, int], failures: dict[str, LogctlError], deadline: Deadline
 ) -> dict[Position, OldestUnread]:
     """The first record between each position and its end. What cannot be read is left out, and joins the failures."""
+    from logctl.admin.records.last_write import CLOCK_SKEW_MS
     from logctl.admin.records.sample import Span, glance
 
     found: dict[Position, OldestUnread] = {}
@@ -370,9 +385,10 @@ def oldest_unread(
         seen = glance(cluster, wave, deadline)
         for place, glanced in seen.found.items():
             oldest = glanced.records[0].timestamp if glanced.records else -1
+            is_known = 0 <= oldest <= time.time() * 1000 + CLOCK_SKEW_MS
             nothing = not glanced.records and glanced.reached >= wave[place].end
             offset = glanced.records[0].offset if glanced.records else None
-            found[(*place, wave[place].offset)] = OldestUnread(oldest if oldest >= 0 else None, offset, nothing)
+            found[(*place, wave[place].offset)] = OldestUnread(oldest if is_known else None, offset, nothing)
         failures.update((f"{topic}-{number}", error) for (topic, number), error in seen.failures.items())
         if left and not deadline.expired:
             waves.append(left)

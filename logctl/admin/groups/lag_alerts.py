@@ -19,6 +19,12 @@ _COMPARISONS: Final[Mapping[str, Callable[[float, float], bool]]] = {
 class FailOn(StrEnum):
     ANY = "any"
     WARNING = "warning"
+    UNSUBSCRIBED = "unsubscribed"
+    BEHIND = "behind"
+    FALLING_BEHIND = "falling-behind"
+    BLOCKED = "blocked"
+    OUT_OF_RANGE = "out-of-range"
+    EXPIRED = "expired"
     REWINDING = "rewinding"
     STALLED = "stalled"
     STOPPED = "stopped"
@@ -35,9 +41,18 @@ class Alerts(NamedTuple):
     def wanted(self) -> bool:
         return any(one is not None for one in self)
 
+    @property
+    def needs_samples(self) -> bool:
+        """Whether --fail-on covers a verdict that a single sample cannot give."""
+        return self.fail_on not in (None, FailOn.ANY, FailOn.STOPPED)
+
     def holds(self, group: Mapping[str, Any]) -> bool:
-        """Whether the group is within the limits. A group with an unknown value is not."""
-        return _within(self.lag, group["total_lag"]) and _within(self.time_lag, group["time_lag_ms"])
+        """Whether the group is within the limits. A group with an unknown value is not. Blocked records count as
+        lag, and their transaction's age as its time."""
+        lag, time_lag_ms = group["total_lag"], group["time_lag_ms"]
+        if group["blocked_ms"] is not None:
+            lag, time_lag_ms = (lag or 0) + group["blocked_records"], max(time_lag_ms or 0, group["blocked_ms"])
+        return _within(self.lag, lag) and _within(self.time_lag, time_lag_ms)
 
     def fails(self, groups: Iterable[Mapping[str, Any]]) -> bool:
         """Whether a group has the verdict of --fail-on, or a worse verdict."""
@@ -46,7 +61,7 @@ class Alerts(NamedTuple):
         if self.fail_on is None:
             return False
         least = -1 if self.fail_on is FailOn.ANY else SEVERITY[self.fail_on.value]
-        return any(SEVERITY[group["verdict"]] >= least for group in groups)
+        return any(SEVERITY[group["diagnosis"]] >= least for group in groups)
 
 
 def alerts(lag: str | None, time_lag: str | None, fail_on: FailOn | None) -> Alerts:
@@ -58,7 +73,7 @@ def worst_first(group: Mapping[str, Any]) -> tuple[int, float]:
     """A sort key: the worst verdict first, and the largest lag first among equals."""
     from logctl.admin.groups.lag_verdict import SEVERITY
 
-    return -SEVERITY[group["verdict"]], -(group["total_lag"] or 0)
+    return -SEVERITY[group["diagnosis"]], -(group["total_lag"] or 0)
 
 
 def _within(limit: Callable[[float], bool] | None, value: float | None) -> bool:

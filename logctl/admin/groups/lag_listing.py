@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, TypedDict
+from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
 
-from logctl.admin.listings.columns import DETAIL, USEFUL, count, duration, frequency, plain
+from logctl.admin.groups.lag_words import Level, Word, level_of, remedy_of, word_of
+from logctl.admin.listings.columns import DETAIL, USEFUL, Column, count, duration, frequency, plain
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import count_text, duration_text, rate_count_text
@@ -17,9 +18,6 @@ if TYPE_CHECKING:
     from logctl.admin.groups.lag_monitor import LagMonitor
     from logctl.admin.groups.lag_verdict import LagVerdict
     from logctl.admin.groups.lag_window import JudgedGroup
-
-
-Word = Literal["ok", "warning", "rewinding", "stalled", "stopped"]
 
 
 class LaggingPartition(TypedDict):
@@ -38,18 +36,20 @@ class LaggingPartition(TypedDict):
         "the open transaction that holds back the last stable offset: 'transaction TRANSACTIONAL-ID' or "
         "'a transaction of producer ID'",
     ]
-    time_lag_ms: Annotated[int | None, "age of the oldest unread record; 0: no lag; null: not measured"]
+    time_lag_ms: Annotated[int | None, "age of the oldest unread record; 0: no lag; null: unknown"]
     commit_rate: Annotated[float | None, "records per second that the group commits, over the latest measurements"]
     produce_rate: Annotated[float | None, "records per second produced to the partition, over the latest measurements"]
     catch_up_ms: Annotated[int | None, "estimated time until the lag is zero; null: the group is not catching up"]
     never_catches_up: Annotated[bool, "whether the lag never reaches zero at the current produce and commit rates"]
     lag_rate: Annotated[float | None, "records per second by which the lag grows; negative while it shrinks"]
     verdict: Annotated[
-        Word | None,
+        Level | None,
         "the group's progress on the partition, from best to worst: ok, warning, rewinding, stalled or stopped; "
         "null: unknown",
     ]
+    diagnosis: Annotated[Word | None, "the verdict, with a word that says what is wrong in place of 'warning'"]
     reason: str
+    remedy: Annotated[str | None, "what to do about the verdict"]
     member: Annotated[str | None, "the group member that the partition is assigned to"]
     client_id: str | None
     host: str | None
@@ -72,10 +72,14 @@ class LaggingGroup(TypedDict):
     ]
     lag_rate: Annotated[float | None, "records per second by which the total lag grows; negative while it shrinks"]
     verdict: Annotated[
-        Word | None,
+        Level | None,
         "the group's progress on its worst partition: ok, warning, rewinding, stalled or stopped; null: unknown",
     ]
+    diagnosis: Annotated[Word | None, "the verdict, with a word that says what is wrong in place of 'warning'"]
     reason: str
+    remedy: Annotated[str | None, "what to do about the worst partition"]
+    blocked_records: Annotated[int, "number of records that open transactions hold back in blocked partitions"]
+    blocked_ms: Annotated[int | None, "how long the oldest of these transactions has been open; null: not blocked"]
     member_count: int
     partition_count: int
     unknown_count: Annotated[int, "number of partitions whose committed offset or end offset is unknown"]
@@ -90,6 +94,12 @@ def catch_up_text(item: Mapping[str, Any]) -> str:
     return f"never (+{rate_count_text(growth)})" if growth > 0 else "never"
 
 
+_VERDICT: Final = Column("VERDICT", word_of, value=lambda item: item["verdict"])
+_ADVICE: Final = (
+    plain("DIAGNOSIS", "diagnosis", wide=True, spare=DETAIL),
+    plain("REMEDY", "remedy", wide=True, prose=True),
+)
+"""For CSV, whose VERDICT is the level."""
 _CATCH_UP: Final = duration("CATCH-UP", "catch_up_ms", wide=True)._replace(cell=catch_up_text)
 
 LAG = Listing(
@@ -107,7 +117,7 @@ LAG = Listing(
         frequency("READS", "commit_rate", wide=True),
         frequency("WRITES", "produce_rate", wide=True),
         _CATCH_UP,
-        plain("VERDICT", "verdict"),
+        _VERDICT,
         plain("CLIENT-ID", "client_id", spare=DETAIL),
         plain("REASON", "reason", wide=True, prose=True),
         plain("MEMBER", "member", wide=True),
@@ -145,8 +155,9 @@ SUMMARY: Final = (
     frequency("READS", "commit_rate", wide=True),
     frequency("WRITES", "produce_rate", wide=True),
     _CATCH_UP,
-    plain("VERDICT", "verdict"),
+    _VERDICT,
     plain("REASON", "reason", prose=True),
+    *_ADVICE,
 )
 """Of --summary: a row for each group."""
 
@@ -155,27 +166,34 @@ def items_of(found: FoundGroups, monitor: LagMonitor, now_ms: int, summary: bool
     """One by one, each shown before the next is made; what was found goes away meanwhile."""
     found.groups.reverse()
     while found.groups:
-        yield _item(monitor.judge(found.groups.pop()), now_ms, summary)
+        yield group_item(monitor.judge(found.groups.pop()), now_ms, summary)
 
 
-def _item(judged: JudgedGroup, now_ms: int, summary: bool) -> LaggingGroup:
+def group_item(judged: JudgedGroup, now_ms: int, summary: bool) -> LaggingGroup:
+    """Return a group as it is listed; with `summary`, without its partitions."""
     found, verdict = judged.found, judged.verdict
     rows = list(zip(found.partitions, judged.partitions, strict=True))
     ages = [age for entry, _ in rows if (age := _time_lag_ms(entry, now_ms)) is not None]
+    name = found.group.name
+    worst = next((entry for entry, row_verdict in rows if row_verdict.word == verdict.word), None)
     return {
-        "name": found.group.name,
+        "name": name,
         "type": found.group.kind,
         "state": found.group.state,
         "total_lag": found.total,
         "total_uncommitted_lag": None if found.total is None else found.total + found.held_back,
         "time_lag_ms": max(ages, default=None) if _all_ages(found.partitions) else None,
         **_speed(verdict),
-        "verdict": verdict.word,
+        "verdict": level_of(verdict.word),
+        "diagnosis": verdict.word,
         "reason": verdict.reason,
+        "remedy": None if worst is None else remedy_of(verdict.word, name, worst.topic, worst.partition),
+        "blocked_records": sum(entry.held_back for entry, row_verdict in rows if row_verdict.word == "blocked"),
+        "blocked_ms": None if verdict.blocked_s is None else round(verdict.blocked_s * 1000),
         "member_count": len(found.group.members),
         "partition_count": len(rows),
         "unknown_count": sum(entry.lag is None for entry, _ in rows),
-        "partitions": [] if summary else [_row(entry, row_verdict, now_ms) for entry, row_verdict in rows],
+        "partitions": [] if summary else [_row(name, entry, row_verdict, now_ms) for entry, row_verdict in rows],
     }
 
 
@@ -184,7 +202,7 @@ def _all_ages(partitions: tuple[PartitionLag, ...]) -> bool:
     return all(not entry.lag or entry.oldest_ms is not None for entry in partitions)
 
 
-def _row(entry: PartitionLag, verdict: LagVerdict, now_ms: int) -> LaggingPartition:
+def _row(group: str, entry: PartitionLag, verdict: LagVerdict, now_ms: int) -> LaggingPartition:
     member = entry.member
     committed = entry.committed is not None
     return {
@@ -201,8 +219,10 @@ def _row(entry: PartitionLag, verdict: LagVerdict, now_ms: int) -> LaggingPartit
         "waits_for": str(entry.waits_for) if entry.waits_for else None,
         "time_lag_ms": _time_lag_ms(entry, now_ms),
         **_speed(verdict),
-        "verdict": verdict.word,
+        "verdict": level_of(verdict.word),
+        "diagnosis": verdict.word,
         "reason": verdict.reason,
+        "remedy": remedy_of(verdict.word, group, entry.topic, entry.partition),
         "member": member.member_id if member else None,
         "client_id": member.client_id if member else None,
         "host": member.host if member else None,
@@ -265,5 +285,6 @@ def _headline(item: Mapping[str, Any]) -> str:
             else []
         ),
     ]
-    verdict = f"{item['verdict'] or 'no lag verdict'}: {item['reason']}"
-    return f"{neutral(', '.join(parts))}\n{neutral(verdict)}\n"
+    verdict = f"{item['diagnosis'] or 'no lag verdict'}: {item['reason']}"
+    remedy = [f"remedy: {item['remedy']}"] if item["remedy"] else []
+    return "".join(f"{neutral(line)}\n" for line in (", ".join(parts), verdict, *remedy))

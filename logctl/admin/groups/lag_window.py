@@ -7,12 +7,24 @@ from __future__ import annotations
 
 from array import array
 from collections import deque
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import cached_property
+from statistics import median_high
 from typing import Final, NamedTuple
 
 from logctl.admin.groups.lag import GroupLag, PartitionLag
-from logctl.admin.groups.lag_verdict import PATIENCE_S, LagFacts, LagSample, LagVerdict, judge, judge_group, judge_once
-from logctl.client.admin.group_kinds import classic_subscriptions
+from logctl.admin.groups.lag_verdict import (
+    PATIENCE_S,
+    RECENT_S,
+    LagFacts,
+    LagSample,
+    LagVerdict,
+    judge,
+    judge_group,
+    judge_once,
+    patience_for,
+)
+from logctl.client.admin.group_kinds import Group, classic_subscriptions, topics_read
 from logctl.client.positions import TopicPartition
 
 LOOKS: Final = 24
@@ -31,22 +43,26 @@ class JudgedGroup(NamedTuple):
 
 
 class _Kept(NamedTuple):
-    """One look at one group."""
+    """One look at one group. `held_back`: by the number of the place, where an open transaction holds records back."""
 
     at_s: float
     places: tuple[TopicPartition, ...]
     committed: array[int]
     end: array[int]
     has_members: bool
+    held_back: Mapping[int, int]
 
 
 class Window:
-    """The looks so far, by group."""
+    """The looks so far, by group. `patience_s`: the operator's, in place of what the commit intervals give."""
 
-    def __init__(self, patience_s: float = PATIENCE_S, looks: int = LOOKS) -> None:
+    def __init__(self, patience_s: float | None = None, looks: int = LOOKS) -> None:
         self._patience_s = patience_s
         self._looks = looks
         self._groups: dict[str, deque[_Kept]] = {}
+        self._sampled_intervals_s: dict[str, float] = {}
+        self.commit_intervals_s: dict[str, float] = {}
+        """By group, from the times of commits. These go before the intervals that the looks have shown."""
 
     def add(self, at_s: float, lags: Iterable[GroupLag]) -> None:
         """Keep a look, made at `at_s` (seconds of any steady clock). The history of groups that are not in it is
@@ -58,8 +74,7 @@ class Window:
             has_members = bool(group.group.members)
             if past and past[-1].has_members != has_members:
                 past = deque(() if has_members else _at_final_offsets(past, group), past.maxlen)
-            while len(past) >= self._looks and at_s - past[1].at_s >= self._patience_s:
-                past.popleft()
+            self._make_room(past, at_s, self._interval_s(group.group.name))
             places = tuple((entry.topic, entry.partition) for entry in group.partitions)
             if past and past[-1].places == places:
                 places = past[-1].places
@@ -70,20 +85,42 @@ class Window:
                     array("q", [_or_unknown(entry.committed) for entry in group.partitions]),
                     array("q", [_or_unknown(entry.end) for entry in group.partitions]),
                     has_members,
+                    {number: entry.held_back for number, entry in enumerate(group.partitions) if entry.held_back},
                 )
             )
             kept[group.group.name] = past
         self._groups = kept
+        for intervals_s in (self.commit_intervals_s, self._sampled_intervals_s):
+            for name in intervals_s.keys() - kept.keys():
+                del intervals_s[name]
+
+    def _interval_s(self, group: str) -> float | None:
+        return self.commit_intervals_s.get(group, self._sampled_intervals_s.get(group))
+
+    def _make_room(self, past: deque[_Kept], at_s: float, interval_s: float | None) -> None:
+        """The oldest look stays until the others span the patience, however rapid the looks are."""
+        is_blocked = bool(past and past[-1].held_back)
+        span_s = self._patience_s or max(patience_for(interval_s), PATIENCE_S if is_blocked else 0.0)
+        while len(past) >= self._looks and at_s - past[1].at_s >= span_s:
+            past.popleft()
+        if len(past) == past.maxlen:
+            thinned = list(past)[::2]
+            past.clear()
+            past.extend(thinned)
 
     def judge(self, group: GroupLag) -> JudgedGroup:
         """The verdicts on a group of the look that was added last."""
-        past = self._groups[group.group.name]
+        name = group.group.name
+        past = self._groups[name]
         known = _known(past, past[-1].places) if len(past) > 1 else []
-        topics = _topics_that_may_be_read(group)
+        recent = [look for look in known if look[0].at_s <= past[-1].at_s - RECENT_S][-1:] or known[:1]
+        facts = GroupEvidence(group.group, self._interval_s(name))
         verdicts = tuple(
-            self._judge_one(known, number, entry, _circumstances(entry, entry.topic in topics))
+            self._judge_one(known, recent, number, entry, facts.of(entry))
             for number, entry in enumerate(group.partitions)
         )
+        if known and (gaps_s := [verdict.commit_interval_s for verdict in verdicts if verdict.commit_interval_s]):
+            self._sampled_intervals_s[name] = median_high(gaps_s)
         names = (f"{entry.topic}:{entry.partition}" for entry in group.partitions)
         lags = [entry.lag for entry in group.partitions]
         whole = judge_group(zip(names, verdicts, strict=True), lags)
@@ -93,26 +130,57 @@ class Window:
             verdicts = tuple(_with_held_back(verdict, (entry,)) for verdict, entry in pairs)
         return JudgedGroup(group, whole, verdicts)
 
-    def _judge_one(self, known: Known, number: int, entry: PartitionLag, circumstances: LagFacts) -> LagVerdict:
-        """Most partitions of most clusters are read to their end: of these only the first and the last look matter."""
+    def _judge_one(
+        self, known: Known, recent: Known, number: int, entry: PartitionLag, circumstances: LagFacts
+    ) -> LagVerdict:
+        """Most partitions of most clusters are read to their end: of these only a recent and the last look matter."""
+        if entry.held_back:
+            looks = _looks(known, number) or [LagSample(0.0, entry.committed, entry.end, entry.held_back)]
+            return judge(looks, circumstances, self._patience_s)
         if not known:
             return judge_once(entry.committed, entry.end, circumstances)
-        looks = _looks(known[:1], number) if entry.lag == 0 else []
+        looks = _looks(recent, number) if entry.lag == 0 else []
         is_known = looks and looks[0].committed is not None and looks[0].end is not None
         if is_known and (circumstances.read or looks[0].committed == entry.committed):
             return judge([*looks, LagSample(known[-1][0].at_s, entry.committed, entry.end)], circumstances)
         return judge(_looks(known, number), circumstances, self._patience_s)
 
 
-def _topics_that_may_be_read(group: GroupLag) -> set[str]:
-    """Topics in which a partition without a known owner is not abandoned.
+class GroupEvidence:
+    """What a group's members and commits say about each of its partitions."""
 
-    A member may own any partition if its assignment cannot be decoded, or is being replaced in a rebalance. Between the
-    two rounds of a cooperative rebalance, a classic group is Stable while the moving partitions have no owner."""
-    unowned = {entry.topic for entry in group.partitions if entry.member is None} if group.group.members else set()
-    if not unowned or group.group.is_rebalancing or any(member.assignment is None for member in group.group.members):
-        return unowned
-    return unowned & classic_subscriptions(group.group)
+    def __init__(self, group: Group, commit_interval_s: float | None) -> None:
+        self._group = group
+        self._commit_interval_s = commit_interval_s
+
+    def of(self, entry: PartitionLag) -> LagFacts:
+        is_owned = entry.member is not None
+        is_unsubscribed = not is_owned and self._topics_read is not None and entry.topic not in self._topics_read
+        facts = LagFacts(
+            is_owned or self._may_be_owned(entry.topic), entry.start, entry.log_end, entry.lag, is_unsubscribed,
+            self._commit_interval_s,
+        )  # fmt: skip
+        if entry.waits_for is None:
+            return facts
+        return facts._replace(transaction=str(entry.waits_for), transaction_age_s=(entry.waits_for.age_ms or 0) / 1000)
+
+    def _may_be_owned(self, topic: str) -> bool:
+        """A member may own any partition if its assignment cannot be decoded, or is being replaced in a rebalance.
+        Between the rounds of a cooperative rebalance, a classic group is Stable while partitions have no owner."""
+        return self._is_assignment_unknown or topic in self._classic_subscriptions
+
+    @cached_property
+    def _is_assignment_unknown(self) -> bool:
+        members = self._group.members
+        return bool(members) and (self._group.is_rebalancing or any(member.assignment is None for member in members))
+
+    @cached_property
+    def _classic_subscriptions(self) -> set[str]:
+        return classic_subscriptions(self._group)
+
+    @cached_property
+    def _topics_read(self) -> set[str] | None:
+        return topics_read(self._group) if self._group.members else None
 
 
 def _at_final_offsets(past: Iterable[_Kept], group: GroupLag) -> Iterator[_Kept]:
@@ -126,7 +194,7 @@ def _at_final_offsets(past: Iterable[_Kept], group: GroupLag) -> Iterator[_Kept]
 def _with_held_back(verdict: LagVerdict, partitions: Iterable[PartitionLag]) -> LagVerdict:
     """The same, with a reason that names the open transaction behind which records wait."""
     held = [entry for entry in partitions if entry.held_back]
-    if not held:
+    if not held or verdict.word == "blocked":
         return verdict
     count = sum(entry.held_back for entry in held)
     named = sorted({str(entry.waits_for) for entry in held if entry.waits_for is not None}) or ["a transaction"]
@@ -161,9 +229,6 @@ def _looks(known: Iterable[tuple[_Kept, Sequence[int]]], number: int) -> list[La
         place = at[number]
         if place >= 0:
             committed, end = kept.committed[place], kept.end[place]
-            looks.append(LagSample(kept.at_s, None if committed < 0 else committed, None if end < 0 else end))
+            offsets = None if committed < 0 else committed, None if end < 0 else end
+            looks.append(LagSample(kept.at_s, *offsets, kept.held_back.get(place, 0)))
     return looks
-
-
-def _circumstances(entry: PartitionLag, may_be_read: bool) -> LagFacts:
-    return LagFacts(entry.member is not None or may_be_read, entry.start, entry.log_end, entry.lag)

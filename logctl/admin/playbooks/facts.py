@@ -112,7 +112,7 @@ def _from_item(session: Session, read: RegisteredRead, fact: ItemFact) -> Any:
 
 
 def _from_rows(session: Session, read: RegisteredRead, fact: RowsFact) -> list[Mapping[str, Any]]:
-    view = read.poller({})(session)
+    view = read.poller(fact.arguments)(session)
     entries = [fact.of_row(row) for row in view.items]
     for failure in view.errors.values():
         raise Unreachable(failure.message, failure.hint)  # `until` waits; no condition is judged on a part of the rows

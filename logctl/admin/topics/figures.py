@@ -8,19 +8,21 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.listings.units import duration_text, size_text
 from logctl.client.admin.configs import topic_configs
-from logctl.client.admin.partition_offsets import edges
+from logctl.client.admin.partition_offsets import Edges, edges
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.common.errors import LogctlError
 from logctl.tier.names import TOPIC_SWITCH
 
-_SETTINGS: Final = ["cleanup.policy", "retention.ms", "retention.bytes"]
+_SETTINGS: Final = ["cleanup.policy", "retention.ms", "retention.bytes", "message.timestamp.type"]
 _FRESH_S: Final = 2.0
 _RATE_WINDOW_MAX_S: Final = 120.0
 
 
 class TopicFigures(NamedTuple):
     """None: not reported. `records`: the offsets between start and end, an upper limit in a compacted topic.
-    `retention_ms` and `retention_bytes`: -1 for no limit."""
+    `retention_ms` and `retention_bytes`: -1 for no limit. `last_write_ms`, `last_write_doubt`: as `LastWrite` has
+    them, if the meter reads them."""
 
     name: str
     records: int | None
@@ -29,6 +31,14 @@ class TopicFigures(NamedTuple):
     retention_ms: int | None
     retention_bytes: int | None
     is_tiered: bool = False
+    timestamp_type: str | None = None
+    last_write_ms: int | None = None
+    last_write_doubt: str = ""
+
+
+_Writes = Mapping[str, tuple[int | None, str, LogctlError | None]]
+LastWriteReader = Callable[[Cluster, Mapping[str, int], Edges, Deadline], _Writes]
+"""Gets the partition counts, and returns the `LastWrite` of each topic."""
 
 
 class _Sample(NamedTuple):
@@ -38,9 +48,14 @@ class _Sample(NamedTuple):
 
 
 class FigureMeter:
-    """Keeps the last sample of each topic: for the rate, and so that a topic that was just read is not read again."""
+    """Keeps the last sample of each topic: for the rate, and so that a topic that was just read is not read again.
+    `failures`: why offsets or timestamps were missing in the last reading."""
 
-    def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
+    def __init__(
+        self, clock: Callable[[], float] = time.monotonic, *, last_writes: LastWriteReader | None = None
+    ) -> None:
+        self.failures: dict[str, LogctlError] = {}
+        self._last_writes = last_writes
         self._clock = clock
         self._samples: dict[str, _Sample] = {}
 
@@ -63,8 +78,35 @@ class FigureMeter:
         for name, count in counts.items():
             first, end = _total(offsets.first.of(name), count), _total(offsets.end.of(name), count)
             records = None if first is None or end is None else end - first
-            figures = TopicFigures(name, records, _rate(before[name], now_s, end), *_retention(settings.get(name, ())))
+            figures = TopicFigures(name, records, _rate(before[name], now_s, end), *_settings(settings.get(name, ())))
             self._samples[name] = _Sample(now_s, end, figures)
+        self.failures = dict(offsets.failures)
+        self._add_last_writes(cluster, counts, offsets, before, deadline)
+
+    def _add_last_writes(
+        self,
+        cluster: Cluster,
+        counts: Mapping[str, int],
+        offsets: Edges,
+        before: Mapping[str, _Sample | None],
+        deadline: Deadline,
+    ) -> None:
+        """A topic whose end has not moved keeps its last write."""
+        if self._last_writes is None:
+            return
+        kept: _Writes = {
+            name: (sample.figures.last_write_ms, "", None)
+            for name in counts
+            if (sample := before[name]) and sample.figures.last_write_ms and sample.end == self._samples[name].end
+        }
+        changed = {name: count for name, count in counts.items() if name not in kept}
+        writes = {**kept, **self._last_writes(cluster, changed, offsets, deadline)}
+        for name, (at_ms, doubt, error) in writes.items():
+            sample = self._samples[name]
+            figures = sample.figures._replace(last_write_ms=at_ms, last_write_doubt=doubt)
+            self._samples[name] = sample._replace(figures=figures)
+            if error is not None:
+                self.failures[name] = error
 
 
 def _total(offsets: Sequence[int | None], partitions: int) -> int | None:
@@ -79,11 +121,11 @@ def _rate(before: _Sample | None, now_s: float, end: int | None) -> float | None
     return round((end - before.end) / (now_s - before.read_s), 2)
 
 
-def _retention(entries: Sequence[Any]) -> tuple[str | None, int | None, int | None, bool]:
+def _settings(entries: Sequence[Any]) -> tuple[str | None, int | None, int | None, bool, str | None]:
     values = {entry.name: entry.value for entry in entries}
-    policy, age, size = (values.get(name) for name in _SETTINGS)
+    policy, age, size, timestamp_type = (values.get(name) for name in _SETTINGS)
     is_tiered = values.get(TOPIC_SWITCH) == "true"
-    return policy, None if age is None else int(age), None if size is None else int(size), is_tiered
+    return policy, None if age is None else int(age), None if size is None else int(size), is_tiered, timestamp_type
 
 
 def retention_text(figures: Mapping[str, Any]) -> str | None:

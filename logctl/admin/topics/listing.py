@@ -10,6 +10,7 @@ from logctl.admin.listings.columns import DETAIL, LEADER, Column, count, plain, 
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral, neutral_text
 from logctl.admin.listings.units import count_text, size_text
+from logctl.admin.topics.usage_listing import TopicUsage, usage_lines
 
 if TYPE_CHECKING:
     from logctl.admin.changes.snapshot import Partition, Topic
@@ -19,7 +20,15 @@ if TYPE_CHECKING:
     from logctl.client.routing import PartitionReassignment
 
 
-class ListedTopic(TypedDict):
+class WithUsage(TypedDict, total=False):
+    usage: Annotated[TopicUsage, "the topic's size, last write and readers; absent unless they were read"]
+
+
+class OfListedTopics(OfCluster, total=False):
+    unchecked: Annotated[dict[str, str], "with --idle: why it is unknown whether each of these topics is idle"]
+
+
+class ListedTopic(WithUsage):
     name: str
     id: Annotated[str, "the topic's id, as base64"]
     partitions: int
@@ -40,7 +49,7 @@ class DescribedPartition(TypedDict):
     last_known_elr: Annotated[list[int] | None, "last known eligible leader replicas (KIP-966); null: not reported"]
 
 
-class DescribedTopic(TypedDict):
+class DescribedTopic(WithUsage):
     name: str
     id: Annotated[str, "the topic's id, as base64"]
     internal: Annotated[bool, "whether the topic is internal, such as __consumer_offsets"]
@@ -60,7 +69,7 @@ LISTED = Listing(
         plain("ID", "id", wide=True),
         plain("INTERNAL", "internal", wide=True),
     ),
-    also=OfCluster,
+    also=OfListedTopics,
 )
 
 
@@ -270,4 +279,5 @@ def _headline(item: Mapping[str, Any]) -> str:
         *(["internal"] if item["internal"] else []),
     ]
     configs = "".join(f"  {name}={value}\n" for name, value in sorted(item["configs"].items()))
-    return neutral(", ".join(parts)) + "\n" + neutral_text(configs)
+    usage = "".join(f"{neutral(line)}\n" for line in usage_lines(item["usage"])) if "usage" in item else ""
+    return neutral(", ".join(parts)) + "\n" + neutral_text(configs) + usage

@@ -3,7 +3,8 @@ oldest open transaction began."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+import time
+from collections.abc import Collection, Iterable
 from typing import NamedTuple
 
 from logctl.client.deadline import Deadline
@@ -14,11 +15,12 @@ from logctl.common.errors import LogctlError
 
 class OpenTransaction(NamedTuple):
     """`transactional_id` None: no coordinator knows one for this producer. `offset`: where it began in the
-    partition."""
+    partition. `age_ms`: how long it has been open, if its coordinator tells."""
 
     transactional_id: str | None
     producer_id: int
     offset: int
+    age_ms: int | None = None
 
     def __str__(self) -> str:
         if self.transactional_id is None:
@@ -42,9 +44,30 @@ def oldest_open(
         if state.is_open:
             oldest[state.place] = state
     ids = _ids_of(cluster, {state.producer_id for state in oldest.values()}, deadline)
+    ages_ms = _ages_ms(cluster, ids.values(), deadline)
     return {
-        place: OpenTransaction(ids.get(state.producer_id), state.producer_id, state.start_offset)
+        place: OpenTransaction(
+            ids.get(state.producer_id), state.producer_id, state.start_offset, ages_ms.get(state.producer_id)
+        )
         for place, state in oldest.items()
+    }
+
+
+def _ages_ms(cluster: Cluster, ids: Collection[str], deadline: Deadline) -> dict[int, int]:
+    """Return the age of each open transaction by producer id. A start in the future is left out."""
+    from logctl.client.admin.transactions import describe_transactions
+
+    try:
+        described = (
+            describe_transactions(cluster, ids, deadline.at_most(deadline.left_s / 2)).transactions if ids else []
+        )
+    except LogctlError:
+        return {}
+    now_ms = int(time.time() * 1000)
+    return {
+        transaction.producer_id: now_ms - transaction.start_ms
+        for transaction in described
+        if transaction.is_open and 0 <= transaction.start_ms <= now_ms
     }
 
 

@@ -59,6 +59,12 @@ _GroupExclude = Annotated[
         metavar="REGEX", help="Leave out groups whose name contains a match of this regular expression. Repeatable."
     ),
 ]
+_Unsubscribed = Annotated[
+    bool,
+    typer.Option(
+        "--exclude-unsubscribed", help="Leave out a running group's offsets in topics that none of its members reads."
+    ),
+]
 _Skip = Annotated[
     list[str] | None,
     typer.Option(metavar="groups|time_lag|sizes|health", help="Do not collect this category of metrics. Repeatable."),
@@ -86,6 +92,7 @@ def run_command(
     group_exclude: _GroupExclude = None,
     skip: _Skip = None,
     time_lag_fetches: _Fetches = None,
+    exclude_unsubscribed: _Unsubscribed = False,
     read_timeout: _ReadTimeout = "7s",
 ) -> ServiceMain:
     """Export the topics, groups, sizes and health of any cluster to Prometheus.
@@ -106,7 +113,9 @@ def run_command(
     check_exposure(
         host, is_secured=False, insecure=insecure, how_to_secure="run the exporter on loopback behind a TLS proxy"
     )
-    scope = _scope((topic_filter, topic_exclude), (group_filter, group_exclude), skip, time_lag_fetches)
+    scope = _scope(
+        (topic_filter, topic_exclude), (group_filter, group_exclude), skip, time_lag_fetches, exclude_unsubscribed
+    )
     timeout_s = parse_timeout_s(read_timeout)
     return lambda service: ExporterService(service, call, scope, timeout_s).serve(host, port)
 
@@ -120,6 +129,7 @@ def show_command(
     group_exclude: _GroupExclude = None,
     skip: _Skip = None,
     time_lag_fetches: _Fetches = None,
+    exclude_unsubscribed: _Unsubscribed = False,
 ) -> None:
     """Print a cluster's metrics once, in Prometheus's text format.
 
@@ -135,7 +145,9 @@ def show_command(
     from logctl.services.exporter.server.exporter import ClusterExporter
     from logctl.services.exporter.server.reading import ClusterReader
 
-    scope = _scope((topic_filter, topic_exclude), (group_filter, group_exclude), skip, time_lag_fetches)
+    scope = _scope(
+        (topic_filter, topic_exclude), (group_filter, group_exclude), skip, time_lag_fetches, exclude_unsubscribed
+    )
     with ClusterReader(session.connection_settings, session.target, scope) as reader:
         reading = reader.read(session.deadline.left_s)
     _print(render(ClusterExporter().families(reading)))
@@ -156,13 +168,17 @@ def _print(body: bytes) -> None:
 _Patterns = tuple[list[str] | None, list[str] | None]
 
 
-def _scope(topics: _Patterns, groups: _Patterns, skip: list[str] | None, fetches: int | None) -> ExportScope:
+def _scope(
+    topics: _Patterns, groups: _Patterns, skip: list[str] | None, fetches: int | None, subscribed_only: bool
+) -> ExportScope:
     parts = parts_without(skip or ())
     if "groups" not in parts and any(groups):
         raise UsageError(
             "`--skip groups` cannot be combined with --group-filter or --group-exclude",
             "leave out either `--skip groups`, or --group-filter and --group-exclude",
         )
+    if "groups" not in parts and subscribed_only:
+        raise UsageError("--exclude-unsubscribed has no effect with `--skip groups`", "leave out one of the two")
     if "time_lag" not in parts and fetches is not None:
         raise UsageError(
             "--time-lag-fetches has no effect when --skip turns off the time_lag metrics",
@@ -170,4 +186,4 @@ def _scope(topics: _Patterns, groups: _Patterns, skip: list[str] | None, fetches
         )
     topic_filter = name_filter("topic", topics[0] or (), topics[1] or ())
     group_filter = name_filter("group", groups[0] or (), groups[1] or ())
-    return ExportScope(topic_filter, group_filter, parts, fetches or DEFAULT_FETCH_LIMIT)
+    return ExportScope(topic_filter, group_filter, parts, fetches or DEFAULT_FETCH_LIMIT, subscribed_only)

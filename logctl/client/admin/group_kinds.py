@@ -178,14 +178,29 @@ def _classic_member(member: Any, protocol_type: str) -> Member:
 
 def classic_subscriptions(group: Group) -> set[str]:
     """The topics that the members of a classic group subscribe to; a subscription that cannot be decoded adds none."""
+    members = group.members if group.kind == CLASSIC else ()
+    return {topic for member in members for topic in _classic_subscription(member)}
+
+
+def topics_read(group: Group) -> set[str] | None:
+    """Return the topics that the members subscribe to or are assigned; None if they may read others too. A regular
+    expression shows in the assignments, once the group is stable."""
+    topics: set[str] = set()
+    for member in group.members:
+        subscribed = _classic_subscription(member) if group.kind == CLASSIC else member.subscribed
+        if group.state != "Stable" or member.assignment is None or not subscribed:
+            return None
+        topics.update(subscribed, member.assignment)
+    return topics
+
+
+def _classic_subscription(member: Member) -> Iterable[str]:
     from logctl.wire.stored.consumer_protocol_subscription import ConsumerProtocolSubscription
 
-    topics: set[str] = set()
-    for member in group.members if group.kind == CLASSIC else ():
-        if member.entry is not None:
-            with suppress(MalformedMessage):  # every version begins with the topics
-                topics.update(ConsumerProtocolSubscription.decode(member.entry.member_metadata, 0, 2)[0].topics)
-    return topics
+    if member.entry is not None:
+        with suppress(MalformedMessage):  # every version begins with the topics
+            return tuple(ConsumerProtocolSubscription.decode(member.entry.member_metadata, 0, 2)[0].topics)
+    return ()
 
 
 def _read_assignment(data: bytes) -> Assignment | None:

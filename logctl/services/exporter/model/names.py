@@ -28,6 +28,10 @@ EXPORTED: Final[dict[str, tuple[tuple[str, ...], str]]] = {
     "kafka_topic_partition_oldest_offset": (_PARTITION, "Log start offset of the partition."),
     "kafka_consumergroup_members": (_GROUP, "Number of members of the group."),
     "logctl_consumergroup_state": ((*_GROUP, "type", "state"), "Always 1; the labels give the group's type and state."),
+    "logctl_consumergroup_verdict": (
+        (*_GROUP, "verdict"),
+        "Always 1; the label gives the group's lag verdict, such as ok, blocked or stalled. Absent while unknown.",
+    ),
     "logctl_consumergroup_client_members": ((*_GROUP, "client_id"), "Number of the group's members per client id."),
     "kafka_consumergroup_current_offset": (_GROUP_PARTITION, "The group's committed offset in the partition."),
     "kafka_consumergroup_current_offset_sum": (_GROUP_TOPIC, "Sum of the group's committed offsets in the topic."),
@@ -38,7 +42,7 @@ EXPORTED: Final[dict[str, tuple[tuple[str, ...], str]]] = {
     "logctl_consumergroup_max_lag_seconds": (_GROUP, "Age of the group's oldest unread record in any partition."),
     "logctl_consumergroup_partitions_without_timestamp": (
         _GROUP_TOPIC,
-        "Partitions whose oldest unread record has no timestamp; absent if there are none.",
+        "Partitions whose oldest unread record has no timestamp, or one in the future; absent if there are none.",
     ),
     "logctl_topic_partition_size_bytes": (_PARTITION, "Size of the partition's local log on its leader."),
     "logctl_topic_size_bytes": (_TOPIC, "Size of the topic's local logs, counting only the leader replicas."),

@@ -33,12 +33,14 @@ class NameFilter(NamedTuple):
 
 
 class ExportScope(NamedTuple):
-    """`fetch_limit`: the number of positions at which a reading fetches a record for the lag in seconds."""
+    """`fetch_limit`: the number of positions at which a reading fetches a record for the lag in seconds.
+    `subscribed_only`: without the offsets in topics to which no member of a running group subscribes."""
 
     topics: NameFilter = NameFilter()
     groups: NameFilter = NameFilter()
     parts: tuple[str, ...] = READING_PARTS
     fetch_limit: int = DEFAULT_FETCH_LIMIT
+    subscribed_only: bool = False
 
 
 def name_filter(noun: str, include: Iterable[str] = (), exclude: Iterable[str] = ()) -> NameFilter:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections import Counter
 from collections.abc import Mapping
 
@@ -17,9 +18,15 @@ from logctl.services.exporter.server.cluster_families import (
     size_families,
     topic_families,
 )
-from logctl.services.exporter.server.group_families import lag_families, member_families, time_lag_families
+from logctl.services.exporter.server.group_families import (
+    lag_families,
+    member_families,
+    time_lag_families,
+    verdict_family,
+)
 from logctl.services.exporter.server.health import TimedHealth
 from logctl.services.exporter.server.reading import ClusterReading
+from logctl.services.exporter.server.verdicts import VerdictTracker
 
 
 class ClusterExporter:
@@ -29,6 +36,7 @@ class ClusterExporter:
         self._errors: Counter[str] = Counter()
         self._complete_s: dict[str, float] = {}
         self._lines = PartitionLines()
+        self._verdicts = VerdictTracker()
         self._topics: Mapping[str, Topic] = {}
         self._topic_families: list[Family] = []
         self._sized: TimedHealth | None = None
@@ -46,6 +54,8 @@ class ClusterExporter:
             found += offset_families(reading.topics, reading.ends, lines)
         if reading.commits is not None and reading.lags is not None:
             found += member_families(reading.commits.groups) + lag_families(reading.lags, reading.unread, lines)
+            verdicts = self._verdicts.verdicts(time.monotonic(), reading.commits.groups, reading.lags, reading.unread)
+            found.append(verdict_family(verdicts))
         if reading.lags is not None and TIME_LAG in reading.parts:
             now_ms = int((reading.began_s + reading.duration_s) * 1000)
             found += time_lag_families(reading.lags, reading.unread, now_ms, lines)

@@ -40,7 +40,7 @@ def lag_families(lags: GroupLags, unread: UnreadRecords | None, lines: Partition
     held_back = family("logctl_consumergroup_held_back_records")
     for group, topics in lags.by_group.items():
         for topic, lag in topics.items():
-            values = _without_markers(lag, unread or _NOTHING_READ)
+            values = without_markers(lag, unread)
             if lag.held_back.count(0) != len(values):
                 pairs = zip(values, lag.held_back, strict=True)
                 values = [None if stable is None or held is None else stable + held for stable, held in pairs]
@@ -67,7 +67,7 @@ def time_lag_families(
     for group, topics in lags.by_group.items():
         of_group: list[float | None] = []
         for topic, lag in topics.items():
-            values = _without_markers(lag, unread)
+            values = without_markers(lag, unread)
             if topic in measured or 0 in values:
                 pairs = zip(values, lag.positions, strict=True)
                 ages_s = [0 if records == 0 else known_s.get(position) for records, position in pairs]
@@ -82,8 +82,16 @@ def time_lag_families(
     return [ages, largest, without_timestamp]
 
 
-def _without_markers(lag: TopicLag, unread: UnreadRecords) -> list[int | None]:
-    if lag.is_reported or not unread.empty or unread.empty.isdisjoint(lag.positions):
+def verdict_family(verdicts: Mapping[str, str]) -> Family:
+    rows = family("logctl_consumergroup_verdict")
+    for group, word in verdicts.items():
+        rows.add(1, group, word)
+    return rows
+
+
+def without_markers(lag: TopicLag, unread: UnreadRecords | None) -> list[int | None]:
+    """Return the lags, with 0 where only transaction markers and aborted records are unread."""
+    if unread is None or lag.is_reported or not unread.empty or unread.empty.isdisjoint(lag.positions):
         return lag.lags
     pairs = zip(lag.lags, lag.positions, strict=True)
     return [0 if position in unread.empty else records for records, position in pairs]

@@ -11,7 +11,7 @@ from logctl.admin.changes.snapshot import Topic
 from logctl.admin.groups.groups import GroupSelection, meant, unknown_group
 from logctl.admin.groups.lag import Entries, describe_listed, positions_of
 from logctl.admin.groups.markers import Position
-from logctl.client.admin.group_kinds import SHARE, Group
+from logctl.client.admin.group_kinds import SHARE, Group, topics_read
 from logctl.client.admin.partition_offsets import Edges
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
@@ -72,14 +72,21 @@ def read_commits(cluster: Cluster, names: NameFilter, deadline: Deadline) -> Gro
     return GroupCommits(described.groups, positions_of(coordinators, described.groups, failures, deadline), failures)
 
 
-def lags_of(commits: GroupCommits, topics: Mapping[str, Topic], ends: Edges) -> GroupLags:
-    """Offsets of other topics than `topics`, and of partitions that no longer exist, are left out."""
+def lags_of(
+    commits: GroupCommits, topics: Mapping[str, Topic], ends: Edges, subscribed_only: bool = False
+) -> GroupLags:
+    """Offsets of other topics than `topics`, and of partitions that no longer exist, are left out. `subscribed_only`:
+    as `ExportScope` has it."""
     found = GroupLags({}, {})
     edges_of: dict[str, list[_Column]] = {}
     for name, offsets in sorted(commits.offsets.items()):
         of_group = found.by_group[name] = {}
-        is_share = commits.groups[name].kind == SHARE
-        for topic in sorted(topic for topic in offsets if topic in topics):
+        group = commits.groups[name]
+        is_share = group.kind == SHARE
+        subscribed = topics_read(group) if subscribed_only and group.members else None
+        for topic in sorted(
+            topic for topic in offsets if topic in topics and (subscribed is None or topic in subscribed)
+        ):
             count = len(topics[topic].partitions)
             if topic not in edges_of:
                 edges_of[topic] = [(edge.of(topic) + [None] * count)[:count] for edge in ends[:3]]

@@ -155,7 +155,7 @@ class ClusterReader:
             reading.note(OFFSETS, reading.ends.failures)
         if reading.commits is None:
             return
-        lags = reading.lags = lags_of(reading.commits, reading.topics, reading.ends)
+        lags = reading.lags = lags_of(reading.commits, reading.topics, reading.ends, self._scope.subscribed_only)
         if OFFSETS in reading.failures and lags.lacks_ends:
             reading.note(TIME_LAG, {OFFSETS: reading.failures[OFFSETS][0]})
         with reading.step(TIME_LAG):

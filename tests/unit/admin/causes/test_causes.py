@@ -334,7 +334,7 @@ def test_a_quota_that_this_machine_set_can_be_removed():
 def test_a_dead_broker_comes_before_a_critical_forecast_and_groups(free):
     evidence = sampled(*growing(GIB, free=free))
     view = WITHOUT_2._replace(log_dirs=evidence["view"].log_dirs)
-    found = causes(view, growth=evidence["growth"], backlogs=[backlog("warning", start=5100)])
+    found = causes(view, growth=evidence["growth"], backlogs=[backlog("behind", start=5100)])
     assert [(cause["kind"], cause["severity"]) for cause in found] == [
         ("broker-down", "warning"), ("disk-filling", "critical"), ("group-losing-records", "critical"),
     ]  # fmt: skip
@@ -411,7 +411,7 @@ def test_a_full_volume_loses_as_little_as_its_segments_allow(rules, position, co
 # -- groups ------------------------------------------------------------------------------------------------------------
 
 
-def backlog(word, *, name="fraud", member=MEMBER, age_ms=60_000, start=0, rates=(0.0, 4.0), offset=5078):
+def backlog(word, *, name="fraud", member=MEMBER, age_ms=100_000, start=0, rates=(0.0, 4.0), offset=5078):
     entry = PartitionLag("orders", 1, 5078, -1, "", start, 6078, 6078, member)
     entry = entry._replace(oldest_ms=NOW_MS - age_ms, oldest_offset=offset)
     return Backlog(name, int(member is not None), ((entry, LagVerdict(word, "", *rates, still_s=30.0)),))
@@ -419,7 +419,7 @@ def backlog(word, *, name="fraud", member=MEMBER, age_ms=60_000, start=0, rates=
 
 def test_a_stalled_group_leads_to_its_record():
     [cause] = causes(backlogs=[backlog("stalled")])
-    assert cause["detail"] == "at orders-1 offset 5,078, 1,000 records unread (+4/s)"
+    assert cause["detail"] == "at orders:1 offset 5,078, 1,000 records unread (+4/s)"
     assert cause["remedies"][0]["record"] == {"topic": "orders", "partition": 1, "offset": 5078}
     assert commands(cause)[1] == "group reset fraud --topic orders:1 --to-offset 5079 --remove-members"
     assert "a group with members cannot be reset" in cause["hint"]
@@ -456,13 +456,16 @@ def test_a_group_name_stays_one_argument():
     [
         (backlog(None, rates=(None, None)), [("info", "Group fraud may be stalled")]),
         (backlog(None, age_ms=1000, rates=(None, None)), []),
+        (backlog(None, age_ms=60_000, rates=(None, None)), []),
         (backlog("stalled", age_ms=1000), []),
-        (backlog("warning", rates=(3.0, 4.0)), []),
+        (backlog("falling-behind", rates=(3.0, 4.0)), [("info", "Group fraud is falling behind")]),
+        (backlog("unsubscribed", start=5100), [("info", "Group fraud is unsubscribed from orders")]),
+        (backlog("behind", rates=(3.0, 4.0)), []),
         (backlog("stopped", member=None), [("warning", "Group fraud has no members")]),
         (backlog("stopped", member=None, rates=(0.0, 0.0)), [("info", "Group fraud has no members")]),
         (backlog("stopped")._replace(rebalancing=True), [("warning", "Group fraud is stalled")]),
         (backlog("stopped"), []),
-        (backlog("warning", start=5100), [("critical", "Group fraud has lost unread records")]),
+        (backlog("behind", start=5100), [("critical", "Group fraud has lost unread records")]),
     ],
 )
 def test_the_cause_of_a_backlog(group, expected):
@@ -478,14 +481,14 @@ def test_the_cause_of_a_backlog(group, expected):
     ],
 )
 def test_a_group_is_about_to_lose_records(rules, rates, detail, setting):
-    group = backlog("warning", age_ms=22 * HOUR_MS, rates=rates)
+    group = backlog("behind", age_ms=22 * HOUR_MS, rates=rates)
     [cause] = causes(backlogs=[group], retention={"orders": rules}, partition_bytes={("orders", 1): 6078 * KIB})
     assert cause["detail"].endswith(detail)
     assert commands(cause) == [f"config set retention.{setting} --topic orders"]
 
 
 def test_a_group_that_gains_on_retention_loses_nothing():
-    group = backlog("warning", age_ms=22 * HOUR_MS, rates=(5.0, 4.0))
+    group = backlog("behind", age_ms=22 * HOUR_MS, rates=(5.0, 4.0))
     assert causes(backlogs=[group], retention={"orders": RetentionRules(retention_ms=24 * HOUR_MS)}) == []
 
 

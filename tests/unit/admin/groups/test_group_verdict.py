@@ -44,13 +44,13 @@ def steady(
         (
             window(1, (5, 10)),
             LagFacts(True, start=8),
-            "warning",
+            "expired",
             "3 records from offset 5 on were deleted before being read",
         ),
         (
             window(1, (50, 10)),
             LagFacts(True, start=0, log_end=10),
-            "warning",
+            "out-of-range",
             "the committed offset 50 is beyond the end offset 10: records were lost",
         ),
         # what a transaction left behind is no lag
@@ -70,7 +70,7 @@ def steady(
         ),
         (
             window(10, (5, 10), (5, 20), (5, 30), (5, 40)),
-            READ,
+            READ._replace(commit_interval_s=5.0),
             "stalled",
             "the committed offset has not moved for 30 s, with 35 records unread",
         ),
@@ -106,8 +106,8 @@ def test_one_dip_does_not_hide_a_backlog() -> None:
     looks = steady(12, 5.0, commit=100, produce=100, behind=1_000_000)
     looks[3] = looks[3]._replace(end=looks[3].committed)
     verdict = judge(looks, READ)
-    assert verdict.word == "warning"
-    assert verdict.reason.startswith("the group is consuming, but its lag of 1000000 records is not shrinking")
+    assert verdict.word == "behind"
+    assert verdict.reason.startswith("the group is consuming, but its lag of 1,000,000 records is not shrinking")
 
 
 def test_a_group_that_commits_seldom_is_not_judged_wrongly() -> None:
@@ -131,9 +131,9 @@ def test_a_group_that_commits_seldom_is_not_judged_late() -> None:
     assert words.index("stalled") * 10 <= 3 * 60
 
 
-def test_a_backlog_that_grows_or_stays_is_a_warning() -> None:
-    assert judge(steady(10, 5.0, commit=100, produce=100, behind=50_000), READ).word == "warning"
-    assert judge(steady(10, 5.0, commit=100, produce=200, behind=50_000), READ).word == "warning"
+def test_a_backlog_that_stays_is_told_from_one_that_grows() -> None:
+    assert judge(steady(10, 5.0, commit=100, produce=100, behind=50_000), READ).word == "behind"
+    assert judge(steady(10, 5.0, commit=100, produce=200, behind=50_000), READ).word == "falling-behind"
 
 
 def test_what_its_own_rhythm_explains_is_no_backlog() -> None:
@@ -154,6 +154,32 @@ def test_rates_and_the_time_to_catch_up() -> None:
     assert verdict.catch_up_s == pytest.approx((50_000 - 200 * 60) / 200)
     assert judge(steady(7, 10.0, commit=100, produce=100, behind=50_000), READ).catch_up_s is None
     assert judge(window(1, (5, 10)), READ).commit_rate is None
+
+
+@pytest.mark.parametrize("every_s", [1.0, 3.0, 5.0, 15.0])
+@pytest.mark.parametrize("phase_s", range(0, 60, 7))
+@pytest.mark.parametrize("interval_s", [None, 60.0])
+def test_a_consumer_that_commits_every_minute_is_never_at_fault(every_s, phase_s, interval_s) -> None:
+    times = [phase_s + number * every_s for number in range(int(200 / every_s))]
+    looks = [LagSample(at_s, int(at_s // 60 * 600), int(at_s * 10)) for at_s in times]
+    known = READ._replace(commit_interval_s=interval_s)
+    assert {judge(looks[:size], known).word for size in range(1, len(looks))} <= {"ok", None}
+
+
+def test_the_rates_of_a_consumer_that_has_just_stopped_are_those_of_the_present() -> None:
+    looks = steady(20, 5.0, commit=10, produce=10, behind=5)
+    at_s, committed, end, _ = looks[-1]
+    verdict = judge([*looks, *(LagSample(at_s + 5 * n, committed, end + 50 * n) for n in (1, 2))], READ)
+    assert (verdict.commit_rate, verdict.lag_rate) == (0, 10)
+
+
+def test_a_long_transaction_blocks_a_group_unless_the_group_reads_past_it() -> None:
+    looks = [LagSample(10.0 * number, 5, 5, 1 + 40 * number) for number in range(10)]
+    assert judge(looks[:-1], READ).word == "ok"
+    verdict = judge(looks, READ)
+    assert (verdict.word, verdict.blocked_s, verdict.produce_rate) == ("blocked", 90, 4)
+    assert judge(looks[:1], READ._replace(transaction_age_s=420)).blocked_s == 420
+    assert judge([look._replace(committed=6) for look in looks], READ).word == "ok"
 
 
 def test_the_patience_is_the_operators() -> None:
@@ -178,7 +204,7 @@ def test_no_window_is_beyond_judgement(steps: list[tuple[float, int | None, int 
 
 
 def test_a_group_is_as_well_as_its_worst_partition() -> None:
-    fine, slow = LagVerdict("ok", "fine", 10.0, 5.0), LagVerdict("warning", "slow", 1.0, 2.0, None)
+    fine, slow = LagVerdict("ok", "fine", 10.0, 5.0), LagVerdict("behind", "slow", 1.0, 2.0, None)
     dead = LagVerdict("stopped", "nobody", 0.0, 1.0)
     unknown = LagVerdict(None, "the group has no committed offset")
     judged = judge_group([("t-0", fine), ("t-1", dead), ("t-2", dead), ("t-3", slow)], [0, 5, 6, 2])

@@ -6,12 +6,14 @@ from types import SimpleNamespace
 
 import pytest
 
+from logctl.admin.groups.commit_times import commit_intervals_s
 from logctl.admin.groups.lag import GroupLag, PartitionLag
 from logctl.admin.groups.lag_listing import catch_up_text
 from logctl.admin.groups.lag_window import Window
 from logctl.client.admin.group_kinds import CLASSIC, NOWHERE, Group, Member
 from logctl.client.admin.partition_offsets import OffsetsByPartition
 from logctl.wire.stored.consumer_protocol_subscription import ConsumerProtocolSubscription as Subscription
+from logctl.wire.stored.offset_commit import OffsetCommitKey
 
 READER = Member("m-1", None, "desk", "/h", {"t": (0, 1)})
 
@@ -89,7 +91,7 @@ def test_a_rebalancing_group_is_not_stopped_but_stalls_if_the_rebalance_lasts(st
 @pytest.mark.parametrize(
     ("metadata", "word"),
     [(b"\0\0" + Subscription(topics=["t"]).encode(0), None), (b"\0\x09" + Subscription(topics=["t"]).encode(3), None),
-     (b"\0\0" + Subscription(topics=["other"]).encode(0), "stopped"), (b"\0\0\xff", "stopped"), (b"", "stopped")],
+     (b"\0\0" + Subscription(topics=["other"]).encode(0), "unsubscribed"), (b"\0\0\xff", "stopped"), (b"", "stopped")],
 )  # fmt: skip
 def test_between_cooperative_rounds_a_partition_of_a_subscribed_topic_is_not_stopped(metadata, word) -> None:
     member = READER._replace(assignment={}, entry=SimpleNamespace(member_metadata=metadata))
@@ -116,7 +118,7 @@ def test_no_commit_is_not_a_position_of_zero() -> None:
 
 
 def judged_after(*looks: GroupLag, every_s: float = 5.0):
-    window = Window()
+    window = Window(patience_s=30.0)
     for number, found in enumerate(looks):
         window.add(number * every_s, [found])
     return window.judge(looks[-1]).verdict
@@ -176,6 +178,28 @@ def test_rates_begin_anew_after_a_rewind() -> None:
 
 def test_a_record_after_an_idle_time_is_no_stall() -> None:
     assert judged_after(*[look(row(0, 5, 5))] * 10, look(row(0, 5, 6))).word == "ok"
+
+
+def test_the_commit_interval_outlasts_the_looks_that_showed_it() -> None:
+    window, words = Window(), set()
+    for at_s in range(0, 1000, 5):
+        now = look(row(0, at_s // 85 * 85 if at_s < 200 else 170 + (at_s - 170) // 130 * 130, at_s))
+        window.add(float(at_s), [now])
+        words.add(window.judge(now).verdict.word)
+    assert "stalled" not in words
+
+
+def test_very_rapid_looks_span_the_default_patience() -> None:
+    window, now = Window(), look(row(0, 5, 9))
+    for number in range(1000):
+        window.add(number / 10, [now])
+    assert window.judge(now).verdict.word == "stalled"
+
+
+def test_the_commit_interval_is_that_of_a_partition_not_of_the_whole_group() -> None:
+    keys = [b"\0\x01" + OffsetCommitKey("g", "t", number).encode(0) for number in range(6)]
+    records = [SimpleNamespace(key=keys[n % 6], value=b"v", timestamp=10_000 * n) for n in range(24)]
+    assert (commit_intervals_s(records), commit_intervals_s(records[:18])) == ({"g": 60.0}, {})
 
 
 def test_rapid_looks_still_span_the_patience() -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import chain, repeat
 
 import pytest
 from support.fakes.scripted import ScriptedCluster
@@ -49,7 +50,7 @@ def test_a_check_that_does_not_exist_is_refused_at_once() -> None:
 def test_the_lag_is_judged_by_the_looks_before(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
     looks = iter([look(row(0, 10, 50)), look(row(0, 30, 60))])
     monkeypatch.setattr(lag_monitor, "lag_of_groups", lambda *_, **__: FoundGroups([next(looks)], {}))
-    times = iter([10.0, 20.0])
+    times = chain([10.0], repeat(20.0))
     monitor = LagMonitor(GroupSelection(), clock=lambda: next(times))
     rates = [monitor.judge(monitor.look(cluster, Deadline(20)).groups[0]).verdict.commit_rate for _ in range(2)]
     assert (rates, monitor.looks) == ([None, 2.0], 2)

@@ -1,0 +1,70 @@
+"""Samples the lag for a given time, or until every lagging partition has a verdict."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+from typing import Final
+
+from logctl.admin.contexts.session import Session
+from logctl.admin.groups.groups import FoundGroups
+from logctl.admin.groups.lag_alerts import Alerts
+from logctl.admin.groups.lag_listing import group_item
+from logctl.admin.groups.lag_monitor import LagMonitor
+from logctl.admin.wording import counted, listed
+
+_MAX_INTERVALS: Final = 12
+_MIN_INTERVAL_S: Final = 0.5
+_MAX_PAUSE_S: Final = 5.0
+_LOOKS_FOR_A_TREND: Final = 4
+
+_Position = tuple[str, str, int, int]
+"""Group, topic, partition and committed offset."""
+
+
+def sample_for(session: Session, monitor: LagMonitor, span_s: float, times: bool | None) -> FoundGroups:
+    """Sample the lag at even intervals over `span_s`, and return the last sample."""
+    intervals = max(1, min(_MAX_INTERVALS, int(span_s / _MIN_INTERVAL_S)))
+    began_s = time.monotonic()
+    with session.front_end.progress() as show:
+        for number in range(1, intervals + 1):
+            monitor.look(session.cluster, session.renewed().deadline, False)
+            show(f"sampling the lag, {began_s + span_s - time.monotonic():.0f} s left")
+            time.sleep(max(0.0, began_s + span_s * number / intervals - time.monotonic()))
+    return monitor.look(session.cluster, session.renewed().deadline, times)
+
+
+def sample_until_judged(
+    session: Session,
+    monitor: LagMonitor,
+    lags: FoundGroups,
+    limits: Alerts,
+    times: bool | None,
+) -> FoundGroups:
+    """Go on from the sample `lags` until each of its partitions without a verdict has moved or is stalled, or a group
+    meets --fail-on. Return the last sample. The patience bounds the time, because no partition is added."""
+    pending, pause_s = set(_undecided(monitor, lags, limits)), _MIN_INTERVAL_S
+    with session.front_end.progress() as show:
+        while pending:
+            groups = sorted({position[0] for position in pending})
+            show(f"waiting for a commit or a stall in {counted(len(groups), 'group')}: {listed(groups)}")
+            time.sleep(pause_s)
+            pause_s = min(_MAX_PAUSE_S, pause_s * 1.5)
+            lags = monitor.look(session.cluster, session.renewed().deadline, times)
+            undecided = set(_undecided(monitor, lags, limits))
+            if not undecided or monitor.looks >= _LOOKS_FOR_A_TREND:
+                pending &= undecided
+    return lags
+
+
+def _undecided(monitor: LagMonitor, lags: FoundGroups, limits: Alerts) -> Iterator[_Position]:
+    """Yield the lagging partitions without a verdict in the listed groups; none if the command fails anyway."""
+    now_ms = int(time.time() * 1000)
+    items = ((judged, group_item(judged, now_ms, True)) for judged in map(monitor.judge, lags.groups))
+    shown = [(judged, item) for judged, item in items if limits.holds(item)]
+    if limits.fails(item for _, item in shown):
+        return
+    for judged, item in shown:
+        for entry, verdict in zip(judged.found.partitions, judged.partitions, strict=True):
+            if verdict.word is None and entry.lag and entry.committed is not None and entry.end is not None:
+                yield item["name"], entry.topic, entry.partition, entry.committed

@@ -1,0 +1,56 @@
+"""The words of lag verdicts, the level of each word, and its remedy."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final, Literal
+
+from logctl.admin.listings import shell_words
+
+Word = Literal[
+    "ok", "unsubscribed", "behind", "falling-behind", "blocked", "out-of-range", "expired", "rewinding", "stalled",
+    "stopped",
+]  # fmt: skip
+"""What is wrong, from mild to severe."""
+
+Level = Literal["ok", "warning", "rewinding", "stalled", "stopped"]
+"""The coarser scale that JSON and CSV give as the verdict: 'warning' stands for the six mildest faults."""
+
+_LEVELS: Final[Mapping[str | None, Level | None]] = {
+    None: None, "ok": "ok", "rewinding": "rewinding", "stalled": "stalled", "stopped": "stopped",
+}  # fmt: skip
+
+MORE_CONSUMERS: Final = "add consumers, up to the number of partitions, or raise their quota"
+_REMEDIES: Final[Mapping[str | None, tuple[str, str]]] = {
+    "unsubscribed": ("start the topic's consumer, or drop its offsets", "group delete-offsets GROUP --topic TOPIC"),
+    "behind": (MORE_CONSUMERS, ""),
+    "falling-behind": (MORE_CONSUMERS, ""),
+    "blocked": ("let the producer end its transaction, or abort the transaction", "txn list"),
+    "out-of-range": ("stop the consumers and choose a new offset", "group reset GROUP --topic PARTITION --to-latest"),
+    "expired": ("extend the retention, and resume at the start", "group reset GROUP --topic PARTITION --to-earliest"),
+    "rewinding": ("find who reset the group", "audit list"),
+    "stalled": ("check the consumer's log, and the next record", "group peek GROUP --topic PARTITION"),
+    "stopped": ("start the group's consumers", ""),
+}  # fmt: skip
+
+
+def level_of(word: Word | None) -> Level | None:
+    return _LEVELS.get(word, "warning")
+
+
+def word_of(item: Mapping[str, Any]) -> str | None:
+    """Return the word of a listed group or partition. Earlier recordings have only the level."""
+    word: str | None = item.get("diagnosis") or item["verdict"]
+    return word
+
+
+def remedy_of(word: Word | None, group: str, topic: str, partition: int) -> str | None:
+    """Return what to do about a partition with this verdict, with the command if there is one."""
+    advice, command = _REMEDIES.get(word, (None, ""))
+    if not command:
+        return advice
+    names = {"GROUP": group, "TOPIC": topic, "PARTITION": f"{topic}:{partition}"}
+    words = command.split()
+    if "GROUP" in words and group.startswith("-"):
+        words = [*(part for part in words if part != "GROUP"), "--", "GROUP"]
+    return f"{advice}: `{shell_words.join(['logctl', *(names.get(part, part) for part in words)])}`"

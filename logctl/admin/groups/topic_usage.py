@@ -1,0 +1,156 @@
+"""How topics are used: their size, records, retention, last write and readers. Also which topics are idle."""
+
+from __future__ import annotations
+
+import time
+import uuid
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from typing import Final, NamedTuple
+
+from logctl.admin.changes.snapshot import Topic
+from logctl.admin.groups.groups import GroupSelection
+from logctl.admin.groups.lag import GroupLag, PartitionLag, lag_of_groups
+from logctl.admin.groups.markers import MarkerFilter
+from logctl.admin.records.last_write import last_writes
+from logctl.admin.topics.figures import FigureMeter, TopicFigures
+from logctl.admin.topics.service_topics import service_content
+from logctl.admin.topics.sizes import topic_sizes
+from logctl.admin.topics.topics import TopicSelection
+from logctl.admin.topics.usage_listing import ReadingGroup, TopicUsage
+from logctl.client.admin.cluster import cluster_operations
+from logctl.client.admin.group_kinds import topics_read
+from logctl.client.admin.groups import describe
+from logctl.client.admin.partition_offsets import edges
+from logctl.client.coordinators import Coordinators
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.common.errors import AccessDenied, LogctlError
+
+_DESCRIBE_BIT: Final = 1 << 8
+_WATCH_S: Final = 1.0
+_NAMED_AT_MOST: Final = 100
+"""The sizes of more topics are requested without their names."""
+
+
+class FoundUsage(NamedTuple):
+    """`failures`: why last writes or readers are missing. An unknown size or retention is no failure."""
+
+    by_topic: dict[str, TopicUsage]
+    failures: dict[str, LogctlError]
+
+
+def topic_usage(cluster: Cluster, topics: Sequence[Topic], deadline: Deadline) -> FoundUsage:
+    """Return the usage of each topic. Each step gets a share of the time, and what a step cannot read is unknown."""
+    names, failures = [topic.name for topic in topics], {}
+    if not names:
+        return FoundUsage({}, {})
+    meter, figures = FigureMeter(last_writes=last_writes), {}
+    try:
+        figures = {entry.name: entry for entry in meter.look(cluster, names, deadline.at_most(deadline.left_s / 2))}
+        failures.update(meter.failures)
+    except LogctlError as error:
+        failures["offsets"] = error
+    readers, group_failures = _readers(cluster, names, deadline.at_most(deadline.left_s / 2))
+    sizes: dict[str, int | None] = {}
+    with suppress(LogctlError):
+        selection = TopicSelection(tuple(names) if len(names) <= _NAMED_AT_MOST else (), missing_ok=True)
+        sized = topic_sizes(cluster, selection, deadline.at_most(deadline.left_s / 2)).topics
+        sizes = {topic.name: topic.total_bytes for topic in sized}
+    by_topic = {
+        name: _usage(figures.get(name), sizes.get(name), readers.get(name, []), not group_failures) for name in names
+    }
+    return FoundUsage(by_topic, failures | group_failures)
+
+
+def _usage(
+    figures: TopicFigures | None, size_bytes: int | None, readers: list[ReadingGroup], are_readers_complete: bool
+) -> TopicUsage:
+    figures = figures or TopicFigures("", None, None, None, None, None, last_write_doubt="no offsets were reported")
+    return {
+        "size_bytes": size_bytes,
+        "records": figures.records,
+        "last_write_ms": figures.last_write_ms,
+        "last_write_doubt": figures.last_write_doubt or None,
+        "timestamp_type": figures.timestamp_type,
+        "cleanup_policy": figures.cleanup_policy,
+        "retention_ms": figures.retention_ms,
+        "retention_bytes": figures.retention_bytes,
+        "readers": sorted(readers, key=lambda reader: (not reader["running"], reader["group"])),
+        "readers_complete": are_readers_complete,
+    }
+
+
+def _readers(
+    cluster: Cluster, topics: Sequence[str], deadline: Deadline
+) -> tuple[dict[str, list[ReadingGroup]], dict[str, LogctlError]]:
+    try:
+        markers = MarkerFilter(time.monotonic)
+        lags = lag_of_groups(cluster, GroupSelection(), deadline, times=False, markers=markers, topics=topics)
+        failures = lags.failures | _hidden_groups(cluster, deadline)
+    except LogctlError as error:
+        return {}, {"groups": error}
+    by_topic: dict[str, list[ReadingGroup]] = {}
+    for lag in lags.groups:
+        partitions: dict[str, list[PartitionLag]] = {}
+        for entry in lag.partitions:
+            partitions.setdefault(entry.topic, []).append(entry)
+        subscribed = topics_read(lag.group)
+        for topic, entries in partitions.items():
+            is_running = bool(lag.group.members) and (subscribed is None or topic in subscribed)
+            members = len({entry.member.member_id for entry in entries if entry.member})
+            total = GroupLag(lag.group, tuple(entries)).total
+            reader: ReadingGroup = {"group": lag.group.name, "running": is_running, "members": members, "lag": total}
+            by_topic.setdefault(topic, []).append(reader)
+    return by_topic, failures
+
+
+def _hidden_groups(cluster: Cluster, deadline: Deadline) -> dict[str, LogctlError]:
+    """Without `describe` on the cluster, brokers silently list only the groups that the user may describe. A name that
+    no ACL can have in mind shows whether that is every group."""
+    with suppress(LogctlError):
+        if cluster_operations(cluster, deadline) & _DESCRIBE_BIT:
+            return {}
+    failures = describe(Coordinators(cluster), {uuid.uuid4().hex: None}, deadline).failures.values()
+    if not any(isinstance(error, AccessDenied) for error in failures):
+        return {}
+    message = "groups that this user may not describe may also read the topics"
+    return {"groups": AccessDenied(message, "give the user `describe` on all groups")}
+
+
+class IdleTopics(NamedTuple):
+    """`unchecked`: by topic, why it is unknown whether the topic is idle."""
+
+    names: list[str]
+    unchecked: dict[str, str]
+
+
+def idle_topics(
+    cluster: Cluster, topics: Sequence[Topic], usage: Mapping[str, TopicUsage], span_ms: float, deadline: Deadline
+) -> IdleTopics:
+    """Return the topics without a write in the last `span_ms` and without a running reader. Brokers and services read
+    their own topics outside of groups, so those are never idle. Producers may set old timestamps on new records, so the
+    other topics are watched for a moment."""
+    since_ms, idle, unchecked = time.time() * 1000 - span_ms, [], {}
+    for topic in topics:
+        use = usage[topic.name]
+        is_written = use["last_write_ms"] is not None and use["last_write_ms"] >= since_ms
+        is_read = any(reader["running"] for reader in use["readers"])
+        if is_written or is_read or topic.internal or service_content(topic.name, {}) is not None:
+            continue
+        if doubt := use["last_write_doubt"] or ("" if use["readers_complete"] else "some groups could not be checked"):
+            unchecked[topic.name] = doubt
+        else:
+            idle.append(topic)
+    growing = _growing(cluster, idle, deadline) if idle else set()
+    return IdleTopics([topic.name for topic in idle if topic.name not in growing], unchecked)
+
+
+def _growing(cluster: Cluster, topics: Sequence[Topic], deadline: Deadline) -> set[str]:
+    partitions = {topic.name: range(len(topic.partitions)) for topic in topics}
+    before = edges(cluster, partitions, deadline, first=False)
+    deadline.pause(_WATCH_S)
+    after = edges(cluster, partitions, deadline, first=False)
+    for error in (before.failures | after.failures).values():
+        raise error
+    return {topic for topic in partitions if before.end.of(topic) != after.end.of(topic)}

@@ -1,0 +1,95 @@
+"""The usage of topics as front ends show it."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Mapping
+from typing import Annotated, Any, Final, TypedDict
+
+from logctl.admin.listings.columns import DETAIL, USEFUL, Column
+from logctl.admin.listings.units import count_text, duration_text, size_text
+from logctl.admin.wording import counted, listed
+
+_READERS_SHOWN: Final = 20
+
+
+class ReadingGroup(TypedDict):
+    group: str
+    running: Annotated[bool, "whether the group has a member that reads the topic, or that may be about to"]
+    members: Annotated[int, "number of the group's members that are assigned partitions of the topic"]
+    lag: Annotated[int | None, "the group's lag in the topic; null: unknown"]
+
+
+class TopicUsage(TypedDict):
+    size_bytes: Annotated[int | None, "size of one copy of the topic's records, local or remote; null: unknown"]
+    records: Annotated[int | None, "number of offsets in the topic, an upper limit of its records; null: unknown"]
+    last_write_ms: Annotated[int | None, "the newest record timestamp; null: never written, or see last_write_doubt"]
+    last_write_doubt: Annotated[str | None, "why the last write is unknown; null if it is known, or there was none"]
+    timestamp_type: Annotated[str | None, "CreateTime: producers set the timestamps; LogAppendTime: brokers do"]
+    cleanup_policy: str | None
+    retention_ms: Annotated[int | None, "-1: no limit; null: unknown"]
+    retention_bytes: Annotated[int | None, "-1: no limit; null: unknown"]
+    readers: Annotated[list[ReadingGroup], "the groups with an offset or an assignment in the topic"]
+    readers_complete: Annotated[bool, "whether all groups could be checked"]
+
+
+def last_write_text(usage: Mapping[str, Any]) -> str:
+    """Return '3 d ago', 'never' or 'unknown'."""
+    if usage["last_write_ms"] is None:
+        return "unknown" if usage["last_write_doubt"] else "never"
+    return f"{duration_text(max(0, time.time() * 1000 - usage['last_write_ms']))} ago"
+
+
+def _retention_text(usage: Mapping[str, Any]) -> str | None:
+    from logctl.admin.topics.figures import retention_text
+
+    return retention_text(usage)
+
+
+def _reader_names(usage: Mapping[str, Any]) -> str:
+    names = listed(reader["group"] + ("" if reader["running"] else " (idle)") for reader in usage["readers"])
+    if usage["readers_complete"]:
+        return names or "none"
+    return f"{names}, maybe more" if names else "unknown"
+
+
+def _column(title: str, field: str, text: Callable[[Mapping[str, Any]], object], spare: int = 0) -> Column:
+    return Column(title, lambda item: text(item["usage"]), True, value=lambda item: item["usage"][field], spare=spare)
+
+
+USAGE_COLUMNS: Final = (
+    _column("SIZE", "size_bytes", lambda usage: size_text(usage["size_bytes"])),
+    _column("RECORDS", "records", lambda usage: count_text(usage["records"]), USEFUL),
+    _column("LAST-WRITE", "last_write_ms", last_write_text),
+    _column("RETENTION", "retention_ms", _retention_text, DETAIL),
+    Column(
+        "READERS",
+        lambda item: _reader_names(item["usage"]),
+        value=lambda item: ",".join(reader["group"] for reader in item["usage"]["readers"]),
+    ),
+)
+
+
+def usage_lines(usage: Mapping[str, Any]) -> list[str]:
+    """Return a line with the topic's known figures, and a line for each reader."""
+    records, retention, doubt = usage["records"], _retention_text(usage), usage["last_write_doubt"]
+    bound = "up to " if records and "compact" in (usage["cleanup_policy"] or "") else ""
+    figures = [
+        *([] if usage["size_bytes"] is None else [f"size {size_text(usage['size_bytes'])}"]),
+        *([] if records is None else [f"{bound}{counted(records, 'record')}"]),
+        f"last write {last_write_text(usage)}" + (f" ({doubt})" if doubt else ""),
+        *([] if retention is None else [f"retention {retention}"]),
+    ]
+    readers = usage["readers"]
+    lines = [", ".join(figures), *map(_reader_line, readers[:_READERS_SHOWN])]
+    if len(readers) > _READERS_SHOWN:
+        lines.append(f"read by {counted(len(readers) - _READERS_SHOWN, 'more group')}: see `logctl group lag --topic`")
+    if not usage["readers_complete"]:
+        lines.append("groups that could not be checked may also read the topic")
+    return lines if lines[1:] else [*lines, "read by no group"]
+
+
+def _reader_line(reader: ReadingGroup) -> str:
+    state = counted(reader["members"], "member") if reader["members"] else "running" if reader["running"] else "idle"
+    lag = "unknown" if reader["lag"] is None else count_text(reader["lag"])
+    return f"read by group {reader['group']}: {state}, lag {lag}"

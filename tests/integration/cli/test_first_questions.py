@@ -1,0 +1,98 @@
+"""Why a group lags, who reads a topic, and which topics are idle."""
+
+from __future__ import annotations
+
+import json
+
+from confluent_kafka import Producer, TopicPartition
+from integration.cli.test_group_consequences import member
+from integration.cli.test_topic_consequences import DAY_MS, commit, write_old_records
+from support.fixtures.cli import lines, make_topic
+
+from logctl.admin.contexts.session import open_session
+from logctl.admin.contexts.target import ClusterTarget
+from logctl.admin.groups.commit_times import CommitTimes
+
+
+def lag(logctl, *words, code=0):
+    done = logctl("group", "lag", *words, "-o", "json")
+    assert done.code == code, done.err
+    return json.loads(done.out)["groups"]
+
+
+def test_fail_on_stalled_samples_until_it_can_tell(logctl, bootstrap, topic):
+    logctl("record", "produce", topic, stdin=lines(range(5)))
+    commit(logctl, topic, topic, 1)
+    with member(bootstrap, topic, topic):
+        assert "--for" in logctl("group", "lag", topic).err
+        [group] = lag(logctl, topic, "--fail-on", "stalled", "--patience", "200ms", code=1)
+    assert (group["diagnosis"], "group peek" in group["remedy"]) == ("stalled", True)
+
+
+def test_the_commit_interval_is_read_from_the_offsets_topic(logctl, bootstrap, topic):
+    with member(bootstrap, topic, topic) as consumer, open_session(ClusterTarget(bootstrap), 30) as session:
+        for _ in range(4):
+            consumer.commit(offsets=[TopicPartition(topic, 0, 0)], asynchronous=False)
+        assert topic in CommitTimes(lambda: 0.0).intervals_s(session.cluster, [topic], session.deadline)
+
+
+def test_a_topic_that_no_member_subscribes_to_does_not_stop_the_group(logctl, bootstrap, topic):
+    make_topic(logctl, f"{topic}-new")
+    logctl("record", "produce", topic, stdin=lines(range(5)))
+    commit(logctl, topic, topic, 1)
+    with member(bootstrap, topic, f"{topic}-new"):
+        [group] = lag(logctl, topic, "--fail-on", "stopped")
+        assert (group["verdict"], group["diagnosis"]) == ("warning", "unsubscribed")
+        assert f"group delete-offsets {topic} --topic {topic}" in group["remedy"]
+        lag(logctl, topic, "--fail-on", "warning", code=1)
+        show = ("metrics", "show", "--group-filter", f"^{topic}$", "--skip", "health,sizes")
+        assert 'verdict="unsubscribed"} 1' in logctl(*show).out
+        assert f'lag_sum{{consumergroup="{topic}"' not in logctl(*show, "--exclude-unsubscribed").out
+
+
+def test_an_open_transaction_blocks_a_group(logctl, bootstrap, topic):
+    commit(logctl, topic, topic, 0)
+    producer = Producer({"bootstrap.servers": bootstrap, "transactional.id": topic})
+    producer.init_transactions(30)
+    producer.begin_transaction()
+    for _ in range(3):
+        producer.produce(topic, b"v")
+    assert producer.flush(30) == 0
+    try:
+        assert lag(logctl, topic)[0]["diagnosis"] == "ok"
+        [group] = lag(logctl, topic, "--lag", ">2", "--fail-on", "blocked", "--patience", "1ms", code=1)
+    finally:
+        producer.abort_transaction(30)
+    assert (group["diagnosis"], group["blocked_records"], group["total_lag"]) == ("blocked", 3, 0)
+
+
+def test_a_record_from_the_future_has_no_age(logctl, bootstrap, topic):
+    write_old_records(bootstrap, topic, "a", -1_800_000)
+    commit(logctl, topic, topic, 0)
+    assert lag(logctl, topic)[0]["time_lag_ms"] is None
+
+
+def test_a_topic_names_its_readers_with_their_lag_in_that_topic(logctl, topic):
+    make_topic(logctl, f"{topic}-other")
+    for name in (topic, f"{topic}-other"):
+        logctl("record", "produce", name, stdin=lines(range(5)))
+        commit(logctl, topic, name, 1)
+    commit(logctl, f"{topic}-other", f"{topic}-other", 0)
+    assert [(group["name"], group["total_lag"]) for group in lag(logctl, "--topic", topic)] == [(topic, 4)]
+    assert logctl("group", "lag", "--topic", f"{topic}-missing").code == 1
+    usage = json.loads(logctl("topic", "describe", topic, "-o", "json").out)["topics"][0]["usage"]
+    assert (usage["records"], usage["size_bytes"] > 0, usage["last_write_ms"] > 0) == (5, True, True)
+    assert usage["readers"] == [{"group": topic, "running": False, "members": 0, "lag": 4}]
+
+
+def test_a_topic_is_idle_only_if_its_writes_and_readers_show_that(logctl, bootstrap, name):
+    ages_ms = {"old": 40 * DAY_MS, "read": 40 * DAY_MS, "emptied": 0, "new": 0, "future": -1_800_000}
+    make_topic(logctl, f"{name}-blank")
+    for kind, age_ms in ages_ms.items():
+        make_topic(logctl, f"{name}-{kind}", "--config", "retention.ms=-1")
+        write_old_records(bootstrap, f"{name}-{kind}", "a", age_ms)
+    logctl("topic", "trim", f"{name}-emptied", "--to-latest", "-y")
+    with member(bootstrap, name, f"{name}-read"):
+        document = json.loads(logctl("topic", "list", f"{name}-*", "--idle", "30d", "-o", "json").out)
+    assert [topic["name"] for topic in document["topics"]] == [f"{name}-blank", f"{name}-old"]
+    assert sorted(document["unchecked"]) == [f"{name}-emptied", f"{name}-future"]
