@@ -193,5 +193,8 @@ def replay(path: Path, view: str, argument: str) -> None:
     recording = load(path)
 
     from logctl.tui.recordings.replay import ReplayApp
+    from logctl.tui.terminal.driver import AskingDriver
 
-    ReplayApp(RecordingPlayer(recording), (view, argument)).run_to_end()
+    app = ReplayApp(RecordingPlayer(recording), (view, argument))
+    app.driver_class = AskingDriver
+    app.run_to_end()

@@ -30,6 +30,8 @@ _LINES_AROUND: Final = 6
 """Lines of the screen that are not rows: header, tabs, the frame, titles and hints."""
 _SGR: Final = {ALERT: "1;31", WARNING: "33", GOOD: "32", MUTED: "2", ACCENT: "36", STRONG: "1", REVERSED: "7"}
 """Role -> the terminal's code for it."""
+_INK: Final = {ALERT: "107", WARNING: "40", GOOD: "40", ACCENT: "40"}
+"""Role -> the code of the background, which reverse video turns into the colour of the text."""
 
 
 class FirstFrame:
@@ -106,5 +108,7 @@ def _encoded(line: Line) -> str:
     parts = []
     for text, role in line:
         codes = [_SGR[name] for name in role.split() if name in _SGR and (has_colour or name in (STRONG, REVERSED))]
+        if has_colour and REVERSED in role.split():
+            codes += [_INK[name] for name in role.split() if name in _INK]
         parts.append(f"\x1b[{';'.join(codes)}m{neutral(text)}\x1b[0m" if codes else neutral(text))
     return "".join(parts)

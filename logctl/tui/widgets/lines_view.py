@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from rich.segment import Segment
 from rich.style import Style as RichStyle
@@ -14,7 +14,14 @@ from textual.style import Style
 from textual.widget import Widget
 
 from logctl.admin.listings.text import neutral
+from logctl.tui.widgets.columns import WARNING
 from logctl.tui.widgets.styled import Line, content, cut, style_of, width_of
+
+_ANSI_COLOURS: Final = 16
+_DARK_ANSI_COLOURS: Final = frozenset({0, 1, 4, 5, 8, 12})
+"""Black, red, blue, magenta, grey and bright blue."""
+_EQUAL_CONTRAST: Final = 0.179
+"""The luminance that has the same contrast to black and to white."""
 
 
 class RoleStyles(dict[str, RichStyle]):
@@ -25,8 +32,24 @@ class RoleStyles(dict[str, RichStyle]):
 
     def __missing__(self, role: str) -> RichStyle:
         base = self._widget.visual_style
-        self[role] = (base + Style.parse(style_of(role)) if role else base).rich_style
+        style = (base + Style.parse(style_of(role)) if role else base).rich_style
+        if style.reverse and WARNING in role.split() and self._widget.app.current_theme.ansi:
+            style += RichStyle(color="yellow")
+        self[role] = _readable(style) if style.reverse else style
         return self[role]
+
+
+def _readable(highlight: RichStyle) -> RichStyle:
+    """Return a reversed style with black or white text, whichever stands out more from its colour. The style stays
+    reversed, so that it also shows without colours."""
+    colour = highlight.color
+    if colour is None or colour.is_default:
+        return highlight
+    if colour.number is not None and colour.number < _ANSI_COLOURS:
+        return highlight + RichStyle(bgcolor="bright_white" if colour.number in _DARK_ANSI_COLOURS else "black")
+    linear = [(share / 255) ** 2.2 for share in colour.get_truecolor()]
+    is_dark = 0.2126 * linear[0] + 0.7152 * linear[1] + 0.0722 * linear[2] < _EQUAL_CONTRAST
+    return highlight + RichStyle(bgcolor="#ffffff" if is_dark else "#000000")
 
 
 def set_title(widget: Widget, title: Line, subtitle: Line = ()) -> None:

@@ -85,6 +85,15 @@ def test_the_terminal_is_as_before_after_quitting(node):
     assert terminal.after == terminal.before
 
 
+def test_a_light_background_changes_the_theme_and_its_answer_is_no_key(node):
+    terminal = Terminal("-b", node.address, "topics")
+    terminal.until("\x1b]11;?")
+    terminal.press("\x1b]11;rgb:ffff/ffff/ffff\x1b\\")
+    terminal.until("38;")  # the light theme's green is none of the terminal's 16 colours
+    terminal.press("Q")  # after a leaked ':' or '/', a prompt would take this key
+    assert terminal.end() == 0
+
+
 @pytest.mark.parametrize("moment", ["Topics", "help"])
 def test_the_terminal_is_as_before_after_an_interrupt(node, moment):
     terminal = Terminal("-b", node.address, "topics")
