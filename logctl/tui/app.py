@@ -201,9 +201,8 @@ class DashboardApp(App[None], inherit_bindings=False):
     def _here(self) -> VisitedView:
         table = self._tables[0] if self._tables else None
         row = table.current["name"] if table is not None and table.current is not None else None
-        return VisitedView(
-            self.view.name, self.view.argument, self.filter_text, row, table.sorted_by if table else (None, False)
-        )
+        order = (table.sorted_by, table.is_tree) if table else ((None, False), False)
+        return VisitedView(self.view.name, self.view.argument, self.filter_text, row, *order)
 
     def _go(self, place: VisitedView) -> bool:
         """Whether there is such a view."""
@@ -238,6 +237,8 @@ class DashboardApp(App[None], inherit_bindings=False):
                 title, descending = place.sorted_by if place and place.sorted_by[0] else view.sorted_by
                 self.table.sort(title, descending=descending)
                 self.show_rows(columns=True)
+                if place is not None and place.is_tree:
+                    self.table.show_as_tree(is_tree=True)
                 if place is not None and place.row is not None:
                     self.table.go_to_name(place.row)
             self._watch()

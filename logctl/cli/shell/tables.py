@@ -1,8 +1,8 @@
 """Rows side by side, fitted to the width of a terminal.
 
 What has no room is dealt with in this order, so that what is needed stays readable: sentences are wrapped; columns that
-a table can do without are left out, and named afterwards; names are shortened in their middle, because names that look
-alike differ at their end. Names that would look the same when shortened are wrapped instead.
+a table can do without are left out, and named afterwards; names lose the words that they share with other rows, and
+then their middle. Names that would look the same when shortened are wrapped instead.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ from contextlib import contextmanager, suppress
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.listings.columns import Column
+from logctl.admin.listings.short_names import NAME_SHARE, NAME_TITLES, NameRoom, short_names
 
 _GAP: Final = 2
 _PROSE: Final = 30
@@ -51,6 +52,10 @@ def fitted(
 ) -> FittedTable:
     """Fit the rows, under their titles or without, into so many characters; when `whole`, no column is left out."""
     strips = [_strip(column, [row[index] for row in rows], titles) for index, column in enumerate(columns)]
+    names = [index for index, column in enumerate(columns) if column.title in NAME_TITLES and not column.number]
+    for index in names[:1]:
+        strip = strips[index]
+        strips[index] = strip._replace(least=max(strip.least, min(strip.folded, int(NAME_SHARE * width))))
     left_out = [] if whole else _left_out(strips, width)
     shown = [strip for strip in strips if strip.column not in left_out]
     room = _narrowed(shown, width)
@@ -126,19 +131,10 @@ def _cells(strip: _Strip, width: int) -> list[str]:
     if all(len(cell) <= width for cell in cells):
         return cells
     if not strip.column.prose:
-        short = {cell: _shortened(cell, width) for cell in cells}
+        short = {cell: cell for cell in cells} | short_names(cells, NameRoom(width, _sign()))
         if len(set(short.values())) == len(short):
             return [short[cell] for cell in cells]
     return ["\n".join(textwrap.wrap(cell, width, break_on_hyphens=False)) for cell in cells]
-
-
-def _shortened(name: str, width: int) -> str:
-    """The name with its middle left out; more of its end than of its beginning stays."""
-    if len(name) <= width:
-        return name
-    sign = _sign()
-    begin = (width - len(sign)) // 3
-    return f"{name[:begin]}{sign}{name[len(name) - (width - len(sign) - begin) :]}"
 
 
 def _sign() -> str:

@@ -98,6 +98,14 @@ def _toggle_detail(app: DashboardApp) -> None:
     app.refresh_soon()
 
 
+def _toggle_tree(app: DashboardApp) -> None:
+    if (table := app.table) is None or not table.columns[0].has_names:
+        app.say("this view has no names to fold")
+        return
+    table.show_as_tree(is_tree=not table.is_tree)
+    app.refresh_frame()
+
+
 def _tab(number: int) -> Action:
     return Action(
         f"tab-{number + 1}",
@@ -147,7 +155,7 @@ ACTIONS: Final[Sequence[Action]] = (
     Action("page-down", "Scroll down", _table(lambda table: table.move(table.lines)), "pagedown|ctrl+f", hint=False),
     Action("page-up", "Scroll up", _table(lambda table: table.move(-table.lines)), "pageup|ctrl+u", hint=False),
     Action("first", "First row", _table(lambda table: table.go_to(0)), "g|home", hint=False),
-    Action("last", "Last row", _table(lambda table: table.go_to(len(table.shown))), "G|end", hint=False),
+    Action("last", "Last row", _table(lambda table: table.go_to(table.row_count)), "G|end", hint=False),
     Action("mark", "Mark the row", _table(_mark), "space", hint=False),
     Action(
         "mark-all",
@@ -163,6 +171,7 @@ ACTIONS: Final[Sequence[Action]] = (
     Action("faults", "Show only unhealthy table rows", _app(_toggle("faults_only")), "z", hint=False),
     Action("internal", "Show or hide internal topics and groups", _app(_toggle("internal")), "i", hint=False),
     Action("wide", "Show or hide extra columns", _app(_toggle("wide", columns=True)), "w", hint=False),
+    Action("tree", "Show names as a tree, or as a list", _app(_toggle_tree), "Y", hint=False),
     Action("refresh", "Refresh now", _app(lambda app: app.collector.read_now()), "r", hint=False),
     Action("freeze", "Pause or resume refreshing", _app(_freeze), "p", hint=False),
     Action("slower", "Refresh the data half as often", _app(_pace(2)), "-", hint=False),

@@ -26,7 +26,7 @@ EVERYWHERE: Final = (
     ("z", "show only unhealthy rows"), ("i", "internal topics, groups"),
     ("c", "copy the row's name"), ("C", "copy as a logctl command"),
     ("r p", "refresh now, pause"), ("+ -", "refresh faster, slower"),
-    ("w", "show extra columns"), ("esc", "go back"),
+    ("w", "show extra columns"), ("Y", "names as a tree or a list"), ("esc", "go back"),
     ("q", "previous view, else quit"), ("Q", "quit the dashboard"),
 )  # fmt: skip
 _KEY_CELLS: Final = 11

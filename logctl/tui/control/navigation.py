@@ -17,6 +17,7 @@ class VisitedView(NamedTuple):
     filter: str = ""
     row: str | None = None
     sorted_by: tuple[str | None, bool] = (None, False)
+    is_tree: bool = False
 
 
 class Navigation:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.listings.setting_values import readable_value
 from logctl.common.errors import UsageError
+from logctl.tui.data.sources import TOPICS, read_rows
 from logctl.tui.forms.fields import FieldKind, FieldProblem, FieldValues, FormField, pairs_of, text_or_none, texts_of
 from logctl.tui.forms.form import HandMadeForm
 from logctl.tui.forms.tasks import Arguments, FormRequest, change_request
@@ -28,15 +29,11 @@ _LISTS: Final = ("delete_config", "allow")
 
 
 def _counts(topic: str, session: Session) -> dict[str, str]:
-    from logctl.tui.screens.topic_page import summary_source
-
-    [summary] = summary_source(topic).read(session, ()).items
-    return {name: str(summary[name]) for name in ("partitions", "replication_factor")}
+    row = TOPICS.read(session, ()).by_name.get(topic, {})
+    return {name: str(row[name]) for name in ("partitions", "replication_factor") if name in row}
 
 
 def _settings(topic: str, session: Session) -> dict[str, str]:
-    from logctl.tui.data.sources import read_rows
-
     values = {
         row["name"]: row["value"] for row in read_rows(session, "config list", everything=True, topic=[topic]).items
     }

@@ -71,9 +71,9 @@ def _retention(figures: Item) -> str | None:
     return retention_text(figures)
 
 
-_RECORDS: Final = Column("RECORDS", records_text, number=True, value=lambda item: item["records"], spare=1)
+_RECORDS: Final = Column("RECORDS", records_text, number=True, value=lambda item: item["records"], spare=5)
 _RATE: Final = frequency("RATE", "records_per_s", spare=3)
-_RETENTION: Final = Column("RETENTION", _retention, value=lambda item: item["retention_ms"], spare=5)
+_RETENTION: Final = Column("RETENTION", _retention, value=lambda item: item["retention_ms"], spare=6)
 
 
 def _to_alter(first_argument: str) -> Callable[[Sequence[Item]], Mapping[str, Any]]:
@@ -140,13 +140,13 @@ class Topics(ResourceView):
         faults = listed(plain("FAULTS", "faults"), lambda item: faults_role(self._faults(item)))
         return [
             name,
-            partitions._replace(spare=6),
-            replication._replace(spare=7),
-            size._replace(spare=2),
+            partitions._replace(spare=2),
+            replication._replace(spare=4),
+            size._replace(spare=1),
             on_disk._replace(spare=8),
             *(figure(column, self.store, _FIGURES, missing=NOT_READ) for column in (_RECORDS, _RATE)),
             figure(_RETENTION, self.store, _FIGURES, missing=NOT_READ)._replace(least=10),
-            TableColumn("READERS", self._readers_text, self._reader_count, number=True, spare=4),
+            TableColumn("READERS", self._readers_text, self._reader_count, number=True, spare=7),
             faults._replace(text=self._faults_text, value=self._faults_value, field="", spare=ESSENTIAL, least=18),
             *(column._replace(spare=9) for column in others),
         ]

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from rich.cells import cell_len, set_cell_size
 
+from logctl.admin.listings.short_names import NAME_SHARE, NAME_TITLES, NameRoom, numbered, short_names
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import UNKNOWN
 from logctl.tui.data.collect import Item
@@ -47,7 +48,8 @@ class TableColumn(NamedTuple):
     nothing. `spare`: the column with the highest is the first that a narrow window leaves out. `wide`: shown only with
     all columns. `field`: of the item, where the column shows nothing but that; a filter searches these.
     `least`: cells that a name has before columns are left out for it. `spans`: splits the aligned text of a cell, given
-    with its role, into parts of several roles."""
+    with its role, into parts of several roles. `is_drawing`: the cursor's bar leaves the cell out, because
+    reversed blocks show the opposite shape."""
 
     title: str
     text: Callable[[Item], str]
@@ -59,6 +61,11 @@ class TableColumn(NamedTuple):
     field: str = ""
     least: int = 16
     spans: Callable[[str, str], Sequence[tuple[str, str]]] = lambda text, role: ((text, role),)
+    is_drawing: bool = False
+
+    @property
+    def has_names(self) -> bool:
+        return self.title in NAME_TITLES and not self.number
 
 
 def listed(column: Column, style: Callable[[Item], str] = lambda item: "") -> TableColumn:
@@ -140,15 +147,22 @@ def in_order(items: Sequence[Item], value: Callable[[Item], Any], descending: bo
 def fitted(
     columns: Sequence[TableColumn], needed: Mapping[str, int], width: int
 ) -> tuple[tuple[TableColumn, ...], list[int]]:
-    """The columns that fit side by side, with their widths. Columns with a `spare` are left out first, then names are
-    shortened. The first column always stays."""
+    """The columns that fit side by side, with their widths. Columns with a `spare` are left out first, also to give
+    the first name its room; then texts are shortened. The first column always stays."""
     kept = list(columns)
     least = {
         column.title: needed[column.title] if column.number else min(needed[column.title], column.least)
         for column in columns
     }
-    while len(kept) > 1 and sum(least[one.title] + GAP for one in kept) - GAP > width:
+    name = next((column.title for column in columns if column.has_names), None)
+    name_extra = 0 if name is None else max(0, min(needed[name], int(NAME_SHARE * width)) - least[name])
+    while len(kept) > 1:
+        free = width + GAP - sum(least[column.title] + GAP for column in kept)
         most = max(column.spare for column in kept[1:])
+        if free >= (name_extra if most > 0 else 0):
+            if name is not None:
+                least[name] += min(name_extra, free)
+            break
         kept.remove([column for column in kept if column.spare == most][-1])
     widths = [needed[column.title] for column in kept]
     smallest = [least[column.title] for column in kept]
@@ -163,6 +177,18 @@ def _shrunk(widths: list[int], smallest: Sequence[int], room: int) -> list[int]:
             break
         widths[index] -= 1
     return widths
+
+
+def short_cells(column: TableColumn, texts: Sequence[str], width: int) -> Mapping[str, str]:
+    """Return the short forms of the texts that do not fit: different texts get different forms. Sentences are shortened
+    one by one, unless that makes two of them equal."""
+    room = NameRoom(width, measure=cell_len)
+    if column.has_names:
+        return numbered(short_names(texts, room), texts, room)
+    forms = {text: shortened(text, width) for text in texts}
+    if len(set(forms.values())) == len(forms):
+        return forms
+    return numbered(short_names(texts, room, by_words=False), texts, room)
 
 
 def aligned(text: str, width: int, number: bool) -> str:

@@ -35,4 +35,4 @@ def trend_column(trend: Trend, style: Callable[[Item], str], spare: int) -> Tabl
     def text(item: Item) -> str:
         return sparkline(trend.of_item(item["name"]), _TREND_CELLS).rjust(_TREND_CELLS)
 
-    return TableColumn("TREND", text, lambda item: None, spare=spare, style=style)
+    return TableColumn("TREND", text, lambda item: None, spare=spare, style=style, is_drawing=True)

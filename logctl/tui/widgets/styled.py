@@ -23,6 +23,7 @@ from logctl.tui.widgets.columns import (
     TableColumn,
     aligned,
     fitted,
+    short_cells,
 )
 
 if TYPE_CHECKING:
@@ -176,6 +177,10 @@ def table_lines(columns: Sequence[TableColumn], items: Sequence[Item], width: in
     needed = {title: max([cell_len(title), *map(cell_len, cells)]) for title, cells in texts.items()}
     shown, widths = fitted(columns, needed, width)
     sized = list(zip(shown, widths, strict=True))
+    for column, cells in sized:
+        if column.has_names and needed[column.title] > cells:
+            forms = short_cells(column, texts[column.title], cells)
+            texts[column.title] = [forms.get(text, text) for text in texts[column.title]]
     lines: list[Line] = [[((" " * GAP).join(aligned(col.title, cells, col.number) for col, cells in sized), MUTED)]]
     for row, item in enumerate(items):
         spans: list[Span] = []

@@ -9,12 +9,14 @@ bytes.
 
 Widths are taken from the lines in the window, and only grow until the columns or the window change, so that columns do
 not jump. Columns without room are left out by `spare`. While only the cursor moves, the cells, widths and strips of the
-rows are used again.
+rows are used again. Names that do not fit are shortened together, for the lines in the window.
+
+As a tree, the lines are folders and the items of the open folders. On a folder, no item is under the cursor.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from rich.cells import cell_len
@@ -39,9 +41,11 @@ from logctl.tui.widgets.columns import (
     aligned,
     fitted,
     in_order,
+    short_cells,
 )
 from logctl.tui.widgets.filters import Keep, keep
 from logctl.tui.widgets.lines_view import RoleStyles
+from logctl.tui.widgets.name_tree import TreeRow, tree_rows
 from logctl.tui.widgets.styled import KEY, REVERSED, Line, wrapped
 
 _MARK: Final = "*"
@@ -85,6 +89,14 @@ class ItemTable(ScrollView, can_focus=True):
         self._columns = tuple(columns)
         self._items: Sequence[Item] = ()
         self._shown: Sequence[Item] = ()
+        self._rows: Sequence[Item] = ()
+        """The lines: the shown items, or in a tree the folders and the items of the open folders."""
+        self._tree: Mapping[str, TreeRow] = {}
+        """By the name of the row; empty for a list."""
+        self._open_folders: set[str] | None = None
+        """Their prefixes; None for a list."""
+        self._short_forms: dict[str, Mapping[str, str]] = {}
+        """By the column's title and the whole text."""
         self._cursor = 0
         self._cursor_name: str | None = None
         self._placed = False
@@ -131,7 +143,14 @@ class ItemTable(ScrollView, can_focus=True):
     @property
     def current(self) -> Item | None:
         """The item under the cursor."""
-        return self._shown[self._cursor] if self._shown else None
+        return self._rows[self._cursor] if self._rows and self._folder(self._rows[self._cursor]) is None else None
+
+    def _folder(self, row: Item) -> TreeRow | None:
+        return self._tree[row["name"]] if self._tree and self._tree[row["name"]].prefix else None
+
+    @property
+    def _cursor_folder(self) -> TreeRow | None:
+        return self._folder(self._rows[self._cursor]) if self._rows else None
 
     @property
     def marks(self) -> int:
@@ -150,7 +169,16 @@ class ItemTable(ScrollView, can_focus=True):
     @property
     def window(self) -> Sequence[Item]:
         """The items that can be seen now."""
-        return self._shown[self.scroll_offset.y : self.scroll_offset.y + self.lines]
+        return [row for row in self._window_rows if self._folder(row) is None]
+
+    @property
+    def _window_rows(self) -> Sequence[Item]:
+        return self._rows[self.scroll_offset.y : self.scroll_offset.y + self.lines]
+
+    @property
+    def row_count(self) -> int:
+        """How many lines the rows take."""
+        return len(self._rows)
 
     def show(self, items: Sequence[Item], columns: Sequence[TableColumn] | None = None) -> None:
         """Take the next snapshot, and other columns where they are given."""
@@ -191,24 +219,59 @@ class ItemTable(ScrollView, can_focus=True):
         self._keep = keep(text, self._columns)
         self._arrange()
 
+    @property
+    def is_tree(self) -> bool:
+        return self._open_folders is not None
+
+    def show_as_tree(self, *, is_tree: bool) -> None:
+        """Fold the names by their shared prefixes, if the first column has names. The cursor's folders stay open."""
+        current, folder = self.current, self._cursor_folder
+        self._open_folders = set() if is_tree and self._columns and self._columns[0].has_names else None
+        self._forget_widths()
+        self._arrange()
+        if item := current or (folder and folder.items[0]):
+            self.go_to_name(item["name"])
+
+    def _toggle_folder(self) -> bool:
+        """Return whether the cursor is on a folder."""
+        if (folder := self._cursor_folder) is None or self._open_folders is None:
+            return False
+        self._placed = True
+        self._open_folders ^= {folder.prefix}
+        self._arrange()
+        return True
+
+    def on_key(self, event: events.Key) -> None:
+        if event.key == "enter" and self._toggle_folder():
+            event.stop()
+
+    def _as_rows(self, items: Sequence[Item]) -> Sequence[Item]:
+        """With a filter, all folders are open."""
+        if (opened := self._open_folders) is None:
+            self._tree = {}
+            return items
+        rows = tree_rows(items, self._columns[0].text, lambda prefix: self._keep is not None or prefix in opened)
+        self._tree = {row.name: row for row in rows}
+        return [{"name": row.name} if row.prefix else row.items[0] for row in rows]
+
     def _arrange(self) -> None:
         items = self._items if self._keep is None else [item for item in self._items if self._keep(item)]
         column = next((one for one in self._columns if one.title == self._sorted_by), None)
         if column is not None:
             items = in_order(items, column.value, self._descending)
-        length_changed = len(items) != len(self._shown)
-        self._shown = items
+        count_before = len(self._rows)
+        self._shown, self._rows = items, self._as_rows(items)
         self._forget_cells()
         self._follow_cursor()
         if self._wanted_name is not None and items:
             self.go_to_name(self._wanted_name)
-        if length_changed:
-            self.virtual_size = Size(self.size.width, len(items) + self._title_lines)
+        if len(self._rows) != count_before:
+            self.virtual_size = Size(self.size.width, len(self._rows) + self._title_lines)
         self._repaint()
 
     def _follow_cursor(self) -> None:
         """Put the cursor back on its item; where that is gone, it stays on its line."""
-        shown = self._shown
+        shown = self._rows
         if not self._placed:
             self._moved(shown[0]["name"] if shown else None)
             return
@@ -239,16 +302,20 @@ class ItemTable(ScrollView, can_focus=True):
             return
         self._placed = True
         self._next.pop(self._cursor, None)
-        self._cursor = max(0, min(line, len(self._shown) - 1))
+        self._cursor = max(0, min(line, len(self._rows) - 1))
         self._next.pop(self._cursor, None)
-        self._moved(self._shown[self._cursor]["name"])
+        self._moved(self._rows[self._cursor]["name"])
         self._scroll_to_cursor()
         self._refresh_changed_lines()
 
     def go_to_name(self, name: str) -> None:
         """Put the cursor on the item of that name, if it is there; in an empty table, once the rows arrive."""
         self._wanted_name = None if self._shown else name
-        place = next((index for index, item in enumerate(self._shown) if item["name"] == name), None)
+        if self._open_folders is not None and name not in self._tree:
+            texts = [self._columns[0].text(item) for item in self._shown if item["name"] == name]
+            self._open_folders |= {text[:end] for text in texts for end in range(len(text))}
+            self._arrange()
+        place = next((index for index, item in enumerate(self._rows) if item["name"] == name), None)
         if place is not None:
             self.go_to(place)
 
@@ -265,7 +332,9 @@ class ItemTable(ScrollView, can_focus=True):
         return max(1, self.size.height - self._title_lines)
 
     def mark(self, names: Iterable[str] | None = None) -> None:
-        """Mark the items, or unmark them where all are marked; by default the one under the cursor."""
+        """Mark the items, or unmark them where all are marked; by default the item or folder under the cursor."""
+        if names is None and (folder := self._cursor_folder):
+            names = [item["name"] for item in folder.items]
         wanted = set(names) if names is not None else {self._cursor_name or ""} - {""}
         self._marks = self._marks - wanted if wanted <= self._marks else self._marks | wanted
         self._repaint()
@@ -282,9 +351,9 @@ class ItemTable(ScrollView, can_focus=True):
         line = offset.y - self._title_lines + self.scroll_offset.y
         if offset.y < self._title_lines:
             self._sort_at(offset.x)
-        elif line < len(self._shown):
+        elif line < len(self._rows):
             self.go_to(line)
-            if event.chain == 2 and self._cursor_name is not None:
+            if event.chain == 2 and not self._toggle_folder() and self._cursor_name is not None:
                 self.post_message(self.Opened(self, self._cursor_name))
 
     def _sort_at(self, x: int) -> None:
@@ -302,7 +371,7 @@ class ItemTable(ScrollView, can_focus=True):
 
     def on_resize(self) -> None:
         self._forget_widths()
-        self.virtual_size = Size(self.size.width, len(self._shown) + self._title_lines)
+        self.virtual_size = Size(self.size.width, len(self._rows) + self._title_lines)
         self._scroll_to_cursor()
         self._repaint()
 
@@ -315,7 +384,7 @@ class ItemTable(ScrollView, can_focus=True):
     @property
     def _room(self) -> int:
         """Cells of a line beside the scrollbar, which is there when the items do not fit the window."""
-        return self.size.width - (self.styles.scrollbar_size_vertical if len(self._shown) > self.lines else 0)
+        return self.size.width - (self.styles.scrollbar_size_vertical if len(self._rows) > self.lines else 0)
 
     def _forget_widths(self) -> None:
         self._widths, self._visible = [], ()
@@ -364,27 +433,38 @@ class ItemTable(ScrollView, can_focus=True):
         return self._next[index]
 
     def _made_line(self, index: int) -> PaintedLine | None:
-        if index >= len(self._shown):
+        if index >= len(self._rows):
             return None
-        item = self._shown[index]
+        row = self._rows[index]
+        folder, texts = self._folder(row), self._texts(row, self._visible)
+        for place, column in enumerate(self._visible) if self._short_forms else ():
+            texts[place] = self._short_forms.get(column.title, {}).get(texts[place], texts[place])
         return PaintedLine(
-            tuple([column.text(item) for column in self._visible]),
-            tuple([column.style(item) for column in self._visible]),
-            item["name"] in self._marks,
+            tuple(texts),
+            tuple([ACCENT if folder else column.style(row) for column in self._visible]),
+            any(item["name"] in self._marks for item in folder.items) if folder else row["name"] in self._marks,
             index == self._cursor and self._shows_cursor,
         )
+
+    def _texts(self, row: Item, columns: Sequence[TableColumn]) -> list[str]:
+        """In a tree the first column has the row's label, and a folder has no other cell."""
+        if not self._tree:
+            return [column.text(row) for column in columns]
+        label, _, prefix = self._tree[row["name"]]
+        return [label if column is self._columns[0] else "" if prefix else column.text(row) for column in columns]
 
     def _fit(self) -> None:
         """Choose the columns that have room, and widen them for what the window shows."""
         first, known = self.scroll_offset.y, self._cell_widths
         self._cell_widths = {
-            index: known.get(index) or [cell_len(column.text(item)) for column in self._columns]
-            for index, item in enumerate(self.window, first)
+            index: known.get(index) or [*map(cell_len, self._texts(row, self._columns))]
+            for index, row in enumerate(self._window_rows, first)
         }
         needed = {
             column.title: max([cell_len(column.title) + 1, *cells])
             for column, *cells in zip(self._columns, *self._cell_widths.values(), strict=True)
         }
+        longest = dict(needed)
         for column, width in zip(self._visible, self._widths, strict=True):
             needed[column.title] = max(width, needed[column.title])
         visible, widths = fitted(self._columns, needed, self._room - len(_MARK) - 1)
@@ -393,6 +473,18 @@ class ItemTable(ScrollView, can_focus=True):
             self._painted.clear()
             self._next.clear()
             self._strips.clear()
+        self._shorten(longest)
+
+    def _shorten(self, longest: Mapping[str, int]) -> None:
+        """Shorten the texts that identify rows: names, and the first column. `longest`: the cells needed, by title."""
+        forms = {
+            column.title: short_cells(column, [self._texts(row, [column])[0] for row in self._window_rows], width)
+            for column, width in zip(self._visible, self._widths, strict=True)
+            if longest[column.title] > width and not column.number and (column.has_names or column is self._columns[0])
+        }
+        if forms != self._short_forms:
+            self._short_forms = forms
+            self._next.clear()
 
     def render_line(self, y: int) -> Strip:
         """One line of the window; the first is the header, which does not scroll."""
@@ -430,16 +522,19 @@ class ItemTable(ScrollView, can_focus=True):
     def _row_strip(self, line: PaintedLine) -> Strip:
         """The cursor is a bar in the colour of the row's worst cell."""
         cells = zip(self._visible, self._widths, line.texts, line.styles, strict=True)
-        base = KEY if line.marked else ""
-        spans = [(_MARK if line.marked else " ", base)]
-        for column, width, text, role in cells:
-            spans += [*column.spans(aligned(text, width, column.number), role or base), (" " * GAP, base)]
-        if not line.is_cursor:
-            return self._strip(spans, "")
         usual = GOOD if line.styles[:1] == (GOOD,) else ACCENT
         colour = next((role for role in (ALERT, WARNING) if role in line.styles), usual)
-        cursor = f"{colour} {STRONG} {REVERSED}"
-        return self._strip([("".join(text for text, _ in spans), cursor)], cursor)
+        cursor = f"{colour} {STRONG} {REVERSED}" if line.is_cursor else ""
+        base = cursor or (KEY if line.marked else "")
+        spans = [(_MARK if line.marked else " ", base)]
+        for column, width, text, role in cells:
+            cell = aligned(text, width, column.number)
+            if cursor:
+                spans.append((cell, role if column.is_drawing else cursor))
+            else:
+                spans += column.spans(cell, role or base)
+            spans.append((" " * GAP, base))
+        return self._strip(spans, cursor)
 
     def _strip(self, line: Line, fill_role: str) -> Strip:
         """Neighbours of one style become one segment: each segment costs time and bytes."""

@@ -24,7 +24,7 @@ _BORDER_LINES: Final = 2
 _BORDER_CELLS: Final = 4
 _DETAIL_FROM_LINES: Final = 16
 _DETAIL_SHARES: Final = (0.38, 0.66)
-"""The least and the most of the height that the detail pane takes: it gets the lines that a short table leaves."""
+"""The detail pane's most height, beside a long table and beside a short table."""
 
 
 class ViewFrame(Vertical):
@@ -37,6 +37,8 @@ class ViewFrame(Vertical):
         self._pages = ClickableLine(id="pages")
         self._summary = LinesView(id="summary")
         self._detail = LinesView(id="detail", classes="titled")
+        self._tallest: tuple[ResourceView | None, int] = (None, 0)
+        """The most lines that the pane had in a view. The pane only grows, so that the table does not jump."""
         self._detail_inputs: tuple[object, ...] = ()
         """What the pane was made from. New data reaches the table first, and changes its revision."""
 
@@ -79,11 +81,17 @@ class ViewFrame(Vertical):
         self._detail_inputs = inputs
         has_room = self.shows_detail and height >= _DETAIL_FROM_LINES
         detail = view.detail(item, self.size.width - _BORDER_CELLS) if has_room and item is not None else None
+        if has_room and table is not None and table.row_count and item is None:  # a folder of the tree
+            set_title(self._detail, ())
+            self._detail.show([[("enter opens or closes the folder, space marks its rows", MUTED)]])
+            return
         if table is None or detail is None:
             _set_height(self._detail, 0)
             return
         least, most = (round(share * height) for share in _DETAIL_SHARES)
-        pane_height = min(most, max(least, height - lines_above - table.total - 2 - _BORDER_LINES))
+        room = min(most, max(least, height - lines_above - table.total - 2 - _BORDER_LINES))
+        self._tallest = view, max(1, len(detail.lines), self._tallest[1] if self._tallest[0] is view else 0)
+        pane_height = min(room, self._tallest[1] + _BORDER_LINES)
         _set_height(self._detail, pane_height)
         hidden = len(detail.lines) - (pane_height - _BORDER_LINES)
         more = [(f"{hidden:,} more {'line' if hidden == 1 else 'lines'}, d shows all", MUTED)] if hidden > 0 else []

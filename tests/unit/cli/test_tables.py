@@ -27,22 +27,24 @@ def test_columns_are_left_out_by_priority_and_named() -> None:
     assert fitted(columns, [row], 14, whole=True).left_out == []
 
 
-def test_shortened_names_keep_their_different_ends() -> None:
+def test_shortened_names_lose_what_they_share() -> None:
     rows = [["payments.eu-west-1.orders.retry-5m", "1"], ["payments.eu-west-1.orders.retry-30m", "2"]]
     assert lines([NAME, SIZE], rows, 30) == [
-        "NAME                      SIZE",
-        "payment….orders.retry-5m     1",
-        "payment…orders.retry-30m     2",
+        "NAME                 SIZE",
+        "payments.…retry-5m      1",
+        "payments.…retry-30m     2",
     ]
 
 
 def test_names_that_would_look_the_same_are_wrapped() -> None:
-    rows = [["orders-from-the-north-of-the-country"], ["orders-from-the-south-of-the-country"]]
-    assert lines([NAME], rows, 18) == [
-        "NAME",
-        "orders-from-the-no", "rth-of-the-country",
-        "orders-from-the-so", "uth-of-the-country",
-    ]  # fmt: skip
+    rows = [[f"{'a' * 12}{first}{'a' * 12}{second}{'a' * 12}"] for first in "xy" for second in "xy"]
+    assert ["".join(cell.split()) for [cell] in fitted([NAME], rows, 12).rows] == [name for [name] in rows]
+
+
+def test_spare_columns_give_way_to_a_long_name() -> None:
+    name = "prod.eu-west-1.checkout.order-events.enriched.v2"
+    table = fitted([NAME, RACK, STATE], [[name, "r" * 20, "s" * 20]], 80)
+    assert (table.rows[0][0], table.left_out) == (name, ["RACK"])
 
 
 def test_sentences_are_wrapped_before_any_column_is_left_out() -> None:

@@ -30,7 +30,8 @@ MEANINGS = {
     "o": "sort-flip", "O": "older", "p": "freeze play", "P": "partitions", "q": "leave", "Q": "quit",
     "r": "refresh again", "R": "reset", "s": "configs", "S": "sql result", "t": "seek", "T": "columns", "u": "undo",
     "U": "start resume", "v": "detail-pane", "V": "mark-all", "w": "wide", "W": "members",
-    "x": "stop abort remove-members", "X": "trigger", "y": "details explain open", "z": "faults", "Z": "pause",
+    "x": "stop abort remove-members", "X": "trigger", "y": "details explain open", "Y": "tree",
+    "z": "faults", "Z": "pause",
 }  # fmt: skip
 """Letter -> the last part of the names of its actions: the words that the nouns have for the letter's one meaning."""
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import random
 
 import pytest
 from hypothesis import given
@@ -13,7 +14,7 @@ from textual.app import App
 from logctl.admin.listings.columns import count, plain, size
 from logctl.admin.listings.text import neutral
 from logctl.common.errors import UsageError
-from logctl.tui.widgets.columns import aligned, all_listed, fitted
+from logctl.tui.widgets.columns import aligned, all_listed, fitted, short_cells
 from logctl.tui.widgets.filters import keep
 from logctl.tui.widgets.table import ItemTable
 
@@ -69,6 +70,26 @@ def test_a_narrow_window_leaves_out_what_is_spare_and_never_cuts_numbers():
     assert widths == [18, 9, 9]
 
 
+def test_a_name_gets_its_room_before_a_spare_column():
+    kept, widths = fitted(COLUMNS, {"NAME": 48, "STATE": 10, "LAG": 9, "SIZE": 9}, 78)
+    assert ([column.title for column in kept], widths[0]) == (["NAME", "LAG", "SIZE"], 48)
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_distinct_names_give_distinct_cells(seed):
+    chance = random.Random(seed)
+    words = ["prod", "eu-west-1", "v1", "v2", "a", "aa", "a" * 14, "orders", "日本語", "…", "~1", "x y"]
+    for _ in range(100):
+        stem = chance.choices(words, k=chance.randint(1, 8))
+        variants = ([chance.choice(words) if chance.random() < 0.2 else word for word in stem] for _ in range(30))
+        names = list({chance.choice([".", ".", "-", ""]).join(variant) for variant in variants})
+        width = chance.randint(6, 40)
+        for column in COLUMNS[:2]:
+            forms = short_cells(column, names, width)
+            assert all(cell_len(forms.get(name, name)) <= width for name in names)
+            assert len({aligned(forms.get(name, name), width, False) for name in names}) == len(names)
+
+
 class TableApp(App[None]):
     CSS_PATH = "../../../logctl/tui/theme.tcss"
 
@@ -112,6 +133,29 @@ def test_marks_stay_on_their_items_and_gone_ones_do_not_count():
     assert lines[1].startswith("*orders")
     assert [one["name"] for one in table.chosen] == ["orders"]
     assert table.marks == 1
+
+
+LONG = [item(f"prod.eu-west-1.checkout.{kind}-events.enriched.v2") for kind in ("order", "refund")]
+
+
+def test_long_names_lose_what_they_share():
+    lines, _ = shown_after(lambda table: None, LONG, size=(36, 8))
+    assert ["order-" in lines[1], "refund-" in lines[2], "checkout" in lines[1]] == [True, True, False]
+
+
+def test_a_tree_folds_shared_prefixes_and_a_folder_is_no_item():
+    def act(table):
+        table.show_as_tree(is_tree=True)
+        table.move(1)
+        assert (table.current, table.chosen, table.row_count) == (None, [], 2)
+        table.mark()
+        table.go_to_name(LONG[1]["name"])
+
+    lines, table = shown_after(act, [item("audit"), *LONG], size=(70, 8))
+    assert [line[1:32].rstrip() for line in lines[1:5]] == [
+        "audit", "▾ prod.eu-west-1.checkout. (2)", "  order-events.enriched.v2", "  refund-events.enriched.v2",
+    ]  # fmt: skip
+    assert (table.current, table.chosen, table.shown) == (LONG[1], LONG, [item("audit"), *LONG])
 
 
 def test_text_from_a_cluster_is_shown_as_text():
