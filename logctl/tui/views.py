@@ -18,6 +18,7 @@ VIEWS: Final[Mapping[str, ViewEntry]] = {
         {"": "topics", "broker=": "brokers"},
     ),
     "readers": ViewEntry("readers", (), "The groups that read a topic, with their lag.", {"": "topics"}),
+    "idle": ViewEntry("idle_topics", ("unused",), "Topics without a write or a running reader, as in `:idle 30d`."),
     "topic-acls": ViewEntry("topic_acls", (), "The ACLs that apply to a topic.", {"": "topics"}),
     "brokers": ViewEntry("brokers", ("b",), "Brokers with state, leaders, replicas and disks."),
     "logdirs": ViewEntry("logdirs", ("ld",), "Log directories of the brokers.", {"": "brokers"}),

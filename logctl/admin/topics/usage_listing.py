@@ -34,9 +34,9 @@ class TopicUsage(TypedDict):
 
 
 def last_write_text(usage: Mapping[str, Any]) -> str:
-    """Return '3 d ago', 'never' or 'unknown'."""
-    if usage["last_write_ms"] is None:
-        return "unknown" if usage["last_write_doubt"] else "never"
+    """Return '3 d ago', 'never' or 'unknown'. Earlier recordings of the dashboard lack the fields."""
+    if usage.get("last_write_ms") is None:
+        return "unknown" if usage.get("last_write_doubt", True) else "never"
     return f"{duration_text(max(0, time.time() * 1000 - usage['last_write_ms']))} ago"
 
 

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 _SHOWN: Final = ("READS", "WRITES", "CATCH-UP", "REASON")
 """Columns that are shown here, and by the shell only with all columns."""
-_JUDGEMENT: Final = ("verdict", "reason", "commit_rate", "produce_rate")
+_JUDGEMENT: Final = ("verdict", "diagnosis", "reason", "remedy", "commit_rate", "produce_rate")
 _VERDICT_AGE_MAX_S: Final = 20.0
 _SPARE: Final = {
     "REASON": 7, "READS": 6, "WRITES": 6, "CLIENT-ID": 5, "END": 4, "CATCH-UP": 3, "TIME-LAG": 2, "COMMITTED": 1,
@@ -94,7 +94,7 @@ class LagView(ReadView):
 
         def with_verdict(item: Item) -> Item:
             earlier = judged.get((item["topic"], item["partition"])) if item["verdict"] is None else None
-            return item if earlier is None else {**item, **{field: earlier[field] for field in _JUDGEMENT}}
+            return item if earlier is None else {**item, **{field: earlier.get(field) for field in _JUDGEMENT}}
 
         return [with_verdict(item) for item in super().items()]
 

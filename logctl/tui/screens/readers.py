@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.groups.lag_verdict import SEVERITY
+from logctl.admin.groups.lag_words import word_of
 from logctl.admin.listings import shell_words
 from logctl.admin.listings.columns import Column, count, duration, frequency, plain
 from logctl.client.names import check_name
@@ -38,7 +39,7 @@ def reader_item(group: Item, topic: str) -> Item | None:
     partitions = [partition for partition in group["partitions"] if partition["topic"] == topic]
     if not partitions:
         return None
-    partitions.sort(key=lambda partition: (-SEVERITY[partition["verdict"]], -(partition["lag"] or 0)))
+    partitions.sort(key=lambda partition: (-SEVERITY[word_of(partition)], -(partition["lag"] or 0)))
 
     def known(field: str) -> list[Any]:
         return [partition[field] for partition in partitions if partition[field] is not None]
@@ -112,9 +113,7 @@ class ReadersView(TopicPage):
         return f"no consumer group that you may see reads topic {self.argument}"
 
     def command(self) -> str:
-        groups = [item["name"] for item in self.items()]
-        dashes = ["--"] if any(group.startswith("-") for group in groups) else []
-        return shell_words.join(["logctl", "group", "lag", *dashes, *groups]) if groups else ""
+        return shell_words.join(["logctl", "group", "lag", "--topic", self.argument])
 
 
 VIEW = ReadersView

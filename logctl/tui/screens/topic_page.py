@@ -7,6 +7,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.listings.units import count_text, rate_count_text, size_text
+from logctl.admin.topics.usage_listing import last_write_text
 from logctl.admin.wording import counted
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import HEALTH, kept
@@ -45,9 +46,10 @@ def topic_pages(topic: str) -> list[Page]:
 
 def figure_meter(session: Session) -> FigureMeter:
     """The list of topics and each topic's page continue each other's rates."""
+    from logctl.admin.records.last_write import last_writes
     from logctl.admin.topics.figures import FigureMeter
 
-    return kept(session, "topic figures", FigureMeter)
+    return kept(session, "topic figures", lambda: FigureMeter(last_writes=last_writes))
 
 
 def summary_source(topic: str) -> PolledSource:
@@ -133,6 +135,10 @@ def _figures(item: Item, role: str) -> list[Sequence[Span]]:
         (item["records"], [(records_text(item), role), (" record" if item["records"] == 1 else " records", MUTED)]),
         (item["records_per_s"], [(rate_count_text(item["records_per_s"]), role)]),
         (retention, [(label, MUTED), (retention or "", role)]),
+        (
+            None if item["records_per_s"] else item.get("last_write_ms"),
+            [("written ", MUTED), (last_write_text(item), role)],
+        ),
     ]
     return [spans for value, spans in figures if value is not None]
 

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 from logctl.admin.listings.columns import Column, frequency, plain
 from logctl.admin.listings.units import UNKNOWN
 from logctl.admin.topics.listing import LISTED, REMOTE_SIZES, SIZED
+from logctl.admin.topics.usage_listing import last_write_text
 from logctl.admin.wording import counted
 from logctl.common.errors import AccessDenied
 from logctl.tui.control.actions import ONE, changes, names, opens, opens_row
@@ -73,6 +74,7 @@ def _retention(figures: Item) -> str | None:
 
 _RECORDS: Final = Column("RECORDS", records_text, number=True, value=lambda item: item["records"], spare=5)
 _RATE: Final = frequency("RATE", "records_per_s", spare=3)
+_LAST_WRITE: Final = Column("LAST-WRITE", last_write_text)
 _RETENTION: Final = Column("RETENTION", _retention, value=lambda item: item["retention_ms"], spare=6)
 
 
@@ -165,6 +167,7 @@ class Topics(ResourceView):
             *self._remote_fields(item),
             ("records", cells["RECORDS"](item)),
             ("rate", cells["RATE"](item)),
+            ("last write", figure(_LAST_WRITE, self.store, _FIGURES, missing=NOT_READ).text(item)),
             ("retention", cells["RETENTION"](item)),
             ("readers", self._reader_names(item)),
             ("faults", [(faults_text(faults) or self._faults_text(item), faults_role(faults))]),
