@@ -6,13 +6,15 @@ known of logctl's nodes only.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from logctl.admin.access.quotas import LIMITS, Quota, Subject
-from logctl.client.admin.quotas import ObservedRate
+from logctl.client.admin.quotas import ObservedRate, quota_usage
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 from logctl.common.errors import UsageError
-from logctl.security.quotas import IP, Names, address, client, matches, normalized
+from logctl.security.quotas import CLIENT_ID, IP, USER, Names, address, client, matches, normalized
 from logctl.wire.addresses import network_of
 
 
@@ -59,3 +61,24 @@ def explain(quotas: Iterable[Quota], names: Names, observed: Mapping[str, Observ
         for key in LIMITS
         if (key == "connection_creation_rate") == (IP in names)
     ]
+
+
+def present_use(cluster: Cluster, quota: Quota, quotas: Sequence[Quota], deadline: Deadline) -> dict[str, float]:
+    """Return the highest rate on any broker for each limit of the quota whose use is known. Nodes count a default quota
+    for each name separately, so a default has no single rate. Raises the error of a broker that does not answer."""
+    named = {kind: name for kind, name in quota.subject.parts if name is not None}
+    if len(named) < len(quota.subject.parts) or not cluster.offers("DescribeQuotaUsage"):
+        return {}
+    names = address(named[IP]) if IP in named else client(named.get(USER, ""), named.get(CLIENT_ID, ""))
+    observed, failures = quota_usage(cluster, names, deadline)
+    for failure in failures.values():
+        raise failure
+    return {
+        limit.key: limit.observed.rate if limit.observed else 0.0  # a node reports no limit that is unused
+        for limit in explain((other for other in quotas if _may_match(other, names)), names, observed)
+        if limit.limits and limit.limits[0].subject == quota.subject
+    }
+
+
+def _may_match(quota: Quota, names: Names) -> bool:
+    return all(kind == IP or name in (None, names.get(kind)) for kind, name in quota.subject.parts)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Annotated, Any, TypedDict
+from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
 
 from logctl.admin.listings.columns import Column, plain
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
@@ -48,17 +48,17 @@ def _column(title: str, key: str) -> Column:
     return Column(title, cell, number=True, value=lambda quota: quota["limits"].get(key))
 
 
+LIMIT_OF_COLUMN: Final = {
+    "PRODUCE": "producer_byte_rate",
+    "CONSUME": "consumer_byte_rate",
+    "REQUESTS": "request_percentage",
+    "MUTATIONS": "controller_mutation_rate",
+    "CONNECTIONS": "connection_creation_rate",
+}
 LISTED = Listing(
     "quotas",
     ListedQuota,
-    (
-        plain("OF", "name", prose=True),
-        _column("PRODUCE", "producer_byte_rate"),
-        _column("CONSUME", "consumer_byte_rate"),
-        _column("REQUESTS", "request_percentage"),
-        _column("MUTATIONS", "controller_mutation_rate"),
-        _column("CONNECTIONS", "connection_creation_rate"),
-    ),
+    (plain("OF", "name", prose=True), *(_column(title, key) for title, key in LIMIT_OF_COLUMN.items())),
     also=OfCluster,
 )
 

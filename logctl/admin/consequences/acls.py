@@ -193,8 +193,12 @@ def _overruled(transition: AclTransition) -> Iterator[Consequence]:
             defeated.setdefault(deciding, []).append(rule)
     for deciding, rules in list(defeated.items())[:_ROWS_SHOWN]:
         kind, state = ("access-kept", "allowed") if deciding.permission == "allow" else ("access-withheld", "denied")
-        access = listed(f"{rule.principal} {rule.operation} on {rule.resource}" for rule in rules)
-        yield warning(kind, f"{access} stays {state} by: {deciding}", acls=[*map(str, rules)], decided_by=str(deciding))
+        operations: dict[tuple[str, str], list[str]] = {}
+        for rule in rules:
+            operations.setdefault((rule.principal, rule.resource), []).append(rule.operation)
+        access = listed(f"{who}: {', '.join(names)} on {resource}" for (who, resource), names in operations.items())
+        message = f"{access} stays {state} (by: {deciding})"
+        yield warning(kind, message, acls=[*map(str, rules)], decided_by=str(deciding))
     if len(defeated) > _ROWS_SHOWN:
         rest = [str(rule) for rules in list(defeated.values())[_ROWS_SHOWN:] for rule in rules]
         yield warning("more-acls-overruled", f"other ACLs overrule {counted(len(rest), 'more change')}", acls=rest)

@@ -79,8 +79,8 @@ def _scope_text(subject: Subject) -> str:
     named = " and ".join(f"{_NOUNS.get(kind, kind)} {name}" for kind, name in subject.parts if name is not None)
     defaults = " and ".join(_NOUNS.get(kind, kind) for kind, name in subject.parts if name is None)
     if defaults:
-        return f"each {defaults} separately" + (f", with {named}" if named else "")
-    return f"all {'connections from' if subject.parts[0][0] == IP else 'clients with'} {named} together"
+        return f"each {defaults} separately" + (f" of {named}" if named else "")
+    return f"all {'connections from' if subject.parts[0][0] == IP else 'clients of'} {named} together"
 
 
 def _rivals(subject: Subject, key: str, quotas: _Quotas) -> tuple[list[Subject], list[Subject]]:

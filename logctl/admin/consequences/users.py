@@ -74,7 +74,7 @@ def _of_user(name: str, belongings: Sequence[_Belonging], *, is_deleted: bool) -
     names: dict[str, list[str]] = {"ACL": [], "quota": [], "token": []}
     for belonging in belongings:
         names[belonging.noun].append(belonging.name)
-    amounts = ", ".join(counted(len(items), noun) for noun, items in names.items() if items)
+    amounts = " and ".join(counted(len(items), noun) for noun, items in names.items() if items)
     commands = list(dict.fromkeys(belonging.removal for belonging in belongings))
     fields = {"user": name, **{f"{noun.lower()}s": items for noun, items in names.items()}, "commands": commands}
     if not is_deleted:

@@ -88,7 +88,7 @@ class FormScreen(PanelScreen):
         self._effect_lookup: FormLookup | None = None
         self._most_height = self._command_height = 1
         """The most lines so far: fields would move under the mouse if the panel shrank again."""
-        self._looked_up: set[str] = set()
+        self._looked_up = set(form.lookups())
         cluster = self.dashboard.cluster
         assert cluster is not None, "a replay makes no changes"
         self._reader = LookupWorker(cluster, self._deliver)

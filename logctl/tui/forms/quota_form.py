@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from typing import Any, Final
 
 from logctl.admin.access.quotas import LIMITS, Subject, in_order, limit_text, list_quotas
 from logctl.admin.changes.arguments import named_values
 from logctl.admin.changes.operation import Plan
+from logctl.admin.consequences.readers import GroupPositions
 from logctl.admin.contexts.session import Session
+from logctl.admin.groups.members import members_of
+from logctl.admin.wording import listed
 from logctl.tui.forms.fields import FieldKind, FieldProblem, FieldValues, FormField, text_or_none, texts_of
 from logctl.tui.forms.form import HandMadeForm
 from logctl.tui.forms.names import DEFAULT_ENTITY
@@ -17,6 +21,8 @@ from logctl.tui.widgets.columns import ACCENT, MUTED
 from logctl.tui.widgets.styled import Line
 
 _CONNECTIONS: Final = "connection_creation_rate"
+_CLIENT_IDS: Final = "quota client"
+"""The names that complete the client id."""
 LIMIT_LABELS: Final = {
     "producer_byte_rate": "Produce",
     "consumer_byte_rate": "Consume",
@@ -33,11 +39,23 @@ def _quotas(session: Session) -> dict[Subject, dict[str, float]]:
     return {quota.subject: quota.limits for quota in list_quotas(session.cluster, session.deadline)}
 
 
+def _client_ids(kind: str, name: str, session: Session) -> list[str]:
+    """Return the client ids of a group's members, or of the members that read a topic."""
+    if kind == "group":
+        members = list(members_of(session.cluster, name, session.deadline) or ())
+    else:
+        by_group = GroupPositions(session).of_topic(name).values()
+        members = [entry.member for partitions in by_group for entry in partitions if entry.member]
+    return sorted({member.client_id for member in members})
+
+
 class QuotaForm(HandMadeForm):
-    """Emptying a limit that the form was opened with removes that limit."""
+    """Emptying a limit that the form was opened with removes that limit. Kafka has no quotas of topics and groups: a
+    form that is given a `topic` or a `group` offers the client ids of its consumers."""
 
     def values_of(self, name: str, given: Arguments) -> dict[str, Any]:
         self._given_limits = named_values(texts_of(given.get("limits")))
+        self._origin = next(((kind, texts_of(given[kind])[0]) for kind in ("group", "topic") if given.get(kind)), None)
         values: dict[str, Any] = {
             name: DEFAULT_ENTITY if given.get(f"{name}_defaults") else text_or_none(given.get(name))
             for name in _ENTITIES
@@ -46,10 +64,18 @@ class QuotaForm(HandMadeForm):
         has_entity = any(values[name] is not None for name in _ENTITIES)
         self.title = "Edit quota" if self._given_limits else "New quota"
         self.first_field = next(iter(self._given_limits or self._limits(values))) if has_entity else "user"
+        if self._origin and not has_entity:
+            self.title, self.first_field = f"New quota for clients of {' '.join(self._origin)}", "client"
         return values | {name: self._given_limits.get(name) for name in LIMIT_LABELS}
 
     def lookups(self) -> Mapping[str, Callable[[Session], Any]]:
-        return {"quotas": _quotas}
+        return {"quotas": _quotas} | ({_CLIENT_IDS: partial(_client_ids, *self._origin)} if self._origin else {})
+
+    def _consumers_note(self) -> Line:
+        if _CLIENT_IDS not in self.facts or not self._origin:
+            return []
+        client_ids = self.facts[_CLIENT_IDS]
+        return [(f"consumers: {listed(client_ids)}" if client_ids else "no consumer is running", MUTED)]
 
     def _entity(self, values: FieldValues) -> dict[str, Any]:
         return {name: values[name] for name in _ENTITIES if (name == "ip") == (values["of"] == "ip")}
@@ -75,6 +101,7 @@ class QuotaForm(HandMadeForm):
                     help=about,
                     placeholder="address" if name == "ip" else "any",
                     names=f"quota {name}",
+                    note=self._consumers_note() if name == "client" else [],
                     is_hidden=name not in entity,
                 )
             )

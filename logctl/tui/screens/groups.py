@@ -147,6 +147,8 @@ class GroupsView(ResourceView):
             "x",
             ONE,
         ),
+        changes("groups.grant", "Grant access", ("acl", "preset consumer"), names("group"), "A", ONE, hint=False),
+        changes("groups.quota", "Limit its clients", ("quota", "set"), names("group"), "L", ONE, hint=False),
         changes(
             "groups.delete-offsets",
             "Delete offsets",

@@ -3,21 +3,40 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
+from logctl.admin.access.quota_listing import LIMIT_OF_COLUMN
 from logctl.tui.control.actions import ONE, changes
-from logctl.tui.data.collect import Item
+from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.optional import OptionalView, optional_source
 from logctl.tui.view import Detail
-from logctl.tui.widgets.columns import MUTED
+from logctl.tui.widgets.columns import MUTED, WARNING, TableColumn
 from logctl.tui.widgets.styled import Line, labelled, wrapped
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
 
 _ARGUMENTS: Final = {"user": "user", "client-id": "client", "ip": "ip"}
 """Part of an entity -> the argument that names it; that of the default ends in `_defaults`."""
 _NOUNS: Final = {"client-id": "client id", "ip": "IP address"}
-
+_NEARLY_FULL: Final = 0.9
 
 QUOTAS: Final = optional_source("quotas", "DescribeClientQuotas", 10.0, "quota list")
+
+
+def _read_use(session: Session, visible: Sequence[str]) -> ReadItems:
+    from logctl.admin.access.quota_explanations import present_use
+    from logctl.admin.access.quotas import list_quotas
+
+    cluster, deadline = session.cluster, session.deadline
+    cluster.refresh(deadline)
+    quotas = list_quotas(cluster, deadline) if visible and cluster.offers("DescribeQuotaUsage") else []
+    shown = [quota for quota in quotas if str(quota.subject) in visible]
+    rates = {str(quota.subject): present_use(cluster, quota, quotas, deadline) for quota in shown}
+    return ReadItems([{"name": name, "rates": by_limit} for name, by_limit in rates.items() if by_limit])
+
+
+_USE: Final = PolledSource("use of quotas", 3.0, _read_use, of_window=True)
 
 
 def _whose(item: Item) -> dict[str, Any]:
@@ -82,8 +101,42 @@ class QuotasView(OptionalView):
         ),
     )
 
+    def sources(self) -> Sequence[PolledSource]:
+        return QUOTAS, _USE
+
+    def columns(self) -> Sequence[TableColumn]:
+        """Limits that no quota has are left out, which makes room for the use beside the others."""
+        name, *columns = super().columns()
+        limits = [column for column in columns if any(column.value(item) is not None for item in self.items())]
+        return [name, *(self._with_use(column) for column in limits or columns)]
+
+    def _with_use(self, column: TableColumn) -> TableColumn:
+        key = LIMIT_OF_COLUMN[column.title]
+
+        def text(item: Item) -> str:
+            share = self._shares(item).get(key)
+            return column.text(item) if share is None else f"{share:.0%} of {column.text(item)}"
+
+        def style(item: Item) -> str:
+            return WARNING if self._shares(item).get(key, 0) >= _NEARLY_FULL else ""
+
+        return column._replace(text=text, style=style)
+
+    def _shares(self, quota: Item) -> dict[str, float]:
+        """Return the used part of each limit whose present use is known."""
+        use = None if self.store.reading(_USE.name).error else self.store.item(_USE.name, quota["name"])
+        rates = use["rates"] if use else {}
+        return {key: rates[key] / limit for key, limit in quota["limits"].items() if key in rates and limit}
+
     def detail(self, item: Item, width: int) -> Detail:
-        return Detail(item["name"], [*labelled(limits_of(item), width), *wrapped([(_scope(item), MUTED)], width)])
+        from logctl.admin.access.quotas import limit_text
+
+        limits, shares = limits_of(item), self._shares(item)
+        for key, line in limits:
+            if key in shares:
+                rate = limit_text(key, float(f"{shares[key] * item['limits'][key]:.3g}"))
+                line += [(f"; now {rate}", ""), (" on the busiest broker", MUTED)]
+        return Detail(item["name"], [*labelled(limits, width), *wrapped([(_scope(item), MUTED)], width)])
 
     def notice(self) -> str:
         return self.store.fact(QUOTAS.name, "lacking") or "there are no quotas; press n to set a quota"

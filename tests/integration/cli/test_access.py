@@ -15,7 +15,8 @@ PASSWORD = "--password", "env:P", "-y"
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ScramNode]:
-    with scram_node(tmp_path_factory.mktemp("node"), {"super.users": "User:ANONYMOUS;User:root"}) as running:
+    settings = {"super.users": "User:ANONYMOUS;User:root;User:chief", "delegation.token.secret.key": "key"}
+    with scram_node(tmp_path_factory.mktemp("node"), settings) as running:
         yield running
 
 
@@ -129,7 +130,7 @@ def test_a_deleted_user_names_what_stays_and_the_commands_that_remove_it(node: S
     ):
         assert node.logctl(*line.split(), "-y").code == 0
     commands = consequences(node, "user delete gil")["user-leftovers"]["fields"]["commands"]
-    assert "2 ACLs, 1 quota" in " ".join(node.logctl("user", "delete", "gil", "-y").err.split())
+    assert "2 ACLs and 1 quota" in " ".join(node.logctl("user", "delete", "gil", "-y").err.split())
     inherited = consequences(node, "user create gil --password env:P")["user-inherits"]["fields"]
     assert inherited["quotas"] == ["user=gil client-id=<default>"]
     for command in commands:
@@ -164,3 +165,18 @@ def test_a_state_file_is_assessed_as_a_whole(node: ScramNode, tmp_path: Path) ->
     changes = [applied[kind]["fields"]["changes"] for kind in ("access-lost", "access-gained")]
     assert [change["operations"] for [change] in changes] == [["read"], ["write"]]
     assert "unknown-resource" not in applied
+
+
+def test_a_token_of_a_deleted_user_is_named_and_still_logs_in(node: ScramNode, tmp_path: Path) -> None:
+    for user in ("chief", "jo"):
+        node.logctl("user", "create", user, *PASSWORD, P="secret")
+    cluster = f"-b {node.login_address} -X security.protocol=SASL_PLAINTEXT"
+    login = f"{cluster} -X sasl.mechanism=SCRAM-SHA-256 -X sasl.username=chief -X sasl.password=env:P"
+    creation = f"token create {tmp_path / 'token'} --owner User:jo {login}"
+    assert consequences(node, creation)["token-access"]["fields"] == {"owner": "User:jo"}
+    assert node.logctl(*creation.split(), P="secret").code == 0
+    [token] = consequences(node, f"user delete jo {login}")["user-leftovers"]["fields"]["tokens"]
+    node.logctl("user", "delete", "jo", "-y")
+    assert node.logctl("topic", "list", *cluster.split(), "--command-config", str(tmp_path / "token")).code == 0
+    assert "token-logins-end" in consequences(node, f"token expire {token} {login}")
+    assert "own-login-changed" in consequences(node, f"user delete chief {login}")

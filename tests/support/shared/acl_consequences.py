@@ -71,9 +71,9 @@ def _stated(preview, kind, clients, is_open):
 
 
 def hold_previews_to_decisions(logctl, journal, clients, folder, seeds, *, is_open, named, kinds):
-    """Import random ACLs, revoke some, and undo all. `logctl(*words)` runs a command as the administrator. `journal()` lists the ids
-    of its plans. `clients`: connections by principal and address.
-    The ACLs are for the principals `named` and the resource types `kinds`."""
+    """Import random ACLs, revoke some, and undo all. `logctl(*words)` runs a command as the administrator, and
+    `journal()` lists the ids of the plans. `clients`: connections by principal and address. The ACLs are for the
+    principals `named` and the resource types `kinds`."""
     allowed, compared = _decisions(clients), 0
 
     def change(*words):
