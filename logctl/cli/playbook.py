@@ -159,10 +159,11 @@ def plan(session: Session, name: Name = None, parameters: Parameters = None) -> 
     Example:
       logctl playbook plan raise-replication-factor -p topic=orders
     """
+    from logctl.cli.shell.playbook_run import show_consequences
+
     playbook = _open(name)
     planned = _planned(session, playbook, _values(playbook, parameters))
-    for warning in planned.warnings:
-        output.warn(warning)
+    show_consequences(planned)
     view = PLANNED.view(
         [planned_item(one) for one in planned.steps],
         playbook=playbook.name,
@@ -231,6 +232,7 @@ def rollback(call: CommonOptions, run_id: RunId = None, secrets: Secrets = None,
     Example:
       logctl playbook rollback last
     """
+    from logctl.admin.playbooks.consequences import with_consequences
     from logctl.admin.playbooks.edits import recorded_playbook
     from logctl.admin.playbooks.rollback import plan_rollback
     from logctl.admin.playbooks.run import PlaybookRun
@@ -242,8 +244,8 @@ def rollback(call: CommonOptions, run_id: RunId = None, secrets: Secrets = None,
     playbook = recorded_playbook(record)
     values = _recorded_values(playbook, record, secrets)
     with connected(_target(call.target, record), call.timeout) as session:
-        back = plan_rollback(session, playbook, record)
-        show_plan(back)
+        back = with_consequences(plan_rollback(session, playbook, record), session)
+        show_plan(back, "take back", verbose=call.flags.verbose)
         if call.flags.dry_run:
             return _dry(back, call)
         whole = back.whole("take back")
@@ -375,11 +377,13 @@ def _recorded_values(playbook: Playbook, record: PlaybookRecord, pairs: list[str
 def _planned(
     session: Session, playbook: Playbook, values: dict[str, Any], record: PlaybookRecord | None = None
 ) -> PlaybookPlan:
+    from logctl.admin.playbooks.consequences import with_consequences
     from logctl.admin.playbooks.planning import PlaybookPlanner, refuse_other_context
     from logctl.admin.playbooks.remote_access import machines
 
     refuse_other_context(session, playbook)
-    return PlaybookPlanner(session, record, machines(session, playbook)).whole(playbook, dict(values))
+    planned = PlaybookPlanner(session, record, machines(session, playbook)).whole(playbook, dict(values))
+    return with_consequences(planned, session)
 
 
 def _carry_out(
@@ -402,7 +406,7 @@ def _carry_out(
             f"cluster {whole.cluster_id}",
             "use -b or -C to name the cluster on which the playbook run started",
         )
-    show_plan(planned)
+    show_plan(planned, verbose=call.flags.verbose)
     if planned.refusals:
         first = planned.refusals[0]
         message = f"playbook step {first.key} would be refused: {first.sentences[0]}"

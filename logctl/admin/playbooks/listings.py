@@ -83,6 +83,9 @@ class PlannedStepItem(TypedDict):
     ]
     risk: Annotated[str, "the step's risk: safe, disruptive or destructive"]
     sentences: Annotated[list[str], "the playbook step's planned actions, or the reason why there are none"]
+    consequences: Annotated[
+        list[dict[str, Any]], "what follows from the playbook step: kind, severity, message, fields, advice, label"
+    ]
 
 
 class OfPlannedPlaybook(TypedDict):
@@ -112,6 +115,7 @@ def planned_item(step: PlannedStep) -> PlannedStepItem:
         "state": step.state,
         "risk": step.risk.name.lower(),
         "sentences": list(step.sentences),
+        "consequences": [entry.document() for entry in (step.plan and step.plan.consequences) or ()],
     }
 
 

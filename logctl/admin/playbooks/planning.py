@@ -12,6 +12,7 @@ from collections.abc import Iterator, Sequence
 from fnmatch import fnmatchcase
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.changes.consequence import Consequence
 from logctl.admin.changes.executor import raise_refusal
 from logctl.admin.changes.history import read_history
 from logctl.admin.changes.journal import Journal
@@ -87,13 +88,25 @@ class PlaybookPlan(NamedTuple):
         found = [warning for one in self.steps if one.plan is not None for warning in one.plan.warnings]
         return tuple(dict.fromkeys([*self.playbook.warnings, *found]))
 
+    @property
+    def consequences(self) -> tuple[Consequence, ...]:
+        """Those of all steps, each labelled with its step. A step's plan warnings say some of them already."""
+        return tuple(
+            entry._replace(label=f"Step {step.key}", message=entry._replace(advice="").sentence)
+            for step in self.steps
+            if step.plan is not None
+            for entry in step.plan.consequences or ()
+            if not any(warning.endswith(entry.message) for warning in step.plan.warnings)
+        )
+
     def whole(self, verb: str = "run") -> Plan:
         """All changes as one plan, which the context's guard decides about."""
         plans = [one.plan for one in self.steps if one.plan is not None]
         steps = [step for plan in plans for step in plan.steps]
         steps += [Step("playbook", one.title, {}, one.risk) for one in self.steps if one.state in (LATER, REMOTE)]
         changes = tuple(change for plan in plans for change in plan.changes)
-        return Plan(f"{verb} playbook {self.playbook.name}", changes, tuple(steps), cluster_id=self.cluster_id)
+        title = f"{verb} playbook {self.playbook.name}"
+        return Plan(title, changes, tuple(steps), (), self.warnings, self.cluster_id, consequences=self.consequences)
 
 
 class PlaybookPlanner:

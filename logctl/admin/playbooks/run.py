@@ -27,6 +27,7 @@ from logctl.admin.changes.guard import name_of
 from logctl.admin.changes.history import DONE, read_history
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.preview import warning_sentences
 from logctl.admin.changes.registry import written_operation
 from logctl.admin.changes.risk import Risk
 from logctl.admin.changes.undo import TakeBack
@@ -127,6 +128,13 @@ class PlaybookRetries(NamedTuple):
     sentence: str
 
 
+class PlaybookWarns(NamedTuple):
+    """A warning about a step whose change the confirmed plan did not show."""
+
+    key: str
+    sentence: str
+
+
 class PlaybookRollsBack(NamedTuple):
     """A step with `on_failure: rollback` has failed."""
 
@@ -138,6 +146,7 @@ PlaybookEvent = (
     | PlaybookWaits
     | PlaybookTells
     | PlaybookRetries
+    | PlaybookWarns
     | PlaybookRollsBack
     | RemoteOutput
 )
@@ -177,6 +186,7 @@ class PlaybookRun:
         self._journal = Journal()
         self._writes = RunJournal(self._journal)
         self._risk = Risk.SAFE
+        self._previewed: set[str] = set()
         self._failures: list[str] = []
         self._notes: dict[str, tuple[str, ...]] = {}
         """Why the change of a step had nothing to do."""
@@ -192,7 +202,7 @@ class PlaybookRun:
         """Carry out what is left. `confirmed`: the whole plan that the operator has agreed to.
 
         Raises what ended it, Cancelled after `cancel`, and PartialFailure when steps failed whose playbook goes on."""
-        self._risk = confirmed.risk
+        self._risk, self._previewed = confirmed.risk, {step.sentence for step in confirmed.steps}
         with self._alone(confirmed.cluster_id, changes=bool(confirmed.steps)):
             self._begin(confirmed.cluster_id)
             yield PlaybookBegun(self._writes.run_id)
@@ -399,6 +409,9 @@ class PlaybookRun:
             arguments = variables.filled(kind.arguments, session)
             origin = Origin(self._front.command, part_of=f"{self._writes.run_id}:{key}")
             run = plan_change(session, written_operation(kind.noun, kind.verb, arguments), origin)
+        if not self._previewed.issuperset(step.sentence for step in run.plan.steps):
+            run.assess(warnings_only=True)
+            yield from (PlaybookWarns(key, sentence) for sentence in warning_sentences(run.plan))
         return (yield from self._carry_out(run, key))
 
     def _carry_out(self, run: ChangeRun, key: str) -> Events:

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.cli.apache.failures import ScriptFailure, java_class, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
-from logctl.cli.apache.session import carry_out, change, consumer_groups
+from logctl.cli.apache.session import carry_out, change, consumer_groups, show_consequences
 from logctl.cli.apache.tables import row
 from logctl.common.errors import LogctlError
 
@@ -54,6 +55,8 @@ def chosen_groups(session: Session, given: GivenOptions) -> tuple[str, ...]:
 
 
 def _reset(session: Session, given: GivenOptions) -> None:
+    from logctl.admin.runner import plan_change
+
     _check_reset(given)
     moved: dict[str, dict[TopicPartition, int]] = {}
     for name in chosen_groups(session, given):
@@ -74,6 +77,9 @@ def _reset(session: Session, given: GivenOptions) -> None:
             print(f"\nWarn: Partition {number} from topic {topic} is empty. Falling back to latest known offset.")
         if "execute" in given:
             carry_out(session, reset, "logctl group reset")
+        else:
+            with suppress(LogctlError):  # Apache Kafka's dry run also shows offsets that a reset would refuse
+                show_consequences(plan_change(session, reset))
     if "export" in given:
         _export(moved)
     else:

@@ -105,10 +105,19 @@ def carry_out(session: Session, operation: Operation | Unresolved, command: str,
     run = plan_change(session, operation, Origin(command))
     if dry:
         run.rehearse()
+        show_consequences(run)
     elif run.plan.steps:
         for _ in run.events(Answer(yes=True)):
             pass
     return run
+
+
+def show_consequences(run: ChangeRun) -> None:
+    """Print the consequences of a dry run to stderr; stdout stays that of Apache Kafka's script."""
+    from logctl.admin.changes.preview import consequence_lines, lines_text
+
+    run.assess()
+    print(lines_text(consequence_lines(run.plan.consequences or (), run.plan.warnings)), end="", file=sys.stderr)
 
 
 def consumer_groups(session: Session) -> list[GroupOverview]:

@@ -9,6 +9,7 @@ from typing import Final, TypeVar
 from logctl.admin.changes.events import GateClosed, Progressed, StepStarted, Verified, Waiting
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.outcomes import outcome, progress_text
+from logctl.admin.changes.preview import SHELL_HINT, consequence_lines, history_text, lines_text
 from logctl.admin.listings.text import neutral, neutral_text
 from logctl.admin.playbooks.listings import PlaybookRunItem, run_item
 from logctl.admin.playbooks.model import SECRET, PlaybookParameter
@@ -23,6 +24,7 @@ from logctl.admin.playbooks.run import (
     PlaybookStepChanged,
     PlaybookTells,
     PlaybookWaits,
+    PlaybookWarns,
 )
 from logctl.admin.playbooks.runs import STAYS, TAKEN_BACK, read_runs
 from logctl.admin.remote.events import RemoteOutput
@@ -39,16 +41,28 @@ _SEEN_SHOWN: Final = 10
 """How many changes of a step are listed one by one."""
 
 
-def show_plan(plan: PlaybookPlan) -> None:
-    """What is about to happen, on stderr."""
-    for warning in plan.warnings:
-        output.warn(warning)
-    steps = [one for one in plan.steps if one.state != TOLD] if plan.whole().steps or plan.refusals else []
-    for step in steps[:_SHOWN]:
+def show_consequences(plan: PlaybookPlan, *, verbose: bool = True) -> None:
+    """Print the consequences and the warnings of all steps to stderr."""
+    lines = consequence_lines(plan.consequences, plan.warnings, None if verbose else SHELL_HINT)
+    if lines:
+        print(lines_text(lines, output.terminal_width(), "  "), file=sys.stderr, flush=True)
+
+
+def show_plan(plan: PlaybookPlan, verb: str = "run", *, verbose: bool = False) -> None:
+    """Print what is about to happen to stderr: title and risk, the consequences, and the steps."""
+    whole = plan.whole(verb)
+    if whole.steps:
+        output.note(f"{whole.title}    {whole.risk.name.lower()}")
+        output.note("")
+    show_consequences(plan, verbose=verbose)
+    steps = [one for one in plan.steps if one.state != TOLD] if whole.steps or plan.refusals else []
+    for step in steps if verbose else steps[:_SHOWN]:
         what = "; ".join(step.sentences)
         state = "" if step.state in (CHANGES, step.title) else f"{step.state}{': ' if what else ''}"
         output.note(f"  {step.key}  {step.title}: {state}{what}")
-    if len(steps) > _SHOWN:
+    if verbose:
+        print(history_text(whole.changes, output.as_table), end="", file=sys.stderr, flush=True)
+    elif len(steps) > _SHOWN:
         output.note(f"  playbook steps not shown: {len(steps) - _SHOWN}; `logctl playbook plan` shows all steps")
 
 
@@ -127,6 +141,8 @@ class PlaybookAccount:
             self._progress(event)
         elif isinstance(event, PlaybookRetries):
             self._pulse.print_line(f"{event.key}  {event.sentence}")
+        elif isinstance(event, PlaybookWarns):
+            self._pulse.print_line(f"warning: playbook step {event.key}: {event.sentence}")
         elif isinstance(event, RemoteOutput):
             text = neutral_text("".join(f"{line}\n" for line in event.labelled_lines()))
             with self._pulse.paused():

@@ -11,6 +11,7 @@ from logctl.admin.changes.history import DONE
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text
 from logctl.admin.playbooks import runs
+from logctl.admin.playbooks.consequences import with_consequences
 from logctl.admin.playbooks.model import Playbook, only_reads
 from logctl.admin.playbooks.planning import NOTHING, SKIPPED, TOLD, PlannedStep, PlaybookPlanner, refuse_other_context
 from logctl.admin.playbooks.remote_access import machines
@@ -24,6 +25,7 @@ from logctl.admin.playbooks.run import (
     PlaybookStepChanged,
     PlaybookTells,
     PlaybookWaits,
+    PlaybookWarns,
 )
 from logctl.admin.remote.events import RemoteOutput
 from logctl.admin.runner import Answer, ruling
@@ -54,7 +56,7 @@ class PlaybookJobRun(ChecklistRun):
         if planned.refusals:
             first = planned.refusals[0]
             raise OperationFailed(f"playbook step {first.key} would be refused: {'; '.join(first.sentences)}")
-        self.plan = planned.whole()._replace(warnings=planned.warnings)
+        self.plan = with_consequences(planned, session).whole()
         self.only_reads = only_reads(playbook.steps)
         unlisted = (TOLD, NOTHING) if self.only_reads else (TOLD,)
         self.checklist = Checklist(_entry(step) for step in planned.steps if step.state not in unlisted)
@@ -83,7 +85,7 @@ class PlaybookJobRun(ChecklistRun):
             return event.text
         if isinstance(event, RemoteOutput):
             return "\n".join(event.labelled_lines())
-        if isinstance(event, PlaybookRetries):
+        if isinstance(event, PlaybookRetries | PlaybookWarns):
             return f"step {event.key}: {event.sentence}"
         if isinstance(event, PlaybookRollsBack):
             return "a playbook step has failed: the earlier steps are being undone"

@@ -1,0 +1,61 @@
+"""The consequences of a playbook's steps.
+
+Assessors read the cluster as it is, while a later step is planned against the cluster as the earlier steps will leave
+it. A change of a topic that an earlier step creates is therefore assessed as the creation of the resulting topic, and
+the consequences of other steps that build on earlier steps are marked as a forecast.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from logctl.admin.changes.consequence import Consequence, unknown
+from logctl.admin.changes.operation import Change, Plan
+from logctl.admin.changes.snapshot import Resource, State
+from logctl.admin.consequences.assessment import consequences_of
+from logctl.admin.contexts.session import Session
+from logctl.admin.playbooks.planning import PlannedStep, PlaybookPlan
+from logctl.admin.playbooks.projection import Projection, joined
+
+_STEPS_ASSESSED: Final = 30
+
+
+def with_consequences(planned: PlaybookPlan, session: Session) -> PlaybookPlan:
+    """Return the plan with the consequences of its steps; of very many steps, those of the riskiest."""
+    changing = [step for step in planned.steps if step.plan is not None and step.plan.steps]
+    chosen = {id(step) for step in sorted(changing, key=lambda step: -step.risk)[:_STEPS_ASSESSED]}
+    earlier, new_topics, known = Projection(), dict[Resource, State](), list[Consequence]()
+    steps: list[PlannedStep] = []
+    for step in planned.steps:
+        if (plan := step.plan) is None or not plan.steps:
+            steps.append(step)
+            continue
+        changes = tuple(_on_new_topic(change, new_topics) for change in plan.changes)
+        if id(step) in chosen:
+            consequences = [
+                entry for entry in consequences_of(plan._replace(changes=changes), session) if entry not in known
+            ]
+            known += consequences
+            if consequences and _builds_on(earlier, plan, new_topics):
+                consequences.append(unknown("the figures are those of the cluster now, before the earlier steps"))
+            plan = plan._replace(consequences=tuple(consequences))
+        earlier.add(plan)
+        steps.append(step._replace(plan=plan))
+    return planned._replace(steps=tuple(steps))
+
+
+def _on_new_topic(change: Change, new_topics: dict[Resource, State]) -> Change:
+    """Return the change of a topic that the playbook creates as its creation, and note the topic's new state."""
+    resource, before, after = change
+    if resource.kind != "topic" or (before is not None and resource not in new_topics):
+        return change
+    if after is None:
+        new_topics.pop(resource, None)
+        return change
+    new_topics[resource] = joined(new_topics.get(resource) or {}, after)
+    return Change(resource, None, new_topics[resource])
+
+
+def _builds_on(earlier: Projection, plan: Plan, new_topics: dict[Resource, State]) -> bool:
+    is_all_new = all(change.resource in new_topics for change in plan.changes)
+    return bool(earlier) and not is_all_new and earlier.affects(plan.wants)
