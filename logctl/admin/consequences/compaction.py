@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from logctl.admin.changes.consequence import Consequence, note, unknown, warning
+from logctl.admin.changes.consequence import Consequence, note, notes_only, unknown, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.consequences.readers import GroupPositions
 from logctl.admin.contexts.session import Session
-from logctl.admin.listings.units import duration_text
+from logctl.admin.listings.units import duration_text, size_text
+from logctl.admin.topics.compaction import compaction_status
 from logctl.admin.topics.superseded import sample_keys
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.configs import topic_configs
@@ -51,6 +52,24 @@ def of_compaction(plan: Plan, session: Session) -> Iterator[Consequence]:
         yield from _missed_tombstones(session, partitions, settings, positions)
     if rest := topics[_TOPICS_ASSESSED:]:
         yield unknown(f"the effect on the compaction of {listed(rest)} was not estimated", topics=rest)
+
+
+@notes_only
+def of_triggered_size(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield how much data a triggered compaction reads, and the share that is not compacted yet."""
+    steps = [step for step in plan.steps if step.action in ("compaction.trigger", "compaction.hurry")]
+    if not (places := {(topic, number) for step in steps for topic, number in step.arguments["places"]}):
+        return
+    status = compaction_status(session.cluster, sorted({topic for topic, _ in places}), session.deadline)
+    leaders = [replica for replica in status.replicas if replica.is_leader and replica.place in places]
+    if len(leaders) < len(places) or any(replica.size_bytes is None for replica in leaders):
+        return
+    size_bytes, dirty_bytes = sum(replica.size_bytes or 0 for replica in leaders), None
+    message = f"compacts {counted(len(places), 'partition')} with {size_text(size_bytes)}"
+    if size_bytes and all(replica.dirty_bytes is not None for replica in leaders):
+        dirty_bytes = sum((replica.dirty_bytes or 0) + (replica.held_bytes or 0) for replica in leaders)
+        message += f"; not compacted yet: {min(1.0, dirty_bytes / size_bytes):.0%} ({size_text(dirty_bytes)})"
+    yield note("compaction-size", message, partitions=len(places), size_bytes=size_bytes, dirty_bytes=dirty_bytes)
 
 
 def _removable(session: Session, partitions: Sequence[TopicPartition]) -> Consequence:

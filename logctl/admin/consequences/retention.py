@@ -12,7 +12,7 @@ import time
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
-from logctl.admin.changes.consequence import Consequence, Severity, note, unknown, warning
+from logctl.admin.changes.consequence import Consequence, Severity, note, notes_only, unknown, warning
 from logctl.admin.changes.operation import Plan, Risk
 from logctl.admin.configs.losses import deleted_bytes, inherited
 from logctl.admin.consequences.readers import GroupPositions
@@ -56,6 +56,7 @@ def of_retention(plan: Plan, session: Session) -> Iterator[Consequence]:
         yield unknown(f"what the new retention deletes of {listed(rest)} was not estimated", topics=rest)
 
 
+@notes_only
 def of_local_retention(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield what a shorter local retention moves off the disks."""
     cluster, deadline = session.cluster, session.deadline

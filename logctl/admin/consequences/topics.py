@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator
-from typing import Final
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, Final
 
-from logctl.admin.changes.consequence import Consequence, Severity, note
+from logctl.admin.changes.consequence import Consequence, Severity, note, notes_only
 from logctl.admin.changes.operation import Change, Plan
 from logctl.admin.changes.snapshot import topics_of
 from logctl.admin.configs.losses import inherited
 from logctl.admin.contexts.session import Session
+from logctl.admin.listings.units import duration_text, size_text
 from logctl.admin.topics.superseded import sample_keys
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.configs import Config, Entity, describe_each
@@ -18,6 +19,14 @@ from logctl.client.admin.configs import Config, Entity, describe_each
 _MIN_ISR: Final = "min.insync.replicas"
 _DEFAULT_FACTOR: Final = "default.replication.factor"
 _TOPICS_SAMPLED: Final = 3
+_RETENTION_UNITS_MS: Final = {"log.retention.ms": 1, "log.retention.minutes": 60_000, "log.retention.hours": 3_600_000}
+_DEFAULTS: Final = (
+    "num.partitions",
+    _DEFAULT_FACTOR,
+    "log.cleanup.policy",
+    "log.retention.bytes",
+    *_RETENTION_UNITS_MS,
+)
 
 
 def of_write_tolerance(plan: Plan, session: Session) -> Iterator[Consequence]:
@@ -41,6 +50,60 @@ def of_write_tolerance(plan: Plan, session: Session) -> Iterator[Consequence]:
             )
 
 
+@notes_only
+def of_new_topics(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield what new topics get from the plan and from the brokers' defaults. Equal topics share a consequence."""
+    created = [change for change in plan.changes if change.resource.kind == "topic" and change.before is None]
+    defaults = _broker_defaults(session, _DEFAULTS) if created else {}
+    by_shape: dict[tuple[Any, ...], list[str]] = {}
+    for change in created:
+        after, configs = change.after or {}, _configs(change)
+        shape = (
+            _number(after.get("partitions") or defaults.get("num.partitions")),
+            _number(after.get("replication_factor") or defaults.get(_DEFAULT_FACTOR)),
+            configs.get("cleanup.policy") or defaults.get("log.cleanup.policy"),
+            _number(configs.get("retention.ms") or _default_retention_ms(defaults)),
+            _number(configs.get("retention.bytes") or defaults.get("log.retention.bytes")),
+        )
+        by_shape.setdefault(shape, []).append(change.resource.name)
+    for (partitions, factor, policy, retention_ms, retention_bytes), topics in by_shape.items():
+        parts = [counted(count, noun) for count, noun in ((partitions, "partition"), (factor, "replica")) if count]
+        if parts := parts + _kept_records(policy, retention_ms, retention_bytes):
+            noun = "topic" if len(topics) == 1 else "topics"
+            yield note(
+                "topic-created", f"new {noun} {listed(topics)}: {', '.join(parts)}",
+                topics=topics, partitions=partitions, replication_factor=factor, cleanup_policy=policy,
+                retention_ms=retention_ms, retention_bytes=retention_bytes,
+            )  # fmt: skip
+
+
+def _kept_records(policy: str | None, retention_ms: int | None, retention_bytes: int | None) -> list[str]:
+    if policy is None or retention_ms is None:
+        return []
+    limits = [f"for {duration_text(retention_ms)}"] if retention_ms >= 0 else []
+    limits += [f"up to {size_text(retention_bytes)} a partition"] if (retention_bytes or -1) > 0 else []
+    span = " or ".join(limits if "delete" in policy else ()) or "forever"
+    return [f"keeps {'the newest record of each key' if 'compact' in policy else 'records'} {span}"]
+
+
+def _number(value: object) -> int | None:
+    return int(str(value)) if str(value).removeprefix("-").isdecimal() else None
+
+
+def _default_retention_ms(defaults: Mapping[str, str | None]) -> int | None:
+    spans = ((_number(defaults.get(name)), unit_ms) for name, unit_ms in _RETENTION_UNITS_MS.items())
+    return next((max(-1, span * unit_ms) for span, unit_ms in spans if span is not None), None)
+
+
+def _broker_defaults(session: Session, names: Sequence[str]) -> dict[str, str | None]:
+    """Return these settings of a broker; none where the user may not read them."""
+    cluster = session.cluster
+    broker = Entity("broker", str(min(cluster.brokers or cluster.refresh(session.deadline, ()).brokers)))
+    described = describe_each(cluster, [broker], session.deadline, names)
+    return {config.name: config.value for config in described.answers.get(broker, ())}
+
+
+@notes_only
 def of_added_partitions(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the share of keys whose new records go to another partition. Topics without keys have none."""
     grown = [
@@ -76,9 +139,7 @@ def _of_new_topics(changes: list[Change], session: Session) -> Iterator[tuple[st
     """Yield topic, replication factor and min.insync.replicas, where the plan or a broker's defaults give them."""
     if not changes:
         return
-    broker = Entity("broker", str(min(session.cluster.refresh(session.deadline, ()).brokers)))
-    described = describe_each(session.cluster, [broker], session.deadline, (_MIN_ISR, _DEFAULT_FACTOR))
-    defaults = {config.name: config.value for config in described.answers.get(broker, ())}
+    defaults = _broker_defaults(session, (_MIN_ISR, _DEFAULT_FACTOR))
     for change in changes:
         factor = (change.after or {}).get("replication_factor", defaults.get(_DEFAULT_FACTOR))
         minimum = _configs(change).get(_MIN_ISR, defaults.get(_MIN_ISR))

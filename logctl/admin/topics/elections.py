@@ -151,7 +151,12 @@ class Elect(NamedTuple):
     def _warnings(self, places: list[TopicPartition]) -> tuple[str, ...]:
         if self.kind is ElectionType.PREFERRED:
             return ()
-        return (f"acknowledged records of {_listed(places)} can be lost permanently if the new leader lacks them",)
+        return (loss_sentence(places),)
+
+
+def loss_sentence(places: list[TopicPartition]) -> str:
+    """Return what an unclean election in these partitions risks."""
+    return f"acknowledged records of {_listed(places)} can be lost permanently if the new leader lacks them"
 
 
 def _resource(place: TopicPartition) -> Resource:

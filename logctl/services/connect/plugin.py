@@ -58,6 +58,7 @@ PLUGIN = Plugin(
             ".connect.admin.actions",
             ".connect.admin.observers:observe_connectors",
             service="connect",
+            consequences=(".connect.admin.consequences:of_connectors",),
             previews_states=False,
             applies_despite_failure=True,  # the worker may store a change, and a task then fail because of it
         ),

@@ -28,6 +28,7 @@ REGISTRY = ServiceKind(
     identity_option=("--topic", "{}"),
 )
 _STATE = ".registry.admin.state_files"
+_CONSEQUENCES = ".registry.admin.consequences"
 _kind = partial(ResourceKind, service=REGISTRY.name)
 
 PLUGIN = Plugin(
@@ -49,7 +50,13 @@ PLUGIN = Plugin(
     },
     address=REGISTRY,
     resources=(
-        _kind("subject", ".registry.admin.delete", ".registry.admin.subjects:observe_subjects", shown_by="schema list"),
+        _kind(
+            "subject",
+            ".registry.admin.delete",
+            ".registry.admin.subjects:observe_subjects",
+            shown_by="schema list",
+            consequences=(f"{_CONSEQUENCES}:of_deleted_versions",),
+        ),
         _kind("subject-settings", observe=".registry.admin.settings:observe_settings", shown_by="schema settings"),
         _kind(
             "registry-settings", observe=".registry.admin.settings:observe_global_settings", shown_by="schema settings"
@@ -58,7 +65,7 @@ PLUGIN = Plugin(
         _kind("schema-usage", observe=".registry.admin.delete:observe_usage"),
         _kind("schema-import", ".registry.admin.import_run", "observe_imports"),
         _kind("schema", ".registry.admin.register"),
-        _kind("registry", ".registry.admin.settings"),
+        _kind("registry", ".registry.admin.settings", consequences=(f"{_CONSEQUENCES}:of_settings",)),
     ),
     state_sections=(
         StateSection("registry", "the registry's", f"{_STATE}:read_registry", f"{_STATE}:add_operations"),

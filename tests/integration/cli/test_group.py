@@ -233,7 +233,7 @@ def test_a_reset_shows_each_partition_and_runs_after_confirmation(
 ) -> None:
     commit(bootstrap, group, pair, {0: 1})
     reset = "group", "reset", "--group", group, "--topic", pair, "--to-latest"
-    titles, *rows = logctl(*reset, "--dry-run", "--execute").out.splitlines()[1:]
+    titles, *rows = logctl(*reset, "--dry-run", "--execute").out.splitlines()[-3:]
     assert titles.split() == ["GROUP", "TOPIC", "PARTITION", "CURRENT", "NEW", "DELTA"]
     assert [row.split() for row in rows] == [[group, pair, "0", "1", "3", "+2"], [group, pair, "1", "-", "0", "-"]]
     asked = logctl(*reset)

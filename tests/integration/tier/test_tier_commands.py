@@ -126,7 +126,7 @@ def test_enable_uploads_and_its_undo_stops_without_a_loss(logctl) -> None:
     logctl(f"{enable} -y")
     wait_until_remote(logctl.address, "plain", 30)
     assert "already uses tiered storage" in logctl.text(enable)
-    assert "[destructive]" not in logctl.text("audit undo last --dry-run")
+    assert "destructive" not in logctl.text("audit undo last --dry-run")
     assert "not undone: retention.ms of topic plain" in logctl.text("audit undo last -y")
     tier = logctl.tier("plain")
     assert (tier["state"], tier["retention_ms"]) == ("stopped", 30 * 86_400_000)
@@ -228,14 +228,14 @@ def test_switching_off_is_destructive_in_every_command(logctl, tmp_path, line: s
     declared = {"owner": "shop", "topics": [{"name": "orders", "configs": configs}]}
     (file := tmp_path / "state.json").write_text(json.dumps(declared))
     preview = logctl.text(f"{line.format(file=file)} --dry-run")
-    assert "[destructive]" in preview
+    assert "destructive" in preview
     assert f"topic orders loses {logctl.tier('orders')['remote_only_records']} records" in preview
 
 
 def test_the_undo_of_switching_on_by_a_setting_is_destructive(logctl) -> None:
     logctl("topic create by-setting --config remote.log.delete.on.disable=true")
     logctl("config set --topic by-setting remote.storage.enable=true")
-    assert "[destructive]" in logctl.text("audit undo last --dry-run")
+    assert "destructive" in logctl.text("audit undo last --dry-run")
 
 
 def test_previews_count_the_remote_part(logctl) -> None:
@@ -342,4 +342,4 @@ def test_create_and_config_set_warn_of_a_local_size_below_the_segment_size(logct
     assert "warning" not in logctl.text(f"{create} --config segment.bytes=2MiB")
     for change in ("set --topic rough local.retention.bytes=1MiB", "unset --topic rough segment.bytes"):
         assert "below its segment.bytes" in logctl.text(f"config {change} --dry-run")
-    assert logctl.text("tier enable rough --local-size 1MiB --dry-run").count("below its segment.bytes") == 1
+    assert logctl("tier enable rough --local-size 1MiB --dry-run").out.count("below its segment.bytes") == 1

@@ -106,7 +106,7 @@ def group_version_as_it_was(logctl: Logctl) -> Iterator[None]:
 
 @pytest.mark.usefixtures("group_version_as_it_was")
 def test_a_feature_is_lowered_and_raised_again(logctl: Logctl, reference: ReferenceClients) -> None:
-    tried = logctl("cluster", "feature-downgrade", "group.version=0", "--dry-run", "--exit-code", code=3)
+    tried = logctl("cluster", "feature-downgrade", "group.version=0", "--dry-run", "-v", "--exit-code", code=3)
     assert "lower group.version to 0" in tried.out
     assert "~ level: 1 -> 0" in tried.out
     assert logctl("cluster", "feature-downgrade", "group.version=0", code=5).out == "", "nobody could be asked"

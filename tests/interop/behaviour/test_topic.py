@@ -184,7 +184,7 @@ def test_partitions_and_settings_are_altered_together(
     name = fresh("altered")
     logctl("topic", "create", name, "--config", "segment.ms=70000")
     change = ["--partitions", "3", "--config", "retention.ms=5000000", "--delete-config", "segment.ms"]
-    preview = logctl("topic", "alter", name, *change, "--dry-run")
+    preview = logctl("topic", "alter", name, *change, "--dry-run", "-v")
     assert "  ~ partitions: 1 -> 3\n" in preview.out
     assert "add -y" in logctl("topic", "alter", name, *change, code=5).err
     logctl("topic", "alter", name, *change, "-y")
@@ -269,7 +269,7 @@ def test_records_are_trimmed_before_an_offset(logctl: Logctl, fresh: Fresh, refe
     refused = logctl("topic", "trim", f"{name}:0", "--before-offset", "4", code=5)
     assert "add -y" in refused.err
     preview = logctl("topic", "trim", f"{name}:0", "--before-offset", "4", "--dry-run")
-    assert re.match(rf"delete 4 records of topic {name}, about [\d,]+ bytes: partition 0 before offset 4", preview.out)
+    assert re.search(rf"delete 4 records of topic {name}, about [\d,]+ bytes: partition 0 before offset 4", preview.out)
     logctl("topic", "trim", f"{name}:0", "--before-offset", "4", "-y")
     assert start_of(reference, name) == 4
     so = logctl("topic", "trim", f"{name}:0", "--before-offset", "4", "-y")

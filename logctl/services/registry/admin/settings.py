@@ -159,10 +159,11 @@ def _risk(setting: str, before: str | None, after: str | None) -> Risk:
     """A weaker level lets producers break readers; a mode other than READWRITE stops producers that register."""
     if setting == MODE:
         return Risk.SAFE if after == "READWRITE" else Risk.DISRUPTIVE
-    return Risk.SAFE if _guarantees(before) <= _guarantees(after) else Risk.DISRUPTIVE
+    return Risk.SAFE if guarantees(before) <= guarantees(after) else Risk.DISRUPTIVE
 
 
-def _guarantees(level: str | None) -> set[str]:
+def guarantees(level: str | None) -> set[str]:
+    """Return the checks of a compatibility level, such as 'BACKWARD' and 'BACKWARD TRANSITIVE'."""
     base, _, transitive = (level or "BACKWARD").partition("_")
     directions = {"NONE": set(), "FULL": {"BACKWARD", "FORWARD"}}.get(base, {base})
     return directions | {f"{direction} {transitive}" for direction in directions if transitive}

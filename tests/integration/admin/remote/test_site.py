@@ -60,12 +60,12 @@ def replace_disk(site: SshSite) -> None:
     )
     wait_until(lambda: site.install("k2", "--dry-run").code == 0, "the quorum to miss the node", 60)
     shown = site.install("k2", "--dry-run")
-    assert f"and format {data} [destructive]" in shown.out
+    assert (f"and format {data}" in shown.out, "destructive, " in shown.out) == (True, True)
     assert "1 partition had no other in-sync replica: single:0." in shown.out + shown.err
     assert (site.install("k2").code, data.exists()) == (5, False)
 
     assert run_command("topic", "delete", "single", "-y").code == 0
-    wait_until(lambda: f"format {data} [disruptive]" in site.install("k2", "--dry-run").out, "the deletion", 60)
+    wait_until(lambda: "    disruptive, " in site.install("k2", "--dry-run").out, "the deletion", 60)
     assert site.install("k2").code == 5
     repaired = site.install("k2", "-y")
     assert repaired.code == 0, repaired.err

@@ -36,7 +36,7 @@ def test_the_preview_shows_the_diff_and_registers_nothing(registry, tmp_path):
     logctl("schema", "register", "orders", order_file(tmp_path, id="int", note="string"))
     file = order_file(tmp_path, id="long", note="string")
     done = logctl("schema", "register", "orders", file, "--dry-run", "--exit-code", code=3)
-    service, *preview = done.out.splitlines()
+    _title, _, service, *preview = done.out.splitlines()
     assert service.startswith("schema registry: http://127.0.0.1:")
     assert preview[0] == f"register {file} as version 2 of subject orders"
     assert [line for line in preview if line.startswith(("  - ", "  + "))] == [
@@ -127,7 +127,7 @@ def test_undoing_a_soft_deletion_restores_versions_ids_and_settings(orders, flag
 
 def test_permanent_deletion_is_destructive_and_cannot_be_undone(orders):
     arguments = "schema", "delete", "orders", "--permanent"
-    assert "[destructive, cannot be undone]" in logctl(*arguments, "--dry-run").out
+    assert "destructive, cannot be undone" in logctl(*arguments, "--dry-run").out
     logctl(*arguments, "--confirm", "orders")
     assert orders.get("/subjects?deleted=true") == []
     assert "irreversible" in logctl("audit", "undo", "last", "-y", code=1).err

@@ -36,7 +36,7 @@ def test_undoing_an_import_leaves_the_registry_as_it_was(folder, registry):
     registry.call("PUT", "/mode/orders", {"mode": "READWRITE"})
     before = contents(registry)
     logctl("schema", "import", folder, "-y")
-    assert "[destructive" in logctl("audit", "undo", "last", "--dry-run").out
+    assert "destructive" in logctl("audit", "undo", "last", "--dry-run").out
     logctl("audit", "undo", "last", "-y")
     assert contents(registry) == before
 

@@ -1,0 +1,56 @@
+"""What a change in the schema registry means for producers and consumers."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from logctl.admin.changes.consequence import Consequence, note, notes_only
+from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.snapshot import SnapshotRequest, observe
+from logctl.admin.contexts.session import Session
+from logctl.services.registry.admin.settings import COMPATIBILITY, GLOBAL, guarantees, settings_resource
+from logctl.services.registry.admin.subjects import LIVE
+
+_GUARANTEES: Final = {
+    "BACKWARD": "new consumers can read records of the previous version",
+    "BACKWARD TRANSITIVE": "new consumers can read records of all earlier versions",
+    "FORWARD": "consumers of the previous version can read new records",
+    "FORWARD TRANSITIVE": "consumers of all earlier versions can read new records",
+}
+
+
+@notes_only
+def of_settings(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield the checks that a weaker compatibility level drops, and the producers that a mode stops."""
+    before = {change.resource: change.before or {} for change in plan.changes}
+    defaults = observe(session, SnapshotRequest(resources=(GLOBAL,))).states.get(GLOBAL) or {}
+    for step in plan.steps:
+        kind, _, setting = step.action.partition(".")
+        if kind != "registry":
+            continue
+        subject, default = step.arguments["subject"], defaults.get(setting)
+        old = before.get(settings_resource(subject), {}).get(setting) or default
+        new = step.arguments["value"] or (None if subject is None else default)
+        owner = f"subjects without their own {setting}" if subject is None else f"subject {subject}"
+        if setting == COMPATIBILITY and (lost := sorted(guarantees(old) - guarantees(new))):
+            checks = ", or that ".join(_GUARANTEES.get(name, name) for name in lost)
+            message = f"for {owner}, the registry no longer checks that {checks}"
+            yield note("compatibility-lowered", message, subject=subject, before=old, after=new)
+        elif setting != COMPATIBILITY and new not in (None, "READWRITE"):
+            message = f"in mode {new}, a producer that registers a new schema for {owner} fails"
+            yield note("registration-refused", message, subject=subject, mode=new)
+
+
+@notes_only
+def of_deleted_versions(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield what a soft deletion means; the step of a permanent deletion states its own loss."""
+    for resource, before, after in plan.changes:
+        old, new = ((state or {}).get("versions", {}) for state in (before, after))
+        deleted = sorted(int(version) for version, state in old.items() if state == LIVE != new.get(version))
+        if resource.kind == "subject" and deleted:
+            message = (
+                f"existing records of subject {resource.name} stay readable, but a producer of a deleted version "
+                "fails if it has auto.register.schemas=false"
+            )
+            yield note("versions-deleted", message, subject=resource.name, versions=deleted)
