@@ -17,6 +17,7 @@ _UNITS_MS: Final = {
     **dict.fromkeys(("w", "week", "weeks"), 604_800_000),
 }
 _BARE_TIMEOUT_MAX_S: Final = 600
+_CLOCK_SKEW_MS: Final = 60_000
 
 
 def span_ms(text: str) -> float | None:
@@ -57,3 +58,8 @@ def parse_timeout_s(text: str) -> float:
 
 def _is_bare_number(text: str) -> bool:
     return text.strip().replace(".", "", 1).isdecimal()
+
+
+def record_age_ms(timestamp_ms: int, now_ms: int) -> int | None:
+    """Return the age of a record. None if the record has no timestamp, or one further ahead than clocks differ."""
+    return max(0, now_ms - timestamp_ms) if 0 <= timestamp_ms <= now_ms + _CLOCK_SKEW_MS else None

@@ -34,6 +34,7 @@ from logctl.client.coordinators import Coordinators, newest
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, Metadata, refusal
+from logctl.common.durations import record_age_ms
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire import errors
 from logctl.wire.primitives import uuid_text
@@ -375,7 +376,6 @@ def oldest_unread(
     cluster: Cluster, ends: Mapping[Position, int], failures: dict[str, LogctlError], deadline: Deadline
 ) -> dict[Position, OldestUnread]:
     """The first record between each position and its end. What cannot be read is left out, and joins the failures."""
-    from logctl.admin.records.last_write import CLOCK_SKEW_MS
     from logctl.admin.records.sample import Span, glance
 
     found: dict[Position, OldestUnread] = {}
@@ -385,7 +385,7 @@ def oldest_unread(
         seen = glance(cluster, wave, deadline)
         for place, glanced in seen.found.items():
             oldest = glanced.records[0].timestamp if glanced.records else -1
-            is_known = 0 <= oldest <= time.time() * 1000 + CLOCK_SKEW_MS
+            is_known = record_age_ms(oldest, int(time.time() * 1000)) is not None
             nothing = not glanced.records and glanced.reached >= wave[place].end
             offset = glanced.records[0].offset if glanced.records else None
             found[(*place, wave[place].offset)] = OldestUnread(oldest if is_known else None, offset, nothing)

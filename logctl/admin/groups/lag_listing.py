@@ -286,5 +286,5 @@ def _headline(item: Mapping[str, Any]) -> str:
         ),
     ]
     verdict = f"{item['diagnosis'] or 'no lag verdict'}: {item['reason']}"
-    remedy = [f"remedy: {item['remedy']}"] if item["remedy"] else []
-    return "".join(f"{neutral(line)}\n" for line in (", ".join(parts), verdict, *remedy))
+    remedy = f"; {item['remedy']}" if item["remedy"] else ""
+    return f"{neutral(', '.join(parts))}\n{neutral(verdict + remedy)}\n"

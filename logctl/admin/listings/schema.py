@@ -52,7 +52,8 @@ def schema_of(listing: Listing) -> dict[str, Any]:
         },
         "errors": {"type": "array", "items": _ERROR},
     }
-    return {"$schema": DIALECT, "title": f"logctl: {listing.noun}", **_object(properties)}
+    optional = getattr(listing.also, "__optional_keys__", ())
+    return {"$schema": DIALECT, "title": f"logctl: {listing.noun}", **_object(properties, optional)}
 
 
 def _object(properties: dict[str, Any], optional: Collection[str] = ()) -> dict[str, Any]:

@@ -11,11 +11,10 @@ from logctl.client.admin.partition_offsets import Edges, spots_at
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
+from logctl.common.durations import record_age_ms
 from logctl.common.errors import LogctlError
 from logctl.wire.special_timestamps import MAX_TIMESTAMP
 
-CLOCK_SKEW_MS: Final = 60_000
-"""A timestamp that is at most this far in the future counts as now; a later one says nothing about a record's age."""
 _LAST_OFFSETS: Final = 4
 """A transaction marker may follow the last record."""
 
@@ -52,7 +51,7 @@ def last_writes(
             writes[topic] = LastWrite(doubt="a partition did not report its newest timestamp", error=error)
         elif min(newest_ms) < 0:
             writes[topic] = LastWrite(doubt="records have no timestamp")
-        elif max(newest_ms) > now_ms + CLOCK_SKEW_MS:
+        elif record_age_ms(max(newest_ms), now_ms) is None:
             writes[topic] = LastWrite(doubt="a record's timestamp is in the future")
         else:
             writes[topic] = LastWrite(min(now_ms, max(newest_ms)))

@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.groups.lag_listing import SUMMARY, catch_up_text
+from logctl.admin.groups.lag_words import word_of
 from logctl.admin.groups.listing import LISTED
 from logctl.admin.listings.columns import Column, count, plain
 from logctl.admin.listings.units import duration_text, rate_count_text
@@ -44,14 +45,14 @@ def behind_style(item: Item) -> str:
 
 def lag_state(item: Item) -> str | None:
     """The verdict on a group or a partition in the words of an operator."""
-    verdict: str | None = item["verdict"]
-    if verdict == "warning" and (item["produce_rate"] or 0) > (item["commit_rate"] or 0):
-        return "falling behind"
-    return "keeping up" if verdict == "ok" else verdict
+    word = word_of(item)
+    if word == "warning":  # of an earlier recording
+        return "falling behind" if (item["produce_rate"] or 0) > (item["commit_rate"] or 0) else word
+    return "keeping up" if word == "ok" else word and word.replace("-", " ")
 
 
 def verdict_lines(item: Item, width: int) -> list[Line]:
-    """The whole reason of the verdict on a group or a partition, and the rates."""
+    """The whole reason of the verdict on a group or a partition, the rates, and the remedy."""
     state = (lag_state(item) or "lag not assessed yet").capitalize()
     lines = wrapped([(f"{state}: ", f"{verdict_style(item)} {STRONG}"), (item["reason"], "")], width)
     catch_up = catch_up_text(item)
@@ -62,7 +63,8 @@ def verdict_lines(item: Item, width: int) -> list[Line]:
         "catches up": catch_up not in (None, "-") and str(catch_up),
     }
     spans = [span for label, text in figures.items() if text for span in ((f"{label} ", MUTED), (f"{text}   ", ""))]
-    return [*lines, *(wrapped(spans, width) if spans else ())]
+    remedy = wrapped([("remedy ", MUTED), (item["remedy"], "")], width) if item.get("remedy") else []
+    return [*lines, *(wrapped(spans, width) if spans else ()), *remedy]
 
 
 def group_pages(group: str) -> Sequence[Page]:

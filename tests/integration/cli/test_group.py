@@ -167,7 +167,8 @@ def test_lag_is_what_lies_between_the_commit_and_the_end(logctl: Logctl, bootstr
     assert (done.code, done.err) == (0, "")
     headline, verdict, titles, *rows = done.out.splitlines()
     assert headline.startswith(f"group {group}, state Empty, partitions 2, total lag 2, oldest unread record ")
-    assert verdict == f"stopped: {pair}:0: no member owns the partition, and 2 records are unread"
+    reason = f"{pair}:0: no member owns the partition, and 2 records are unread"
+    assert verdict == f"stopped: {reason}; start the group's consumers"
     assert titles.split() == ["TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "TIME-LAG", "VERDICT", "CLIENT-ID"]
     assert [row.split()[:5] for row in rows] == [[pair, "0", "1", "3", "2"], [pair, "1", "0", "0", "0"]]
     assert rows[1].split()[5:] == ["0", "ms", "ok", "-"]

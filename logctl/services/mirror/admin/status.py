@@ -15,6 +15,7 @@ from logctl.client.deadline import now_ms
 from logctl.client.names import matches
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
+from logctl.common.durations import record_age_ms
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, UsageError
 from logctl.services.mirror.admin.backlog import MirrorBacklog, count_backlog
 from logctl.services.mirror.admin.finding import (
@@ -146,7 +147,7 @@ class _MirrorFigures:
         if partition in self.lost and (bounds is None or position is not None):
             row["lag"], row["behind"], row["behind_ms"], row["is_exact"] = None, None, None, False
         if row["behind"] and row["behind_ms"] is None and reported.oldest_uncopied_ms is not None:
-            row["behind_ms"] = max(0, time_ms - reported.oldest_uncopied_ms)
+            row["behind_ms"] = record_age_ms(reported.oldest_uncopied_ms, time_ms)
         if row["state"] == "running":
             row["state"] = "unknown" if row["behind"] is None else "behind" if row["behind"] else "current"
         return row
@@ -173,7 +174,7 @@ def _add_counted(
     row["source_end"], row["age_ms"], row["lag"] = bounds.end, 0, bounds.end - start
     row["behind"], row["is_exact"] = backlog.records + unstable, backlog.is_exact and not unstable
     if backlog.oldest_ms is not None:
-        row["behind_ms"] = max(0, time_ms - backlog.oldest_ms)
+        row["behind_ms"] = record_age_ms(backlog.oldest_ms, time_ms)
     elif not row["behind"]:
         row["behind_ms"] = 0
 

@@ -15,6 +15,7 @@ from logctl.client.connections import Client
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster
+from logctl.common.durations import record_age_ms
 from logctl.common.errors import LogctlError
 from logctl.common.metrics.exposition import Family, MetricKind
 from logctl.services.mirror.model.instance_status import MirrorProblem
@@ -168,7 +169,8 @@ def lag_families(mirror: str, partitions: Mapping[TopicPartition, CopiedProgress
             continue
         offsets.add(sum(lags), mirror, topic)
         oldest_ms = min((seen.oldest_timestamp_ms for seen in of_topic if _lag(seen)), default=time_ms)
-        seconds.add(None if oldest_ms < 0 else max(0, time_ms - oldest_ms) / 1000, mirror, topic)
+        age_ms = record_age_ms(oldest_ms, time_ms)
+        seconds.add(None if age_ms is None else age_ms / 1000, mirror, topic)
     return [offsets, seconds]
 
 
