@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Final
 
 from logctl.admin.changes.consequence import Consequence, note, notes_only
 from logctl.admin.changes.operation import Plan, Step
@@ -15,12 +16,12 @@ from logctl.services.connect.admin.status import RUNNING, Connector, read_connec
 @notes_only
 def of_connectors(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the tasks that stop or restart, and what is copied again or never."""
-    steps = [step for step in plan.steps if step.action.partition(".")[2] in _ASSESSED]
+    steps = [step for step in plan.steps if step.action in _ASSESSED]
     names = list(dict.fromkeys(step.arguments["name"] for step in steps))
     connectors = read_connectors(ConnectApi(session), names) if names else {}
     for step in steps:
         if connector := connectors.get(step.arguments["name"]):
-            yield from _ASSESSED[step.action.partition(".")[2]](connector, step)
+            yield from _ASSESSED[step.action](connector, step)
 
 
 def _running_tasks(connector: Connector) -> list[int | None]:
@@ -69,8 +70,8 @@ def _repositioned(connector: Connector, step: Step) -> Iterator[Consequence]:
     yield note("connector-repositioned", message, connector=connector.name, partitions=len(offsets), removed=removed)
 
 
-_ASSESSED = {
-    **dict.fromkeys(("pause", "stop", "delete"), _halted),
-    **dict.fromkeys(("restart", "update"), _restarted),
-    **dict.fromkeys(("set_offsets", "reset_offsets"), _repositioned),
+_ASSESSED: Final = {
+    **dict.fromkeys(("connector.pause", "connector.stop", "connector.delete"), _halted),
+    **dict.fromkeys(("connector.restart", "connector.update"), _restarted),
+    **dict.fromkeys(("connector.set_offsets", "connector.reset_offsets"), _repositioned),
 }
