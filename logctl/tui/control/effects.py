@@ -1,4 +1,4 @@
-"""What a plan amounts to for the operator: records skipped and lag for offsets, bytes and brokers for moves."""
+"""What a plan amounts to for the operator: bytes and brokers for moves."""
 
 from __future__ import annotations
 
@@ -8,70 +8,16 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from logctl.admin.listings.units import count_text, size_text
 from logctl.admin.wording import counted
 from logctl.common.errors import LogctlError
-from logctl.tui.widgets.columns import ACCENT, ALERT, GOOD, MUTED, WARNING
-from logctl.tui.widgets.styled import Line, Span, bar, width_of
+from logctl.tui.widgets.columns import ACCENT, MUTED, WARNING
+from logctl.tui.widgets.styled import Line, bar, width_of
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Plan
     from logctl.admin.contexts.session import Session
     from logctl.admin.moves.report import MovesOfPlan
-    from logctl.client.positions import TopicPartition
 
 _LOOKUP_TIMEOUT_S: Final = 5.0
 _BAR_CELLS: Final = 12
-
-
-class OffsetEffect(NamedTuple):
-    """Counts of offsets. `lag_before` is None where the groups have no committed offsets."""
-
-    skipped: int
-    repeated: int
-    lag_before: int | None
-    lag_after: int
-
-    def sentence(self, *, is_done: bool = False) -> str:
-        return "".join(text for text, _ in self.lines(0, is_done=is_done)[0])
-
-    def lines(self, width: int, *, is_done: bool = False) -> list[Line]:
-        spans: list[Span] = []
-        if self.skipped:
-            spans += [(f"{'skipped' if is_done else 'skips'} {counted(self.skipped, 'record')}", WARNING), (", ", "")]
-        if self.repeated:
-            spans += [
-                (f"{'rewound' if is_done else 'rewinds'} {counted(self.repeated, 'record')}", WARNING),
-                (", ", ""),
-            ]
-        if self.lag_before is None or self.lag_before == self.lag_after:
-            return [[*spans, (f"lag {count_text(self.lag_after)}", "")]]
-        role = GOOD if self.lag_after < self.lag_before else ALERT
-        return [[*spans, (f"lag {count_text(self.lag_before)} → ", ""), (count_text(self.lag_after), role)]]
-
-
-def offset_effect(session: Session, wanted: Mapping[str, Mapping[TopicPartition, int]]) -> OffsetEffect:
-    """The effect of these new offsets by group. The lag is that of all partitions of the groups."""
-    from logctl.admin.groups.changes import observe_groups
-    from logctl.admin.groups.operations import positions
-    from logctl.admin.groups.peek import records_between
-    from logctl.client.positions import ranges
-
-    cluster, deadline = session.cluster, session.deadline
-    observed = observe_groups(session, tuple(wanted))
-    for failure in observed.failures.values():
-        raise failure
-    before = {(group, place): at for group in wanted for place, at in positions(observed.states.get(group)).items()}
-    after = before | {(group, place): at for group, offsets in wanted.items() for place, at in offsets.items()}
-    topics = cluster.refresh(deadline, sorted({place[0] for _, place in after})).topics
-    existing = {(topic.name, partition.partition_index) for topic in topics for partition in topic.partitions}
-    held = ranges(cluster, {place for _, place in after if place in existing}, False, deadline)
-
-    def lag(offsets: Mapping[tuple[str, TopicPartition], int]) -> int:
-        known = (pair for pair in offsets.items() if pair[0][1] in held)
-        return sum(max(0, held[at].end - max(offset, held[at].first)) for (_, at), offset in known)
-
-    moves = [(key[1], offset, after[key]) for key, offset in before.items() if key[1] in held]
-    skipped = records_between(cluster, [(at, max(old, held[at].first), new) for at, old, new in moves], deadline)
-    repeated = sum(max(0, old - new) for _, old, new in moves)
-    return OffsetEffect(skipped, repeated, lag(before) if before else None, lag(after))
 
 
 class MoveEffect(NamedTuple):
@@ -118,10 +64,7 @@ def _before_after(broker: Mapping[str, Any], field: str, text: Callable[[int], s
     return [(text(before), MUTED)] if before == after else [(f"{text(before)} → ", ""), (text(after), ACCENT)]
 
 
-PlanEffect = OffsetEffect | MoveEffect
-
-
-def effect_of(session: Session, plan: Plan, resumed: Plan | None = None) -> PlanEffect | None:
+def effect_of(session: Session, plan: Plan, resumed: Plan | None = None) -> MoveEffect | None:
     """None for other plans, and where the figures cannot be read: the plan's own preview is complete without them.
     `resumed`: the whole plan, where `plan` is its rest."""
     session = session._replace(deadline=session.deadline.at_most(_LOOKUP_TIMEOUT_S))
@@ -132,18 +75,6 @@ def effect_of(session: Session, plan: Plan, resumed: Plan | None = None) -> Plan
 
             moves = moves_of_plan(resumed or plan, session, is_resumed=resumed is not None)
             return None if moves is None else MoveEffect(moves)
-        if actions == {"group.set_offsets"} and (wanted := _new_offsets(plan)):
-            return offset_effect(session, wanted)
     except LogctlError:
         pass
     return None
-
-
-def _new_offsets(plan: Plan) -> dict[str, dict[TopicPartition, int]]:
-    """Empty for a plan that also removes offsets."""
-    from logctl.admin.groups.committed import place
-
-    offsets = {change.resource.name: (change.after or {}).get("offsets", {}) for change in plan.changes}
-    if not all(isinstance(offset, int) for group in offsets.values() for offset in group.values()):
-        return {}
-    return {group: {place(name): offset for name, offset in new.items()} for group, new in offsets.items() if new}

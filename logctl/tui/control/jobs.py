@@ -44,7 +44,7 @@ from logctl.common.errors import (
     unexpected,
 )
 from logctl.tui.control.checklist import Checklist, ChecklistRun
-from logctl.tui.control.effects import MoveEffect, PlanEffect, effect_of
+from logctl.tui.control.effects import MoveEffect, effect_of
 from logctl.tui.control.error_hints import hint_of
 from logctl.tui.control.job_progress import JobProgress
 from logctl.tui.control.stopped_moves import cancelled_moves, moves_left
@@ -113,7 +113,7 @@ class Job:
         """From the confirmation to the end."""
         self.ended_s: float | None = None
         self.plan: Plan | None = None
-        self.effect: PlanEffect | None = None
+        self.effect: MoveEffect | None = None
         self.checklist: Checklist | None = None
         self.preview: Preview | None = None
         self.ruling: Ruling | None = None

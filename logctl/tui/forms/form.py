@@ -3,17 +3,20 @@ draws, and only `lookups` and `effect` read the cluster."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, ClassVar
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, ClassVar, Final
 
 from logctl.tui.forms.fields import FieldProblem, FieldValues, FormField
 from logctl.tui.forms.tasks import Arguments, ChangeTask, FormRequest
-from logctl.tui.widgets.columns import MUTED, WARNING
+from logctl.tui.widgets.columns import MUTED
 from logctl.tui.widgets.styled import Line
 
 if TYPE_CHECKING:
+    from logctl.admin.changes.consequence import Consequence
     from logctl.admin.changes.operation import Plan
     from logctl.admin.contexts.session import Session
+
+_MORE: Final = "enter shows the preview"
 
 
 class FormModel:
@@ -61,21 +64,38 @@ class HandMadeForm(FormModel):
         raise NotImplementedError
 
     def effect(self, session: Session, request: FormRequest, width: int) -> list[Line]:
-        """Plan the request, in a worker thread. Raises LogctlError."""
+        """Plan the request in a worker thread, and return the main lines of its preview. Raises LogctlError."""
         from logctl.admin.runner import plan_change
 
         assert isinstance(request.task, ChangeTask)
-        plan = plan_change(session, request.task.operation(request.arguments)).plan
-        warnings: list[Line] = [[(warning, WARNING)] for warning in plan.warnings]
-        if not plan.steps:
-            return [*warnings, *([(f"{note}; nothing to do", MUTED)] for note in plan.notes)]
-        return [*warnings, *self.plan_lines(session, plan, width)]
+        run = plan_change(session, request.task.operation(request.arguments))
+        run.rehearse()
+        lines = consequence_rows(run.plan.consequences or (), run.plan.warnings, width)
+        if not run.plan.steps:
+            return [*lines, *([(f"{note}; nothing to do", MUTED)] for note in run.plan.notes)]
+        return [*lines, *self.plan_lines(session, run.plan, width)]
 
     def plan_lines(self, session: Session, plan: Plan, width: int) -> list[Line]:
+        """Return the preview's tables, or the steps of a plan that has neither tables nor consequences."""
+        from logctl.admin.changes.preview import preview
         from logctl.tui.control.effects import effect_of
+        from logctl.tui.dialogs.preview_text import detail_blocks
 
-        effect = effect_of(session, plan)
-        return [[(step.sentence, "")] for step in plan.steps] if effect is None else effect.lines(width)
+        if effect := effect_of(session, plan):
+            return effect.lines(width)
+        steps, *tables, _ = detail_blocks(preview(plan, hint=_MORE), width)
+        return [line for table in tables for line in table] or ([] if plan.consequences else steps)
+
+
+def consequence_rows(consequences: Iterable[Consequence], warnings: Iterable[str], width: int) -> list[Line]:
+    """Return the consequences as the preview shows them, without the margin if no line has a mark there."""
+    from logctl.admin.changes.preview import consequence_lines
+    from logctl.tui.dialogs.preview_text import styled_lines
+
+    lines = consequence_lines(consequences, warnings, _MORE)
+    if not any(line.lead.startswith("!") for line in lines):
+        lines = [line._replace(lead=line.lead[2:]) for line in lines]
+    return styled_lines(lines, width)
 
 
 class _Unset(dict[str, Any]):

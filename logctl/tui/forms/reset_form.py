@@ -9,11 +9,10 @@ from logctl.admin.listings.units import time_text
 from logctl.admin.wording import counted
 from logctl.common.durations import span_ms
 from logctl.common.errors import UsageError
-from logctl.tui.control.effects import offset_effect
 from logctl.tui.forms.fields import COMMA_BEFORE_TOPIC, FieldKind, FieldValues, FormField, text_or_none, texts_of
-from logctl.tui.forms.form import HandMadeForm, first_empty, require
+from logctl.tui.forms.form import HandMadeForm, consequence_rows, first_empty, require
 from logctl.tui.forms.tasks import Arguments, ChangeTask, FormRequest, change_request
-from logctl.tui.widgets.columns import ALERT, MUTED, WARNING
+from logctl.tui.widgets.columns import ALERT, MUTED
 from logctl.tui.widgets.styled import Line
 
 if TYPE_CHECKING:
@@ -97,9 +96,9 @@ class ResetForm(HandMadeForm):
     def effect(self, session: Session, request: FormRequest, width: int) -> list[Line]:
         """Also for a group with members, whose plan would be refused."""
         from logctl.admin.changes.snapshot import observe
+        from logctl.admin.consequences.offsets import of_new_offsets
         from logctl.admin.groups.operations import is_live, state_of_group
         from logctl.admin.groups.reset_request import ResetRequest
-        from logctl.client.admin.group_kinds import SHARE
 
         assert isinstance(request.task, ChangeTask)
         unresolved = request.task.operation(request.arguments)
@@ -107,21 +106,15 @@ class ResetForm(HandMadeForm):
         reset = unresolved.resolve(session)
         snapshot = observe(session, reset.wants())
         states = {name: state_of_group(snapshot, name) for name in reset.names}
-        wanted = {name: reset.wanted(name, state) for name, state in states.items()}
-        effect = offset_effect(session, {name: offsets for name, (offsets, _) in wanted.items()})
-        is_final = any(state and state["type"] == SHARE for state in states.values())
-        is_idle = not (effect.skipped or effect.repeated) and effect.lag_before == effect.lag_after
-        verdict = "nothing changes" if is_idle else "cannot be undone" if is_final else "can be undone"
-        lines: list[Line] = [[*effect.lines(width)[0], (f"; {verdict}", "")]]
-        for name, state in states.items():
-            if state is None:
-                lines.append([(f"group {name} does not exist and will be created", WARNING)])
-            elif is_live(state):
-                members = f"group {name} has {counted(len(state['members']), 'member')}"
-                removed = (f"{members}, which logctl will remove first", WARNING)
-                refused = (f"{members}: stop its consumers, or switch on 'Remove members'", ALERT)
-                lines.append([removed if unresolved.remove_members else refused])
-        return lines + [[(doubt, WARNING)] for _, doubts in wanted.values() for doubt in doubts[:1]]
+        live = [name for name, state in states.items() if is_live(state)]
+        if unresolved.remove_members or not live:
+            return super().effect(session, request, width)
+        lines: list[Line] = []
+        for name in live:
+            members = counted(len((states[name] or {})["members"]), "member")
+            lines.append([(f"group {name} has {members}: stop its consumers, or switch on 'Remove members'", ALERT)])
+        offsets = {name: reset.wanted(name, state)[0] for name, state in states.items()}
+        return lines + consequence_rows(of_new_offsets(session, offsets), (), width)
 
 
 def _is_duration(text: str) -> bool:

@@ -6,7 +6,6 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.setting_values import readable_value
 from logctl.common.amounts import plain_setting
 from logctl.common.errors import UsageError
@@ -14,7 +13,7 @@ from logctl.security.secrets import looks_secret
 from logctl.tui.forms.fields import FieldValues, FormField, pairs_of, texts_of
 from logctl.tui.forms.form import HandMadeForm
 from logctl.tui.forms.tasks import Arguments, FormRequest, change_request
-from logctl.tui.widgets.columns import ACCENT, ALERT, MUTED
+from logctl.tui.widgets.columns import ACCENT, MUTED
 from logctl.tui.widgets.styled import Line
 
 if TYPE_CHECKING:
@@ -74,8 +73,7 @@ class SettingForm(HandMadeForm):
         new = (plan.changes[0].after or {}).get("configs", {}).get(self._name)
         if setting is None or not isinstance(new, str):
             return super().plan_lines(session, plan, width)
-        lines: list[Line] = [[(f"{self._text(setting['value'])} → ", ""), (self._text(new), ACCENT)]]
-        return lines + [[(step.sentence, ALERT)] for step in plan.steps if step.risk is Risk.DESTRUCTIVE]
+        return [[(f"{self._text(setting['value'])} → ", ""), (self._text(new), ACCENT)]]
 
 
 def _with_unit(name: str, value: str) -> str:

@@ -3,12 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.listings.units import duration_text, size_text
-from logctl.admin.wording import counted
-from logctl.common.errors import LogctlError
+from logctl.admin.listings.units import duration_text
 from logctl.tui.forms.fields import (
     ANY_COMMA,
     FieldKind,
@@ -21,10 +18,10 @@ from logctl.tui.forms.fields import (
 )
 from logctl.tui.forms.form import HandMadeForm, first_empty, require
 from logctl.tui.forms.tasks import Arguments, FormRequest, change_request
-from logctl.tui.widgets.columns import ALERT, GOOD, MUTED, WARNING
-from logctl.tui.widgets.styled import Line, bar
+from logctl.tui.widgets.styled import Line
 
 if TYPE_CHECKING:
+    from logctl.admin.changes.operation import Plan
     from logctl.admin.contexts.session import Session
 
 _RETENTION: Final = "retention.ms"
@@ -33,7 +30,6 @@ FOREVER: Final = "forever"
 POLICIES: Final = {"": "default", "delete": "delete", "compact": "compact", "compact,delete": "both"}
 _RETENTION_UNITS_MS: Final = {"log.retention.ms": 1, "log.retention.minutes": 60_000, "log.retention.hours": 3_600_000}
 _DEFAULT_NOUNS: Final = {"partitions": "partition count", "replication_factor": "replication factor"}
-_BAR_CELLS: Final = 12
 
 
 def broker_defaults(session: Session) -> dict[str, str]:
@@ -50,7 +46,6 @@ def broker_defaults(session: Session) -> dict[str, str]:
         "replication_factor": settings.get("default.replication.factor"),
         "retention": _retention_text(spans_ms[0]) if spans_ms else None,
         "policy": settings.get("log.cleanup.policy"),
-        "min_isr": settings.get("min.insync.replicas"),
     }
     return {name: value for name, value in found.items() if value is not None}
 
@@ -124,41 +119,9 @@ class CreateTopicForm(HandMadeForm):
         if values["retention"] != self.initial["retention"]:
             require_unit(values["retention"])
 
-    def effect(self, session: Session, request: FormRequest, width: int) -> list[Line]:
-        from logctl.common.amounts import plain_setting
-
-        warnings = [line for line in super().effect(session, request, width) if line[0][1] == WARNING]
-        given, defaults = request.arguments, dict[str, str]()
-        with suppress(LogctlError):  # a user may create topics without the right to read the brokers' settings
-            defaults = self.facts.get("defaults") or broker_defaults(session)
-        config, brokers = given.get("config", {}), len(session.cluster.brokers)
-        partitions, replicas = (given.get(name) or defaults.get(name) for name in ("partitions", "replication_factor"))
-        retention = plain_setting(_RETENTION, config.get(_RETENTION, ""))
-        if retention and not retention.removeprefix("-").isdecimal():
-            return [[(f"{retention!r} is not a duration: write 12h, 7d or {FOREVER}", ALERT)]]
-        parts = [
-            counted(int(count), noun) for count, noun in ((partitions, "partition"), (replicas, "replica")) if count
-        ]
-        kept = _retention_text(int(retention)) if retention else defaults.get("retention")
-        parts += _kept_records(config.get(_POLICY) or defaults.get("policy", ""), kept)
-        min_isr = str(config.get("min.insync.replicas") or defaults.get("min_isr", "1"))
-        if replicas and int(replicas) > brokers:
-            problem = f"replication factor {replicas} exceeds the cluster's {counted(brokers, 'running broker')}"
-            warnings.insert(0, [(problem, ALERT)])
-        elif replicas and int(replicas) == 1 < brokers:
-            warnings.append([("with one replica, a partition is offline while its broker is down", WARNING)])
-        elif replicas and min_isr.isdecimal() and 1 < int(replicas) <= int(min_isr):
-            warnings.append([(f"min.insync.replicas={min_isr}: acks=all writes stop if a broker is down", WARNING)])
-        summary = f"new topic: {', '.join(parts)}" if parts else "the topic uses the brokers' defaults"
-        return [[(summary, GOOD)], *warnings]
-
-
-def _kept_records(policy: str, retention: str | None) -> list[str]:
-    span = "" if retention is None else f" {FOREVER}" if retention == FOREVER else f" for {retention}"
-    if "compact" in policy:
-        limit = span if retention in (None, FOREVER) else f" until it is {retention} old"
-        return [f"keeps each key's newest record{limit if 'delete' in policy else ''}"]
-    return [f"keeps records{span}"] if span else []
+    def plan_lines(self, session: Session, plan: Plan, width: int) -> list[Line]:
+        """The fields show the settings already."""
+        return []
 
 
 class CompactForm(HandMadeForm):
@@ -180,24 +143,3 @@ class CompactForm(HandMadeForm):
 
     def check(self, values: FieldValues) -> None:
         require(values, "topics", "name a topic")
-
-    def effect(self, session: Session, request: FormRequest, width: int) -> list[Line]:
-        from logctl.tui.data.sources import read_rows
-
-        warnings = [line for line in super().effect(session, request, width) if line[0][1] == WARNING]
-        numbers = set(map(int, request.arguments.get("partition", ())))
-        rows = read_rows(session, "compact status", topics=request.arguments["topics"]).items
-        rows = list({row["name"]: row for row in rows if not numbers or row["partition"] in numbers}.values())
-        size, dirty, held = (
-            sum(row[name] or 0 for row in rows) for name in ("size_bytes", "dirty_bytes", "held_bytes")
-        )
-        summary = f"this change will compact {counted(len(rows), 'partition')}, {size_text(size)} in total"
-        lines: list[Line] = [[(summary, "")]]
-        if all(row["dirty_bytes"] is None for row in rows):
-            return [*lines, [("the cluster does not report how much data is uncompacted", MUTED)], *warnings]
-        share = min(1.0, (dirty + held) / size) if size else 0.0
-        uncompacted = f" partition data not compacted yet: {share:.0%} ({size_text(dirty + held)})"
-        lines.append([*bar(share, _BAR_CELLS, WARNING), (uncompacted, "")])
-        if reasons := sorted({row["held_by"] for row in rows if row["held_by"] not in (None, "", "active segment")}):
-            lines.append([(f"some records cannot be compacted yet because of {' and '.join(reasons)}", WARNING)])
-        return [*lines, *warnings]

@@ -104,11 +104,13 @@ def test_a_form_and_its_pasted_command_change_exactly_the_named_group(node, run,
     committed.put("orders", {0: 4})
     with dashboard(node.address, "groups") as dash:
         open_form(dash, "group reset", groups=[group], to_latest=True)
-        assert_inert(dash.wait_for("skips 6 records, lag 6 → 0; can be undone"))
+        assert_inert(dash.wait_for("lag 6 -> 0"))
         dash.press("enter")
-        assert_inert(dash.wait_for("y go ahead"))
+        assert "skips 6 records" in dash.wait_for("y go ahead")
+        dash.press("v")
+        assert_inert(dash.wait_for("~ offsets.orders-0: 4 -> 10"))
         dash.press("y")
-        result = dash.wait_for("skipped 6 records")
+        result = dash.wait_for("changed group")
         assert_inert(result)
         assert "[b]" in result.partition("changed group")[2]
         command = dash.app.jobs[0].command
@@ -192,9 +194,9 @@ def test_a_reset_names_the_members_of_a_group_and_can_remove_them(node, run):
                 open_form(dash, "group reset", groups=["live"])
                 dash.wait_for("live has 1 member: stop its consumers")
                 dash.burst("tab", "y")
-                dash.wait_for("live has 1 member, which logctl will remove first")
+                dash.wait_for("group live loses 1 member")
                 dash.press("enter")
-                assert "rewinds 10 records, lag 0 → 10" in dash.wait_for("y go ahead")
+                assert "reads 10 records again, lag 0 -> 10" in dash.wait_for("y go ahead")
         finally:
             consumer.kill()
 
@@ -202,8 +204,10 @@ def test_a_reset_names_the_members_of_a_group_and_can_remove_them(node, run):
 def test_the_forms_of_topics_show_defaults_and_sizes(node, run):
     with dashboard(node.address, "jobs") as dash:
         open_form(dash, "topic create", topics=["new"], partitions=6)
-        screen = dash.wait_for("new topic: 6 partitions, 1 replica, keeps records for 7 d")
+        screen = dash.wait_for(effect := "new topic new: 6 partitions, 1 replica, keeps records for 7 d")
         assert "7 d (the brokers' default retention)" in screen
+        dash.press("enter")
+        assert effect in dash.wait_for("y go ahead")
         dash.press("escape")
         open_form(dash, "compact trigger", topics=["orders"])
         assert "cannot be compacted yet" not in dash.wait_for("not compacted yet: 100%")

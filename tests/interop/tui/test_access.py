@@ -71,7 +71,7 @@ def test_the_offsets_of_a_group_are_reset(apache):
     with dashboard(apache.address, "groups") as dash:
         dash.wait_for("statistics")
         dash.press("R", "right")
-        dash.wait_for("skips 2 records, lag 2 → 0; can be undone")
+        dash.wait_for("skips 2 records, lag 2 -> 0")
         dash.press("enter")
         assert "+2" in dash.wait_for("go ahead")
         carry_out(dash, "group reset")

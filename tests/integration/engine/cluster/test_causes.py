@@ -15,6 +15,7 @@ from support.waiting import wait_until
 
 from logctl.admin.causes.unreachable import unreachable_cause
 from logctl.admin.changes.registry import find
+from logctl.admin.consequences.offsets import of_new_offsets
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.admin.groups.changes import observe_groups, set_offsets
 from logctl.admin.playbooks.facts import observed
@@ -22,7 +23,6 @@ from logctl.admin.runner import Answer, plan_change
 from logctl.client.connections import parse_addresses
 from logctl.common.errors import Unreachable
 from logctl.local import known_folders, local_nodes
-from logctl.tui.control.effects import offset_effect
 
 
 @pytest.fixture(scope="module")
@@ -137,7 +137,8 @@ def test_deleted_records_are_not_counted_as_skipped(folder):
     assert "not yet read by group behind (3 records)" in preview
     folder.admin("topic", "trim", "trimmed", "--before-offset", 2, "-y")
     with open_session(ClusterTarget(folder.address), 30) as session:
-        assert offset_effect(session, {"behind": {("trimmed", 0): 2}}).skipped == 0
+        [moved] = of_new_offsets(session, {"behind": {("trimmed", 0): 2}})
+        assert moved.fields["skipped"] == 0
 
 
 def test_a_default_quota_of_this_machine_is_a_cause_until_it_is_removed(folder):
