@@ -10,6 +10,7 @@ itself uses fetch sessions.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from functools import partial
 from typing import NamedTuple
 
 from logctl.client.deadline import Deadline
@@ -45,6 +46,8 @@ class ConsumeOptions(NamedTuple):
     wants_topic: Callable[[str], object] | None = None
     spans: Mapping[int, tuple[int, int]] | None = None
     rewinds: bool = False
+    prepare_in: Callable[[str, Record], Record] | None = None
+    """In place of `prepare`, where the topic matters."""
 
 
 class Delivered(NamedTuple):
@@ -222,6 +225,8 @@ class Consumer(SpanReader):
 
     def _unpack(self, portion: Portion) -> Iterator[Delivered]:
         prepare, keep = self._options.prepare, self._options.keep
+        if self._options.prepare_in is not None:
+            prepare = partial(self._options.prepare_in, portion.partition[0])
         for records, header in self.records(portion):
             self.scanned += len(records)
             if prepare is not None:

@@ -53,7 +53,7 @@ from logctl.client.batch_sender import (
 from logctl.client.deadline import Deadline
 from logctl.client.lanes import Batch, OpenLane, fill_open_batches, position_text, record_bytes
 from logctl.client.names import check_name, near_names, unknown_topics
-from logctl.client.partitioner import Sticky, key_hashes, partition_for
+from logctl.client.partitioner import DEFAULT_PARTITIONER, Sticky, key_hashes, partition_for
 from logctl.client.read_errors import partition_text
 from logctl.client.routing import METADATA_MAX_AGE_S, Cluster, refusal
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
@@ -96,6 +96,7 @@ class ProduceOptions(NamedTuple):
     idempotent: bool = True
     batch_bytes: int = BATCH_BYTES
     input_unit: str = ""
+    partitioner: str = DEFAULT_PARTITIONER
 
 
 @dataclass(slots=True)
@@ -171,6 +172,14 @@ class Producer(BatchSender[Batch]):
     def idempotent(self) -> bool:
         return bool(self._lanes) and self._lanes[0].identity[0] >= 0
 
+    @property
+    def options(self) -> ProduceOptions:
+        return self._options
+
+    def partition_of(self, key: bytes) -> int:
+        """Return the partition that the partitioner gives a key."""
+        return partition_for(key, len(self._lanes), self._options.partitioner)
+
     def open(self, deadline: Deadline, partition: int | None = None) -> None:
         """Fetch the partitions and a producer id; `partition` is one that will be asked for. Where the cluster
         creates topics by itself, one that does not exist is created; `created` holds existing names like it then.
@@ -227,7 +236,7 @@ class Producer(BatchSender[Batch]):
     def add_run(self, run: RecordRun, first_line: int, partition: int | None = None) -> None:
         """As `add` for the records of consecutive lines, but the clock is read once between two full batches."""
         end_line, place = first_line + len(run.keys), partial(self._place, None, partition)
-        hashes = key_hashes(run.keys) if partition is None else [None] * len(run.keys)
+        hashes = key_hashes(run.keys, self._options.partitioner) if partition is None else [None] * len(run.keys)
         rows = zip(range(first_line, end_line), run.keys, run.values, hashes, strict=True)
         row = next(rows, None)
         while row is not None:
@@ -262,7 +271,7 @@ class Producer(BatchSender[Batch]):
                 raise UsageError(f"{where}{held}; there is no partition {partition}")
             return partition
         if key is not None:
-            return partition_for(key, count)
+            return self.partition_of(key)
         if self._sticky_place < 0:
             self._sticky_place = self._sticky.current(self._available())
         return self._sticky_place

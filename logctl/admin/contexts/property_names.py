@@ -21,7 +21,7 @@ sasl.kerberos.keytab sasl.kerberos.principal sasl.kerberos.service.name
 sasl.oauthbearer.client.credentials.client.id sasl.oauthbearer.client.credentials.client.secret
 sasl.oauthbearer.client.id sasl.oauthbearer.client.secret sasl.oauthbearer.extensions sasl.oauthbearer.scope
 sasl.oauthbearer.token.endpoint.url https.ca.location logctl.oauth.token.command aws.profile aws.region
-aws.instance.metadata
+aws.instance.metadata logctl.format partitioner
 """
 _OF_SERVICES: Final = ("url", "basic.auth.user.info", *(name for name in _USED.split() if "ssl." in name))
 _SERVICE_PREFIXES: Final = tuple(kind.prefix for kind in KINDS.values())
@@ -48,7 +48,7 @@ max.request.size message.copy.max.bytes message.max.bytes message.send.max.retri
 metadata.max.age.ms metadata.max.idle.ms metadata.recovery.rebootstrap.trigger.ms metadata.recovery.strategy
 metric.reporters metrics.num.samples metrics.recording.level metrics.sample.window.ms msg_order_cmp
 oauthbearer_token_refresh_cb offset.store.method offset.store.path offset.store.sync.interval.ms offset_commit_cb
-opaque open_cb partition.assignment.strategy partitioner partitioner.adaptive.partitioning.enable
+opaque open_cb partition.assignment.strategy partitioner.adaptive.partitioning.enable
 partitioner.availability.timeout.ms partitioner.class partitioner.ignore.keys partitioner_cb plugin.library.paths
 produce.offset.report queue.buffering.backpressure.threshold queue.buffering.max.kbytes queue.buffering.max.messages
 queue.buffering.max.ms queued.max.messages.kbytes queued.min.messages queuing.strategy rebalance_cb

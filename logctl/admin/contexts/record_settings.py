@@ -2,6 +2,8 @@
 
     logctl.schema.location                  a schema file; FILE:MESSAGE for Protobuf
     logctl.mask                             masking rules, separated by blanks
+    logctl.format                           the topics whose keys or values are numbers (`records/topic_formats.py`)
+    partitioner                             the hash that places the keys of written records
 
 A flag takes the place of the context's setting, but masking rules add up: none of the context's is lost.
 """
@@ -31,6 +33,14 @@ def record_settings(target: ClusterTarget, connection_settings: ConnectionSettin
     values = {ALIASES.get(one.name, one.name): one.value for one in _given(target, connection_settings)}
     masks = listed_words(target, connection_settings, "logctl.mask")
     return RecordSettings(masks, expanded(values.get(_SCHEMA_FILE, ""), _SCHEMA_FILE))
+
+
+def partitioner_of(target: ClusterTarget, connection_settings: ConnectionSettings) -> str:
+    """Return the partitioner that was given last, or the default. Raises UsageError."""
+    from logctl.client.partitioner import DEFAULT_PARTITIONER, partitioner_named
+
+    names = [given.value for given in _given(target, connection_settings) if given.name == "partitioner"]
+    return partitioner_named(expanded(names[-1], "partitioner")) if names else DEFAULT_PARTITIONER
 
 
 def listed_words(target: ClusterTarget, connection_settings: ConnectionSettings, name: str) -> tuple[str, ...]:

@@ -11,7 +11,7 @@ import struct
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from logctl.admin.records.text import DecodedJson
+from logctl.admin.records.text import DecodedJson, DecodedNumber
 
 if TYPE_CHECKING:
     from logctl.admin.records.json_path import JsonPath
@@ -48,6 +48,8 @@ class PayloadDecoder:
 
     def decode(self, data: bytes, form: str = AUTO) -> DecodedPayload:
         """A key or value for a page."""
+        if form == AUTO and isinstance(data, DecodedNumber):
+            return DecodedPayload(data.form, data.decode())
         if form == AUTO:
             return self._recognized(data)
         try:
@@ -58,23 +60,24 @@ class PayloadDecoder:
 
     def has_schema(self, data: bytes) -> bool:
         """Whether a schema may describe the bytes; no registry is asked."""
-        return self._schemas is not None and self._schemas.describes(data)
+        is_stored = not isinstance(data, DecodedJson | DecodedNumber)
+        return is_stored and self._schemas is not None and self._schemas.describes(data)
 
     def prefix(self, data: bytes, length: int = _PREFIX_BYTES) -> str:
         """The beginning for a cell of a table: decoded where a schema describes it, else as text or hexadecimal."""
-        if self._schemas is not None and len(data) <= PAGE_BYTES and self._schemas.describes(data):
+        if self._schemas is not None and len(data) <= PAGE_BYTES and self.has_schema(data):
             try:
                 return _compact(self._schemas.readable(data))[:length]
             except (ValueError, RecursionError):
                 pass
         start = data[:length]
-        if _is_text(data, length):
+        if is_text(data, length):
             return start.decode("utf-8", "ignore")
         return start[: length // 2].hex()
 
     def structure(self, data: bytes, loads: Callable[[str], Any] = json.loads) -> Any:
         """The JSON that the bytes are, or that their schema makes of them. Raises ValueError."""
-        if self._schemas is not None and self._schemas.describes(data) and not isinstance(data, DecodedJson):
+        if self._schemas is not None and self.has_schema(data):
             return self._schemas.readable(data)
         return loads(data.decode())
 
@@ -93,7 +96,7 @@ class PayloadDecoder:
 
     def _recognized(self, data: bytes) -> DecodedPayload:
         reason = ""
-        if self._schemas is not None and self._schemas.describes(data):
+        if self.has_schema(data):
             try:
                 return DecodedPayload("schema", self._by_schema(data))
             except (ValueError, RecursionError) as error:
@@ -103,7 +106,7 @@ class PayloadDecoder:
 
     def _plain(self, data: bytes) -> DecodedPayload:
         """JSON, text or hexadecimal, whichever it is."""
-        if not _is_text(data, PAGE_BYTES):
+        if not is_text(data, PAGE_BYTES):
             return DecodedPayload("hex", _hexadecimal(data), _cut(data, "hex"))
         if data[:64].lstrip()[:1] in (b"{", b"[") and len(data) <= PAGE_BYTES:
             try:
@@ -130,7 +133,7 @@ def _reason(error: Exception) -> str:
     return "the record data is nested too deeply" if isinstance(error, RecursionError) else str(error)
 
 
-def _is_text(data: bytes, length: int) -> bool:
+def is_text(data: bytes, length: int) -> bool:
     """Whether the first bytes are UTF-8 as texts have it. Only a character that `length` cuts may be incomplete."""
     if not _BINARY.isdisjoint(data[:_PREFIX_BYTES]):
         return False

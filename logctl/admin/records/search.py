@@ -1,15 +1,19 @@
 r"""What a search looks for in records, as one line of text. Pure.
 
-refund                the text in the key, the value or a header; upper and lower case are the same
-"out of stock"        a text with blanks
-re:refund|return      a regular expression in the same places
-key=order-*           the whole key; * and ? stand for any characters, as in `record consume --key`
-value~^\{.*42         a regular expression in the value
-header:trace          there is such a header; header:trace=1* compares it
-$.customer.id=42      a value of the JSON of the value; also != < <= > >= ~, and alone: there is one
-key:$.id=42           the same of the key
-value=                the value is null or empty
-!test                 '!' negates a part; all parts hold
+A text is literal unless a word of it has an operator. The table is also the dashboard's help.
+
+    out of stock          this text in the key, the value or a header, in any case
+    "name": "Ann",        pasted JSON; blanks and line breaks do not matter
+    "refund" "late"       both texts; quotes also keep an operator literal
+    re:refund|return      a regular expression in the same places
+    key=order-*           the whole key; * and ? stand for any characters
+    value~^\{.*42         a regular expression in the value
+    header:trace          there is such a header; header:trace=1* compares it
+    $.customer.id=42      a JSON field of the value; also != < <= > >= ~, or alone
+    $.name=="Ann*"        exactly this JSON value
+    key:$.id=42           the same of the key
+    value=                the value is null or empty
+    !test                 '!' negates a term; all terms must hold
 """
 
 from __future__ import annotations
@@ -18,10 +22,12 @@ import fnmatch
 import json
 import operator
 import re
-import shlex
-from collections.abc import Callable, Iterable
-from typing import Any, Final
+from collections.abc import Callable, Iterable, Iterator
+from itertools import groupby
+from typing import Any, Final, NamedTuple
 
+from logctl.admin.records.decoding import PayloadDecoder
+from logctl.admin.records.literal_text import containing, literal_pattern
 from logctl.admin.records.record_fields import HEADER, KEY, RecordField, parse_field
 from logctl.common.errors import UsageError
 from logctl.wire.records import Record
@@ -30,44 +36,117 @@ Keep = Callable[[Record], bool]
 Structure = Callable[[bytes], Any]
 """The JSON of a key or value as plain values. Raises ValueError for bytes that are none."""
 
-_PART: Final = re.compile(
-    r"(?P<field>(?:(?:key:|value:)?\$(?:\[[^\]]*\]|[^=~<>!\[])*)|header:[^=~<>!]+|key(?=[=~<>!])|value(?=[=~<>!]))"
-    r"(?:(?P<sign>!=|>=|<=|=|>|<|~)(?P<operand>.*))?",
+_FIELD: Final = (
+    r"""(?:key:|value:)?\$(?=[.\[=~<>!])(?:\[(?:'[^']*'|"[^"]*"|[^\]]*)\]|[^=~<>!\["\s])*"""
+    r"""|key:\$|value:\$|header:[^=~<>!"\s]+|(?:key|value)(?=[=~<>]|!=)"""
+)
+_STRING: Final = r'"(?:[^"\\]|\\.)*+"'
+_OPERAND: Final = r'"[^"]*"(?!\S)|\S*'
+_TERM: Final = re.compile(
+    rf"(?P<negated>!)?(?:(?P<field>{_FIELD})(?:==(?P<exact>{_STRING}|\S*)|(?P<sign>!=|>=|<=|=|>|<|~)(?P<operand>{_OPERAND}))?"
+    rf'|re:(?P<expression>{_OPERAND})|(?(negated)(?P<text>"[^"]*"|[^"\s]*)|(?!)))(?!\S)',
     re.DOTALL,
 )
+_WORD: Final = re.compile(rf"(?:{_STRING}|\S)++", re.DOTALL)
+_PHRASES: Final = re.compile(r'(?:(?:"[^"]+"|[^][{}:,"\s]++)(?:\s+|$))++')
+_PHRASE: Final = re.compile(r'"([^"]+)"|([^"\s]+(?:\s+[^"\s]+)*)')
+_NO_SCHEMAS: Final = PayloadDecoder()
 
 
-def parse_search(text: str, structure: Structure = json.loads) -> Keep | None:
-    """What the text looks for; None where it is empty. Raises UsageError for one that cannot be read."""
-    tests = [_part(part, structure) for part in _parts(text)]
-    if not tests:
+class SearchTerm(NamedTuple):
+    """`description`: the term in words. `marked`: a regular expression for what a view highlights; may be empty."""
+
+    test: Keep
+    description: str
+    marked: str = ""
+
+
+class RecordSearch:
+    """Called with a record, tells whether all terms hold."""
+
+    def __init__(self, terms: list[SearchTerm]) -> None:
+        self.terms = terms
+        self.description = " and ".join(term.description for term in terms)
+        self.marks = [re.compile(term.marked, re.IGNORECASE | re.DOTALL) for term in terms if term.marked]
+
+    def __call__(self, record: Record) -> bool:
+        for term in self.terms:  # noqa: SIM110 - a generator would cost more than most tests
+            if not term.test(record):
+                return False
+        return True
+
+
+def parse_search(text: str, decoder: PayloadDecoder = _NO_SCHEMAS) -> RecordSearch | None:
+    """Return what the text looks for; None if that is nothing. Raises UsageError for a term that cannot be read."""
+    terms: list[SearchTerm] = []
+    for is_text, group in groupby(_words(text), lambda word: word.re is _WORD):
+        words = list(group)
+        if is_text:
+            terms += [_literal(phrase, decoder) for phrase in _phrases(text[words[0].start() : words[-1].end()])]
+        else:
+            terms += filter(None, (_operator_term(word, decoder) for word in words))
+    return RecordSearch(terms) if terms else None
+
+
+def exact_term(field: str, value: str) -> str:
+    """Return the search for the records whose field has this JSON scalar."""
+    return f"{field}=={value}"
+
+
+def _words(text: str) -> Iterator[re.Match[str]]:
+    """Yield matches of _TERM and _WORD. A text that begins or ends inside a string of JSON has no operators."""
+    position = 0
+    is_fragment = '"' in re.sub(_STRING, "", text) and not _TERM.match(text.lstrip())
+    while word := _WORD.search(text, position):
+        word = (not is_fragment and _TERM.match(text, word.start())) or word
+        position = word.end()
+        yield word
+
+
+def _phrases(text: str) -> list[str]:
+    """Quotation marks around words only group the words; beside the punctuation of JSON they are searched too."""
+    if '"' in text and _PHRASES.fullmatch(text):
+        return [quoted or bare for quoted, bare in _PHRASE.findall(text)]
+    return [text.removesuffix("…") or text]  # a view ends a cut text with this character
+
+
+def _unquoted(text: str) -> str:
+    return text[1:-1] if len(text) > 1 and text[0] == text[-1] == '"' and '"' not in text[1:-1] else text
+
+
+def _literal(text: str, decoder: PayloadDecoder) -> SearchTerm:
+    shown = re.sub(r"\s+", " ", text)
+    return SearchTerm(containing(text, decoder), f"the text '{shown}'", literal_pattern(text).pattern)
+
+
+def _operator_term(word: re.Match[str], decoder: PayloadDecoder) -> SearchTerm | None:
+    """Return None for a lone '!', behind which more is being typed."""
+    if word["field"]:
+        term = _field_term(word, decoder)
+    elif word["expression"] is not None:
+        pattern = _expression(_unquoted(word["expression"]), re.IGNORECASE)
+        term = SearchTerm(_anywhere(pattern), f"a match of /{pattern.pattern}/", pattern.pattern)
+    elif word["text"]:
+        term = _literal(_unquoted(word["text"]), decoder)
+    else:
         return None
-    return tests[0] if len(tests) == 1 else lambda record: all(test(record) for test in tests)
+    return SearchTerm(lambda record: not term.test(record), f"not {term.description}") if word["negated"] else term
 
 
-def _parts(text: str) -> list[str]:
-    """The text between blanks; double quotes hold blanks together, and a backslash is a character like any other."""
-    words = shlex.shlex(text, posix=True)
-    words.whitespace_split, words.escape, words.commenters, words.quotes = True, "", "", '"'
-    try:
-        return list(words)
-    except ValueError:
-        raise UsageError("a quotation mark is not closed in the search text") from None
-
-
-def _part(text: str, structure: Structure) -> Keep:
-    negated = text.startswith("!")
-    word = text.removeprefix("!")
-    found = _PART.fullmatch(word)
-    if found is not None:
-        test = _compared(parse_field(found["field"]), found["sign"] or "", found["operand"] or "", structure)
-    elif word.startswith("re:"):
-        test = _anywhere(_expression(word.removeprefix("re:"), re.IGNORECASE))
-    elif word:
-        test = _anywhere(re.compile(re.escape(word), re.IGNORECASE))
-    else:  # more is being typed
-        return lambda record: True
-    return (lambda record: not test(record)) if negated else test
+def _field_term(word: re.Match[str], decoder: PayloadDecoder) -> SearchTerm:
+    name, field = word["field"], parse_field(word["field"])
+    sign, operand = ("==", word["exact"]) if word["exact"] is not None else (word["sign"] or "", word["operand"] or "")
+    if operand.startswith('"') and operand.count('"') == 1 and sign != "~":
+        raise UsageError("a quotation mark is not closed in the search text")
+    operand = operand if sign == "==" else _unquoted(operand)
+    step = field.path.steps[-1].key if field.path and field.path.steps else None
+    if isinstance(step, str):
+        marked = rf'"{re.escape(step)}"\s*:\s*(?:{_STRING}|[^][{{}},\s]*)'
+    else:
+        marked = re.escape(_unquoted(operand).strip("*")) if sign in ("=", "==") else ""
+    shown = operand if sign in ("==", *_COMPARISONS) else f"/{operand}/" if sign == "~" else f"'{operand}'"
+    description = f"{name} {sign} {shown}" if sign else f"a field {name}"
+    return SearchTerm(_compared(field, sign, operand, decoder.structure), description, marked)
 
 
 def _expression(pattern: str, flags: int = 0) -> re.Pattern[str]:
@@ -91,6 +170,8 @@ def _text(data: bytes) -> str:
 
 
 def _compared(field: RecordField, sign: str, operand: str, structure: Structure) -> Keep:
+    if sign == "==" and field.path is None and not operand.startswith('"'):
+        operand = json.dumps(operand)  # a whole key, value or header is text
     holds = _comparison(sign, operand)
     if field.part == HEADER:
         return lambda record: any(
@@ -122,12 +203,23 @@ def _comparison(sign: str, operand: str) -> Callable[[Any], bool]:
     if sign == "~":
         search = _expression(operand).search
         return lambda value: value is not None and search(_written(value)) is not None
+    if sign == "==":
+        return _identical(operand)
     if sign in ("=", "!="):
         equal = _equal(operand)
         return equal if sign == "=" else lambda value: not equal(value)
     if sign:
         return _ordered(sign, operand)
     return lambda value: True
+
+
+def _identical(operand: str) -> Callable[[Any], bool]:
+    """An operand that is no JSON stands for a string."""
+    try:
+        wanted = json.loads(operand)
+    except (ValueError, RecursionError):
+        wanted = operand
+    return lambda value: value == wanted and isinstance(value, bool) == isinstance(wanted, bool)
 
 
 def _equal(operand: str) -> Callable[[Any], bool]:

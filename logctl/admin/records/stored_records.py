@@ -60,13 +60,13 @@ def _coordinator(serde: CoordinatorRecordSerde) -> Decoder:
         shown = {"type": str(key.api_key), "data": json_form(key, 0)}
         if value is None:
             return Decoded(shown, "<DELETE>")
-        return Decoded(shown, {"version": str(version), "data": _value_form(value, version)})
+        return Decoded(shown, {"version": str(version), "data": value_form(value, version)})
 
     return decode
 
 
-def _value_form(value: Message, version: int) -> Document:
-    """The members of a group of consumers embed messages of their own, which are read too."""
+def value_form(value: Message, version: int) -> Document:
+    """Return the fields of a value, also those of the messages that the members of a consumer group embed."""
     form = json_form(value, version)
     if isinstance(value, GroupMetadataValue) and value.protocol_type == "consumer":
         for one, shown in zip(value.members, form["members"], strict=True):

@@ -6,7 +6,8 @@ JSON lines are the form that loses nothing: what `consume -o json` writes, `prod
      "headers": [{"key": "trace", "value": "1"}]}
 
 Bytes that are not UTF-8 are written as base64 beside a marker: "value_encoding": "base64", likewise for keys and
-header values; "hex" is understood too. null is null: no key, a tombstone. An object, a list or a number in place of a
+header values; "hex" and the formats of numbers, such as "long", are understood too.
+null is null: no key, a tombstone. An object, a list or a number in place of a
 string stands for its own JSON text, and its numbers keep their digits (files/exact_json).
 
 A value that a schema decoded is its JSON document, beside "value_schema_id" and, for Protobuf, "value_message";
@@ -19,9 +20,11 @@ import base64
 import json
 import re
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from functools import partial
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.listings.units import iso_time
+from logctl.admin.records.numbers import NUMBER_FORMATS, number_bytes
 from logctl.common.errors import UsageError
 from logctl.common.files.spreadsheets import marked
 from logctl.wire.records import NO_TIMESTAMP, Headers, NewRecord, Record, RecordRun
@@ -42,6 +45,18 @@ class DecodedJson(bytes):
         return found
 
 
+class DecodedNumber(bytes):
+    """The text of a key or value that is a number in the format `form`."""
+
+    form = ""
+
+    @classmethod
+    def of(cls, text: str, form: str) -> DecodedNumber:
+        number = cls(text.encode())
+        number.form = form
+        return number
+
+
 class Undecodable(bytes):
     """The stored bytes of a key or value that should have been decoded."""
 
@@ -52,6 +67,10 @@ class Undecodable(bytes):
         found = cls(data)
         found.reason = reason
         return found
+
+
+class ExactBytes(bytes):
+    """A key or value of the input that names its own encoding, so that no format applies to it."""
 
 
 class Parsed(NamedTuple):
@@ -207,9 +226,12 @@ def _bytes_of(item: Mapping[str, Any], name: str, number: int) -> bytes | None:
         return value.encode("utf-8", "surrogatepass") if isinstance(value, str) else _json_of(value)
     decode = _DECODERS.get(encoding) if isinstance(encoding, str) else None
     if decode is None or not isinstance(value, str):
-        raise UsageError(f"line {number}: {name}_encoding must be 'base64' or 'hex', and {name} must be a string")
+        raise UsageError(
+            f"line {number}: {name}_encoding must be 'base64' or 'hex', and {name} must be a string",
+            f"for a number in a string, the encodings are {', '.join(NUMBER_FORMATS)}",
+        )
     try:
-        return decode(value)
+        return ExactBytes(decode(value))
     except ValueError as error:
         raise UsageError(f"line {number}: the {name} is not valid {encoding}: {error}") from None
 
@@ -223,6 +245,7 @@ def _json_of(value: Any) -> bytes:
 _DECODERS: Final[dict[str, Callable[[str], bytes]]] = {
     "base64": lambda text: base64.b64decode(text, validate=True),
     "hex": bytes.fromhex,
+    **{form: partial(number_bytes, form=form) for form in NUMBER_FORMATS},
 }
 
 
@@ -281,6 +304,8 @@ def _text_of(name: str, value: bytes | None, form: str = "string") -> dict[str, 
         return {name: None}
     if isinstance(value, DecodedJson):
         return _decoded_fields(name, value)
+    if isinstance(value, DecodedNumber):
+        return {name: value.decode(), f"{name}_encoding": value.form}
     form = "base64" if isinstance(value, Undecodable) else form
     if form == "hex":
         return {name: value.hex(), f"{name}_encoding": "hex"}

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 import signal
-import struct
 import sys
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final
@@ -18,6 +17,7 @@ from logctl.common.errors import LogctlError, OperationFailed
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
+    from logctl.admin.records.masks import Masked
     from logctl.admin.records.text import Writer
     from logctl.client.consumer import ConsumeOptions, Consumer
     from logctl.client.positions import Position
@@ -28,7 +28,7 @@ OPTIONS = """
 --command-config <String>      File of client properties.
 --command-property <String>    A property of the client, as name=value. May be repeated.
 --enable-systest-events        Not supported: the option serves only Apache Kafka's system tests.
---formatter <String>           Record formatter: DefaultMessageFormatter or NoOpMessageFormatter.
+--formatter <String>           DefaultMessageFormatter, NoOpMessageFormatter, or one for an internal topic.
 --formatter-config <String>    File with properties of the formatter.
 --formatter-property <String>  A formatter property, such as print.key=true or key.separator=:. May be repeated.
 --from-beginning               Start at the first record of partitions without a committed offset.
@@ -54,7 +54,7 @@ _LATER_NAMES: Final = {
     "property": "formatter-property",
 }
 _ISOLATION: Final = ("read_committed", "read_uncommitted")
-_NUMBERS: Final = {"Long": ">q", "Integer": ">i", "Short": ">h", "Double": ">d", "Float": ">f"}
+_NUMBERS: Final = {"Long": "long", "Integer": "int", "Short": "short", "Double": "double", "Float": "float"}
 _LOOK_AGAIN_S: Final = 0.5
 _FOREVER_S: Final = 365 * 86_400.0
 
@@ -66,7 +66,7 @@ class _Ended(Exception):
 def run(given: GivenOptions) -> int:
     _check(given)
     given.announce_older_names(_OLDER_NAME, _LATER_NAMES)
-    writer = _writer(given)
+    writer = None if _internal_formatter(given) else _writer(given)
     code, counted = 0, [0]
     signal.signal(signal.SIGTERM, _end)
     try:
@@ -144,7 +144,8 @@ def _limit(given: GivenOptions, name: str) -> int | None:
 # -- reading -----------------------------------------------------------------------------------------------------------
 
 
-def _consume(session: Session, given: GivenOptions, writer: Writer, counted: list[int]) -> None:
+def _consume(session: Session, given: GivenOptions, writer: Writer | None, counted: list[int]) -> None:
+    """`writer` is None for the formatter of an internal topic, which decodes a record before the masks apply."""
     from logctl.cli.record.output import masked
     from logctl.client.consumer import Consumer, Delivered
 
@@ -152,7 +153,8 @@ def _consume(session: Session, given: GivenOptions, writer: Writer, counted: lis
     if not topics:
         _print_timeout()
         return
-    options = _consume_options(given)._replace(prepare=masked(session))
+    options = _consume_options(given)._replace(prepare=masked(session) if writer else None)
+    writer = writer or _internal_writer(given, masked(session))
     if include := given.text("include"):
         options = options._replace(wants_topic=topic_pattern(include).fullmatch)
     consumer = Consumer(session.cluster, topics, options)
@@ -244,14 +246,53 @@ def _open(session: Session, group: str | None, consumer: Consumer) -> Callable[[
 # -- printing ----------------------------------------------------------------------------------------------------------
 
 
+def _internal_formatter(given: GivenOptions) -> str | None:
+    """Return the formatter's simple name if it reads an internal topic."""
+    from logctl.admin.records.internal_topics import FORMATTERS
+
+    name = (given.text("formatter") or "").rpartition(".")[2]
+    return name if name in FORMATTERS else None
+
+
+def _internal_writer(given: GivenOptions, masks: Masked | None) -> Writer:
+    import json
+
+    from logctl.admin.records.internal_topics import Fields, formatter_text
+    from logctl.admin.records.masks import MASK
+    from logctl.admin.records.topic_formats import as_document
+    from logctl.wire.records import Record
+
+    formatter = _internal_formatter(given) or ""
+
+    def masked(key: Fields, value: Fields | None) -> list[Any]:
+        if masks is None:
+            return [key, value]
+        record = masks(Record(0, 0, as_document(key), as_document(value), ()))
+        return [MASK if data == MASK.encode() else data and json.loads(data) for data in (record.key, record.value)]
+
+    def written(topic: str, partition: int, record: Record) -> bytes:
+        try:
+            return formatter_text(formatter, record, masked)
+        except ValueError as error:
+            message = f"Could not read record at offset {record.offset} due to: {error}"
+            if "skip-message-on-error" not in given:
+                raise ScriptFailure(message, "java.lang.RuntimeException") from None
+            print(f"ERROR Error processing message, skipping this message: {message}", file=sys.stderr)
+            return b""
+
+    return written
+
+
 def _writer(given: GivenOptions) -> Writer:
     from logctl.admin.records.console import console_writer
+    from logctl.admin.records.internal_topics import FORMATTERS
 
     name = given.text("formatter") or "DefaultMessageFormatter"
     if name.endswith("NoOpMessageFormatter"):
         return lambda topic, partition, record: b""
     if not name.endswith("DefaultMessageFormatter"):
-        message = f"{name}: logctl cannot load Java classes; use DefaultMessageFormatter or NoOpMessageFormatter"
+        known = ", ".join(("DefaultMessageFormatter", "NoOpMessageFormatter", *FORMATTERS))
+        message = f"{name}: logctl cannot load Java classes; use one of {known}"
         raise ScriptFailure(message, "java.lang.ClassNotFoundException")
     properties = class_properties(given, "formatter")
     kinds = {part: given.text(f"{part}-deserializer") for part in ("key", "value")}
@@ -279,18 +320,22 @@ def _writer(given: GivenOptions) -> Writer:
 def _decoder(name: str) -> Callable[[bytes | None], bytes | None] | None:
     """From the bytes of a number to its text, by the name of Java's class; None for texts."""
     kind = name.rpartition(".")[2].removesuffix("Deserializer")
-    if kind in ("String", "ByteArray", "Bytes", "ByteBuffer"):
+    if kind in ("String", "UUID", "ByteArray", "Bytes", "ByteBuffer"):
         return None
     if kind not in _NUMBERS:
         message = f"{name}: logctl cannot load Java classes; use one of Kafka's string, byte or number deserializers"
         raise ScriptFailure(message, "java.lang.ClassNotFoundException")
-    form = struct.Struct(_NUMBERS[kind])
+    from struct import calcsize
+
+    from logctl.admin.records.numbers import NUMBER_FORMATS, number_text
+
+    form = _NUMBERS[kind]
 
     def decode(data: bytes | None) -> bytes | None:
-        if data is None:
-            return None
-        if len(data) != form.size:
-            raise OperationFailed(f"Size of data received by {kind}Deserializer is not {form.size}")
-        return str(form.unpack(data)[0]).encode()
+        try:
+            return None if data is None else number_text(data, form).encode()
+        except ValueError:
+            size = calcsize(NUMBER_FORMATS[form])
+            raise OperationFailed(f"Size of data received by {kind}Deserializer is not {size}") from None
 
     return decode

@@ -109,11 +109,13 @@ def produce_options(given: GivenOptions) -> ProduceOptions:
 
 
 def _produce(session: Session, topic: str, options: ProduceOptions, reader: ConsoleReader, is_sync: bool) -> None:
+    from logctl.admin.contexts.record_settings import partitioner_of
     from logctl.cli.record import input as intake
     from logctl.cli.shell.confirm import check_allowed
     from logctl.client.producer import Producer
 
     check_allowed(session, "record.produce", f"write records to topic {topic}")
+    options = options._replace(partitioner=partitioner_of(session.target, session.connection_settings))
     producer = Producer(session.cluster, topic, options, lambda: int(time.time() * 1000))
     producer.open(session.deadline)
     number = 0

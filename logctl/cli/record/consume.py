@@ -20,6 +20,8 @@ from logctl.common.errors import OperationFailed, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
+    from logctl.admin.records.text import Forms
+    from logctl.cli.record.decoded import RecordDecoding
     from logctl.cli.record.output import Printed
     from logctl.client.consumer import ConsumeOptions
 
@@ -37,8 +39,24 @@ class Form(str, Enum):  # noqa: UP042
     HEX = "hex"
     BASE64 = "base64"
     JSON = "json"
+    SHORT = "short"
+    INT = "int"
+    LONG = "long"
+    FLOAT = "float"
+    DOUBLE = "double"
 
 
+def _if_given(context: typer.Context, parameter: typer.CallbackParam, form: Form) -> str | None:
+    """Return None for the default, in whose place the property logctl.format applies."""
+    source = context.get_parameter_source(parameter.name or "")
+    return None if source is None or source.name == "DEFAULT" else Form(form).value
+
+
+_FORMAT_HELP = "Output encoding of record {}. Numbers are those of Java's serializers, and filters see them as text."
+KeyFormat = Annotated[Form | None, typer.Option("--key-format", help=_FORMAT_HELP.format("keys"), callback=_if_given)]
+ValueFormat = Annotated[
+    Form | None, typer.Option("--value-format", help=_FORMAT_HELP.format("values"), callback=_if_given)
+]
 AtMost = Annotated[int | None, typer.Option("-n", "--max-messages", help="Stop after this number of matching records.")]
 RecordOutput = Annotated[
     RecordForm,
@@ -125,8 +143,9 @@ SearchText = Annotated[
     typer.Option(
         "--search",
         metavar="EXPRESSION",
-        help="Read only records that match every search term. Example: 'refund $.total>100 !key=test-*' finds records "
-        "that contain the text refund, have a JSON field total above 100, and have no key that starts with test-.",
+        help="Read only records that contain this text, in any case; pasted JSON matches with any spacing. Operators "
+        "add conditions: 'refund $.total>100 !key=test-*' finds records that contain refund, have a JSON field total "
+        "above 100, and have no key that starts with test-.",
     ),
 ]
 Offsets = Annotated[
@@ -138,7 +157,12 @@ Offsets = Annotated[
     ),
 ]
 Decode = Annotated[
-    bool, typer.Option("--decode", help="Decode Avro, JSON Schema and Protobuf values to JSON, by their schema ids.")
+    bool,
+    typer.Option(
+        "--decode",
+        help="Decode Avro, JSON Schema and Protobuf values to JSON, by their schema ids; also the keys and values "
+        "of __consumer_offsets, __transaction_state and MirrorMaker's topics.",
+    ),
 ]
 DecodeKey = Annotated[
     bool, typer.Option("--decode-key", help="Decode Avro, JSON Schema and Protobuf keys to JSON, by their schema ids.")
@@ -170,8 +194,8 @@ def consume_command(
     invert: Annotated[bool, typer.Option("--invert", help="Invert the record filters, as grep -v does.")] = False,
     count: Annotated[bool, typer.Option("-c", "--count", help="Print only the number of matching records.")] = False,
     form: RecordOutput = RecordForm.VALUE,
-    key_form: Annotated[Form, typer.Option("--key-format", help="Output encoding of record keys.")] = Form.STRING,
-    value_form: Annotated[Form, typer.Option("--value-format", help="Output encoding of record values.")] = Form.STRING,
+    key_form: KeyFormat = Form.STRING,
+    value_form: ValueFormat = Form.STRING,
     decode: Decode = False,
     decode_key: DecodeKey = False,
     shape: Shape = None,
@@ -190,6 +214,7 @@ def consume_command(
     Examples (--group commits offsets):
       logctl record consume orders --from -10 -o json
       logctl record consume orders --group billing
+      logctl record consume __consumer_offsets --decode -o json
     """
     from logctl.admin.records.filters import Filters
     from logctl.cli.record.output import masked, read_records, searched
@@ -197,23 +222,53 @@ def consume_command(
     idle = idle if timeout_ms is None else f"{timeout_ms}ms"
     follow = follow or idle is not None
     _check_group(group, count, partitions)
-    filters = Filters(key, key_regex, grep, tuple(headers or ()), tombstones, invert, searched(session, search))
-    printed = _printed(form, shape, formatter, (key_form, value_form), null_value)
-    decoded = _decoded_parts(form, {"key": key_form} if decode_key else {}, {"value": value_form} if decode else {})
+    terms = searched(session, search)
+    filters = Filters(key, key_regex, grep, tuple(headers or ()), tombstones, invert, terms)
+    flags = {part: flag.value for part, flag in (("key", key_form), ("value", value_form)) if flag}
+    printed = _printed(form, shape, formatter, flags, null_value)
+    decoded = _decoded_parts(form, flags, {"key": decode_key, "value": decode})
     span = "beginning" if from_beginning else start, stop
     options = _with_offsets(_options(session, span, partitions, at_most, isolation, follow, idle), offsets, group)
     options = options._replace(keep=filters.keep(), prepare=masked(session))
     chosen, matches = _topics(session, topics, named, include)
-    return read_records(session, group, chosen, options._replace(wants_topic=matches), printed, decoded, count)
+    decoding = _decoding(session, chosen, decoded, None if form is RecordForm.RAW else flags)
+    printed = printed._replace(decoding=decoding, searched=terms.description if terms and not invert else "")
+    return read_records(session, group, chosen, options._replace(wants_topic=matches), printed, count)
 
 
-def _decoded_parts(form: RecordForm, keys: dict[str, Form], values: dict[str, Form]) -> list[str]:
-    """Raises UsageError for an output format that shows stored bytes."""
-    for part, chosen in (keys | values).items():
-        if chosen in (Form.HEX, Form.BASE64) or form is RecordForm.RAW:
-            other = "-o raw" if form is RecordForm.RAW else f"--{part}-format {chosen.value}"
+def _decoded_parts(form: RecordForm, flags: dict[str, str], wanted: dict[str, bool]) -> list[str]:
+    """Return the parts to decode. Raises UsageError for a format that shows stored bytes instead."""
+    from logctl.admin.records.numbers import NUMBER_FORMATS
+
+    for part, is_wanted in wanted.items():
+        chosen = flags.get(part, "string")
+        if is_wanted and (chosen not in ("string", "json") or form is RecordForm.RAW):
+            other = "-o raw" if form is RecordForm.RAW else f"--{part}-format {chosen}"
             raise UsageError(f"{'--decode-key' if part == 'key' else '--decode'} cannot be combined with {other}")
-    return [*keys, *values]
+        if chosen in NUMBER_FORMATS and form is RecordForm.RAW:
+            raise UsageError(f"--{part}-format {chosen} cannot be combined with -o raw")
+    return [part for part, is_wanted in wanted.items() if is_wanted]
+
+
+def _decoding(
+    session: Session, topics: list[str], decoded: list[str], flags: dict[str, str] | None
+) -> RecordDecoding | None:
+    """Return what turns keys and values into text; None if nothing does. `flags` is None for stored bytes."""
+    from logctl.admin.records.numbers import NUMBER_FORMATS
+    from logctl.cli.record.output import topic_forms
+
+    if flags is None:
+        return None
+    usual, chosen = topic_forms(session), dict.fromkeys(decoded, "string") | flags
+
+    def forms_of(topic: str) -> Forms:
+        return usual(topic)._replace(**chosen)
+
+    if not decoded and not any(form in NUMBER_FORMATS for topic in topics for form in forms_of(topic)):
+        return None
+    from logctl.cli.record.decoded import RecordDecoding
+
+    return RecordDecoding(session, topics, decoded, forms_of)
 
 
 def _check_group(group: str | None, count: bool, partitions: list[int] | None) -> None:
@@ -304,7 +359,7 @@ def _printed(
     form: RecordForm,
     shape: str | None,
     formatter: list[str] | None,
-    forms: tuple[Form, Form],
+    flags: dict[str, str],
     null_value: str | None,
 ) -> Printed:
     """How records are to be written. Raises UsageError."""
@@ -313,7 +368,7 @@ def _printed(
     from logctl.cli.record.output import Printed
 
     null = as_bytes(null_value) or b""
-    chosen = text.Forms(*(one.value for one in forms))
+    chosen = text.Forms(**flags)
     if formatter:
         from logctl.admin.records.console import console_writer
 

@@ -1,4 +1,4 @@
-"""`record consume --decode`: keys and values become JSON text before filters and output formats see them.
+"""`record consume --decode` and numbers: keys and values become text before filters and output formats see them.
 
 A key or value that cannot be decoded keeps its bytes, and is reported with its partition and offset, also when a
 filter leaves its record out. A registry that does not answer ends the command, so that no offset is committed past it.
@@ -6,15 +6,18 @@ filter leaves its record out. A registry that does not answer ends the command, 
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from functools import cache
 from typing import TYPE_CHECKING, Any
 
 from logctl.admin.contexts.record_settings import record_settings
 from logctl.admin.contexts.services import service_of
+from logctl.admin.records.internal_topics import internal_reader
 from logctl.admin.records.masks import MASK
 from logctl.admin.records.record_view import record_view
 from logctl.admin.records.schemas import SchemaUnavailable
-from logctl.admin.records.text import DecodedJson, Undecodable
+from logctl.admin.records.text import DecodedJson, Forms, Undecodable
+from logctl.admin.records.topic_formats import TopicFormat
 from logctl.admin.wording import counted
 from logctl.common.errors import PartialFailure
 from logctl.services.registry.plugin import REGISTRY
@@ -26,12 +29,23 @@ if TYPE_CHECKING:
 
 
 class RecordDecoding:
-    """`parts`: 'key', 'value' or both. Raises UsageError without a registry or a schema file."""
+    """`parts`: those to decode, 'key', 'value', both or none. `forms_of` gives the formats of a topic. Raises
+    UsageError if a topic needs a registry or a schema file, and neither is known."""
 
-    def __init__(self, session: Session, parts: Sequence[str]) -> None:
+    def __init__(
+        self, session: Session, topics: Sequence[str], parts: Sequence[str], forms_of: Callable[[str], Forms]
+    ) -> None:
         view = record_view(*record_settings(session.target, session.connection_settings)).connect(session)
-        if not view.schemas.has_file:
+        if parts and not view.schemas.has_file and not all(map(internal_reader, topics)):
             service_of(session, REGISTRY)
+
+        @cache
+        def format_of(topic: str) -> TopicFormat:
+            forms = forms_of(topic)
+            is_bytes = not {"hex", "base64"}.isdisjoint(forms)
+            return TopicFormat(forms, internal_reader(topic) if parts and not is_bytes else None)
+
+        self._format_of = format_of
         self._parts = parts
         self._schemas = view.schemas
         self._masked = view.masked
@@ -39,9 +53,9 @@ class RecordDecoding:
         self._failures = 0
 
     def applied_to(self, options: ConsumeOptions) -> ConsumeOptions:
-        keep = options.keep
+        keep, options = options.keep, options._replace(prepare=None, prepare_in=self._prepared)
         if keep is None:
-            return options._replace(prepare=self._prepared)
+            return options
 
         def keep_or_note(record: Record) -> bool:
             is_kept = keep(record)
@@ -49,16 +63,20 @@ class RecordDecoding:
                 self._left_out.append(record)
             return is_kept
 
-        return options._replace(prepare=self._prepared, keep=keep_or_note)
+        return options._replace(keep=keep_or_note)
 
-    def _prepared(self, stored: Record) -> Record:
-        decoded: dict[str, Any] = {part: self._decoded(getattr(stored, part)) for part in self._parts}
-        record = stored._replace(**decoded)
+    def _prepared(self, topic: str, stored: Record) -> Record:
+        topic_format = self._format_of(topic)
+        record = topic_format.decoded(stored)
+        is_internal = topic_format.internal is not None and not topic_format.numbers
+        has_schemas = self._schemas.has_registry or self._schemas.has_file
+        if not (is_internal and (isinstance(record.key, DecodedJson) or not has_schemas)):
+            by_schema: dict[str, Any] = {part: self._decoded(getattr(stored, part)) for part in self._parts}
+            record = (stored if is_internal else record)._replace(**by_schema)
         if self._masked is None:
             return record
         masked = self._masked(record)
-        decoded = {part: _after_masks(data, getattr(masked, part)) for part, data in decoded.items()}
-        return masked._replace(**decoded)
+        return masked._replace(key=_after_masks(record.key, masked.key), value=_after_masks(record.value, masked.value))
 
     def _decoded(self, data: bytes | None) -> Any:
         try:
@@ -74,7 +92,7 @@ class RecordDecoding:
         found = sorted(
             (record.offset, part, data.reason)
             for record in records
-            for part in self._parts
+            for part in ("key", "value")
             if isinstance(data := getattr(record, part), Undecodable)
         )
         self._failures += len({offset for offset, _, _ in found})
@@ -94,6 +112,6 @@ def _after_masks(decoded: bytes | None, masked: bytes | None) -> bytes | None:
     """Masked JSON loses its schema id, and a reason could quote masked data."""
     if masked is not None and isinstance(decoded, Undecodable):
         return Undecodable.of(masked, "the reason is not shown, because it could reveal masked data")
-    if masked is decoded or masked is None:
+    if masked is decoded or masked is None or not isinstance(decoded, DecodedJson):
         return masked
     return masked if masked == MASK.encode() else DecodedJson.of(masked)

@@ -12,7 +12,7 @@ import select
 import signal
 import stat
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from typing import Final
 
@@ -95,10 +95,11 @@ class Meter:
         return min(1.0, self.read_bytes / self.total_bytes) if self.total_bytes else None
 
 
-def chunks(descriptor: int, interrupts: Interrupts) -> Iterator[bytes | None]:
-    """What can be read, as it comes; None before a read that may block. Ends with the input or with Ctrl-C."""
+def chunks(descriptor: int, interrupts: Interrupts, patience_s: Callable[[], float] = float) -> Iterator[bytes | None]:
+    """What can be read, as it comes; None before a read that may block, once nothing has come for `patience_s`. Ends
+    with the input or with Ctrl-C."""
     while not interrupts.pending:
-        if not select.select([descriptor], [], [], 0)[0]:
+        if not select.select([descriptor], [], [], patience_s())[0]:
             yield None
         chunk = interrupts.read(descriptor)
         if not chunk:
@@ -107,7 +108,12 @@ def chunks(descriptor: int, interrupts: Interrupts) -> Iterator[bytes | None]:
 
 
 def lines(
-    descriptor: int, interrupts: Interrupts, *, name: str, document: bool = False
+    descriptor: int,
+    interrupts: Interrupts,
+    *,
+    name: str,
+    document: bool = False,
+    patience_s: Callable[[], float] = float,
 ) -> Iterator[list[bytes] | None]:
     """Whole lines of the input `name`, without their ends, in lists; None when nothing is waiting. A last line needs no
     end, unless it was Ctrl-C that cut it off. `document`: the lines are a text to be understood, and not payloads; so
@@ -115,7 +121,7 @@ def lines(
     parts: list[bytes] = []
     size_bytes, number = 0, 1
     cutter = (Documents if document else Payloads)(name, warn)
-    for chunk in chunks(descriptor, interrupts):
+    for chunk in chunks(descriptor, interrupts, patience_s):
         if chunk is None:
             yield None
             continue

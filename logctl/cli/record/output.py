@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import signal
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.text import neutral_text
 from logctl.admin.listings.units import count_text, rate_count_text
-from logctl.admin.records.text import BatchWriter
+from logctl.admin.records.text import BatchWriter, Forms
 from logctl.admin.wording import counted
 from logctl.cli.shell import output
 from logctl.cli.shell.exits import Exit
@@ -19,18 +19,19 @@ from logctl.client.span_reader import Notice
 
 if TYPE_CHECKING:
     from logctl.admin.records.masks import Masked
-    from logctl.admin.records.search import Keep
+    from logctl.admin.records.search import RecordSearch
     from logctl.cli.record.decoded import RecordDecoding
 
 
 class Printed(NamedTuple):
     """How records are written: `head` goes before the first one. `counted_as_json`: a count is a JSON object.
-    `decoding` reports the records that it could not decode."""
+    `decoding` reports the records that it could not decode. `searched`: the terms of --search, in words."""
 
     write: BatchWriter
     head: bytes = b""
     counted_as_json: bool = False
     decoding: RecordDecoding | None = None
+    searched: str = ""
 
 
 def masked(session: Session) -> Masked | None:
@@ -45,7 +46,19 @@ def masked(session: Session) -> Masked | None:
     return record_view(*settings).connect(session).masked if settings.masks else None
 
 
-def searched(session: Session, text: str | None) -> Keep | None:
+def topic_forms(session: Session) -> Callable[[str], Forms]:
+    """Return a function that gives a topic's formats by the property logctl.format, or raises UsageError."""
+    target = session.target
+    if session.context is None and not (target.command_config or target.properties):
+        return lambda topic: Forms()
+    from logctl.admin.contexts.record_settings import listed_words
+    from logctl.admin.records.topic_formats import FORMAT_PROPERTY, formats_of
+
+    rules = listed_words(target, session.connection_settings, FORMAT_PROPERTY)
+    return lambda topic: formats_of(topic, rules)
+
+
+def searched(session: Session, text: str | None) -> RecordSearch | None:
     """The test for a search, which decodes with the schemas of the context and the flags. Raises UsageError."""
     if text is None:
         return None
@@ -54,7 +67,7 @@ def searched(session: Session, text: str | None) -> Keep | None:
     from logctl.admin.records.search import parse_search
 
     decoder = record_view(*record_settings(session.target, session.connection_settings)).connect(session).decoder
-    return parse_search(text, decoder.structure)
+    return parse_search(text, decoder)
 
 
 class Search:
@@ -92,15 +105,11 @@ def read_records(
     topics: Sequence[str],
     options: ConsumeOptions,
     printed: Printed,
-    decoded: Sequence[str],
     only_count: bool,
 ) -> int | None:
-    """`decoded`: the parts to decode with schemas, 'key' and 'value'. Returns the exit code."""
-    if decoded:
-        from logctl.cli.record.decoded import RecordDecoding
-
-        decoding = RecordDecoding(session, decoded)
-        options, printed = decoding.applied_to(options), printed._replace(decoding=decoding)
+    """Print or count the records, and return the exit code."""
+    if printed.decoding is not None:
+        options = printed.decoding.applied_to(options)
     if group is not None:
         code = consume_for(session, group, topics, options, printed)
     else:
@@ -162,6 +171,7 @@ def consume(
         output.write(output.as_json({"count": search.matched, "scanned": consumer.scanned}))
     else:
         output.write(f"{search.matched}\n")
+    _note_no_match(consumer, printed, search)
     return code
 
 
@@ -181,6 +191,12 @@ def print_records(consumer: Consumer, printed: Printed, search: Search, *, at_on
             search.saw(event)
     finally:
         search.clear()
+    _note_no_match(consumer, printed, search)
+
+
+def _note_no_match(consumer: Consumer, printed: Printed, search: Search) -> None:
+    if printed.searched and not search.matched:
+        output.note(f"no match in {counted(consumer.scanned, 'record')}; searched for {printed.searched}")
 
 
 def _note(event: Notice, search: Search) -> None:

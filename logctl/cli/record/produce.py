@@ -5,6 +5,7 @@ What the command works with is imported when it runs: its help and its usage err
 
 from __future__ import annotations
 
+from enum import Enum
 from functools import partial
 from typing import TYPE_CHECKING, Annotated, Any, NamedTuple
 
@@ -31,6 +32,7 @@ if TYPE_CHECKING:
     from logctl.admin.records.text import LineFormat, Parsed
     from logctl.cli.record.producing import Source
     from logctl.client.producer import ProduceOptions
+    from logctl.wire.records import NewRecord
 
 KeySeparator = Annotated[
     str | None,
@@ -77,6 +79,37 @@ Timestamp = Annotated[
 Tombstones = Annotated[
     bool, typer.Option("--tombstones", help="Write each line as a key with a null value: a tombstone for that key.")
 ]
+Partitioner = Annotated[
+    str | None,
+    typer.Option(
+        "--partitioner",
+        metavar="NAME",
+        help="Hash that places keys: murmur2 (Java), crc32 (librdkafka, kcat), fnv1a (Sarama), fnv1a-reference, "
+        "kafkajs-legacy or random; librdkafka's names work too. Default: the property partitioner, or murmur2.",
+    ),
+]
+FindKeys = Annotated[
+    bool | None,
+    typer.Option(
+        "--find-keys/--no-find-keys",
+        help="Read the topic, and write each tombstone to every partition that holds its key. Default: with "
+        "--tombstones, and for other null values in a compacted topic.",
+    ),
+]
+
+
+class InputForm(str, Enum):  # noqa: UP042 - Typer shows the values of a str enum as the choices
+    STRING = "string"
+    SHORT = "short"
+    INT = "int"
+    LONG = "long"
+    FLOAT = "float"
+    DOUBLE = "double"
+
+
+_FORMAT_HELP = "Write {} as text, or as Java's serializers write numbers. Default: logctl.format, or string."
+KeyFormat = Annotated[InputForm | None, typer.Option("--key-format", help=_FORMAT_HELP.format("keys"))]
+ValueFormat = Annotated[InputForm | None, typer.Option("--value-format", help=_FORMAT_HELP.format("values"))]
 JsonLines = Annotated[
     bool, typer.Option("--json", help="Read each input line as a JSON record, as `record consume -o json` prints it.")
 ]
@@ -97,6 +130,10 @@ def produce_command(
     partition: Annotated[int | None, typer.Option("-p", "--partition", help="Write to this partition only.")] = None,
     timestamp: Timestamp = None,
     tombstones: Tombstones = False,
+    find_keys: FindKeys = None,
+    partitioner: Partitioner = None,
+    key_form: KeyFormat = None,
+    value_form: ValueFormat = None,
     compression: CompressionChoice = Compression.NONE,
     acks: AcksChoice = Acks.ALL,
     idempotent: Idempotent = True,
@@ -122,7 +159,8 @@ def produce_command(
 
     A line ends with LF, CRLF or a lone CR; for values with these characters, use --json or --raw.
     Every record is acknowledged by all in-sync replicas and none is duplicated, unless --acks or --no-idempotent say
-    otherwise. Keys are partitioned as in the Java client. Replaces kafka-console-producer.
+    otherwise. Keys are partitioned as in the Java client, with a warning if the topic's keys lie otherwise. Tombstones
+    go to every partition that holds their key. Replaces kafka-console-producer.
 
     With --transactional-id, read_committed consumers get the whole input or none of it: an invalid line, a refused
     record, Ctrl-C or SIGTERM abort the transaction. After SIGKILL, these consumers wait until the transaction times
@@ -133,6 +171,7 @@ def produce_command(
     Examples:
       printf 'k1:one\\nk2:two\\n' | logctl record produce orders --key-separator :
       logctl record produce orders orders.txt --transactional-id import-orders
+      echo 42 | logctl record produce customers --tombstones --key-format long
       echo '{"id": 7}' | logctl record produce orders --encode
     """
     of_keys = schema.SchemaFlags("key", encode_key, key_subject, key_version, key_schema_id, key_message)
@@ -140,12 +179,69 @@ def produce_command(
     plain = _PlainOptions(key_separator, key, headers, timestamp, null_value, tombstones)
     first = [topic] if named and topic else []  # with --topic the first argument is a file
     source = _source((*first, *(files or ())), partition, plain, _Shape(json_lines, as_new, raw_input, reader), schemas)
-    options = _options(session, acks, compression, idempotent)
+    options = _options(session, acks, compression, idempotent, _partitioner(session, partitioner, partition, find_keys))
     timeout_ms = _transaction_timeout_ms(transactional_id, transaction_timeout, acks, idempotent)
     topic = one_topic(None if named else topic, named)
-    if json_lines or any(flags.is_given for flags in schemas):
-        source = source._replace(encode=schema.record_encoder(session, topic, *schemas))
+    source = source._replace(finds_keys=True if tombstones and find_keys is None else find_keys)
+    source = _with_encoders(session, topic, source, json_lines, schemas, (key_form, value_form))
     return _write(session, topic, options, source, transactional_id, timeout_ms)
+
+
+def _partitioner(session: Session, name: str | None, partition: int | None, find_keys: bool | None) -> str:
+    """Raises UsageError."""
+    from logctl.admin.contexts.record_settings import partitioner_of
+    from logctl.client.partitioner import partitioner_named
+
+    if partition is not None and (name is not None or find_keys):
+        raise UsageError(f"--partition cannot be combined with {'--find-keys' if find_keys else '--partitioner'}")
+    return partitioner_of(session.target, session.connection_settings) if name is None else partitioner_named(name)
+
+
+def _with_encoders(
+    session: Session,
+    topic: str,
+    source: Source,
+    is_json: bool,
+    schemas: Sequence[schema.SchemaFlags],
+    flags: Sequence[InputForm | None],
+) -> Source:
+    """Return the source with the encoding of its schemas and numbers. Raises UsageError."""
+    from logctl.admin.records.numbers import NUMBER_FORMATS
+    from logctl.cli.record.output import topic_forms
+
+    numbers = {}
+    for part, flag, usual in zip(schemas, flags, topic_forms(session)(topic), strict=True):
+        form = flag.value if flag else "string" if part.is_given or source.whole else usual
+        if form in NUMBER_FORMATS:
+            if part.is_given:
+                raise UsageError(f"--{part.part}-format {form} cannot be combined with a schema for {part.part}s")
+            numbers[part.part] = form
+    has_schemas = is_json or any(part.is_given for part in schemas)
+    by_schema = schema.record_encoder(session, topic, *schemas) if has_schemas else None
+    if not numbers:
+        return source._replace(encode=by_schema)
+
+    def encode(parsed: Parsed, line: int) -> Parsed:
+        parsed = parsed._replace(record=_with_numbers(parsed.record, numbers, line))
+        return parsed if by_schema is None else by_schema(parsed, line)
+
+    return source._replace(encode=encode, key_format=numbers.get("key", "string"))
+
+
+def _with_numbers(record: NewRecord, forms: dict[str, str], line: int) -> NewRecord:
+    """Raises UsageError that names the line."""
+    from logctl.admin.records.numbers import number_bytes
+    from logctl.admin.records.text import DecodedJson, ExactBytes
+
+    parts: dict[str, Any] = {}
+    for part, form in forms.items():
+        data = getattr(record, part)
+        if data is not None and not isinstance(data, ExactBytes | DecodedJson):
+            try:
+                parts[part] = number_bytes(data.decode(errors="replace"), form)
+            except ValueError as error:
+                raise UsageError(f"the {part} is not a valid {form}: {error}", where=f"line {line}") from None
+    return record._replace(**parts)
 
 
 class _PlainOptions(NamedTuple):
@@ -196,10 +292,14 @@ def _source(
     return source
 
 
-def _options(session: Session, acks: Acks, compression: Compression, idempotent: bool) -> ProduceOptions:
+def _options(
+    session: Session, acks: Acks, compression: Compression, idempotent: bool, partitioner: str
+) -> ProduceOptions:
     from logctl.client.producer import ProduceOptions
 
-    return ProduceOptions(acks.number, compression.value, session.timeout_s, idempotent, input_unit="input line")
+    return ProduceOptions(
+        acks.number, compression.value, session.timeout_s, idempotent, input_unit="input line", partitioner=partitioner
+    )
 
 
 def _write(

@@ -5,18 +5,25 @@ from __future__ import annotations
 import sys
 import time
 from collections.abc import Callable, Iterator
-from typing import NamedTuple
+from contextlib import suppress
+from typing import Final, NamedTuple
 
 from logctl.admin.contexts.session import Session
+from logctl.admin.records.numbers import number_text
 from logctl.admin.records.text import LineFormat, LineRun, Parsed
 from logctl.cli.record import input as intake
+from logctl.cli.record.key_routing import KeyRouter
 from logctl.cli.shell import output
 from logctl.cli.shell.confirm import check_allowed
 from logctl.cli.shell.exits import Exit
 from logctl.cli.shell.throttling import announcer
 from logctl.client.producer import ProduceOptions, Producer, Tally
+from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed, PartialFailure, UsageError
 from logctl.common.files.text import STDIN, source_name
+
+_TOMBSTONE_PATIENCE_S: Final = 1.0
+"""Held tombstones wait so long for more input, because each search for keys reads the whole topic."""
 
 
 class InputStopped(Exception):
@@ -28,7 +35,8 @@ class InputStopped(Exception):
 
 class Source(NamedTuple):
     """Where records come from and how a line is read. `document`: the lines are text to be understood, and no
-    payloads. `encode`: applies the schemas to the record of a line. `parse` None: `plain` reads the lines."""
+    payloads. `encode`: applies the schemas to the record of a line. `parse` None: `plain` reads the lines.
+    `finds_keys`: as for `KeyRouter`. `key_format`: how messages show a key."""
 
     files: tuple[str, ...]
     parse: Callable[[bytes, int], Parsed | None] | None
@@ -37,9 +45,11 @@ class Source(NamedTuple):
     plain: LineFormat
     document: bool = False
     encode: Callable[[Parsed, int], Parsed] | None = None
+    finds_keys: bool | None = None
+    key_format: str = "string"
 
     def records(
-        self, interrupts: intake.Interrupts, meter: intake.Meter
+        self, interrupts: intake.Interrupts, meter: intake.Meter, patience_s: Callable[[], float]
     ) -> Iterator[LineRun | list[tuple[Parsed, int]] | None]:
         """Records with the number of their line, in runs or lists; None when nothing is waiting."""
         number = 0
@@ -53,7 +63,9 @@ class Source(NamedTuple):
                     if not interrupts.pending:
                         yield [(self._whole(value, name), number)]
                     continue
-                for lines in intake.lines(descriptor, interrupts, name=source_name(name), document=self.document):
+                for lines in intake.lines(
+                    descriptor, interrupts, name=source_name(name), document=self.document, patience_s=patience_s
+                ):
                     if lines is None:
                         yield None
                         continue
@@ -99,7 +111,7 @@ def produce(session: Session, topic: str, options: ProduceOptions, source: Sourc
     with intake.Interrupts() as interrupts:
         try:
             try:
-                feed(producer, source, interrupts, progress)
+                feed(session.cluster, producer, source, interrupts, progress)
             except (UsageError, InputStopped) as complaint:
                 error = complaint.cause if isinstance(complaint, InputStopped) else complaint
             if interrupts.pending:
@@ -135,18 +147,42 @@ def _count_text(producer: Producer) -> str:
     return f"{producer.tally.acknowledged:,} records {'sent' if producer.acks == 0 else 'acknowledged'}"
 
 
-def feed(producer: Producer, source: Source, interrupts: intake.Interrupts, progress: output.Progress) -> None:
+def feed(
+    cluster: Cluster, producer: Producer, source: Source, interrupts: intake.Interrupts, progress: output.Progress
+) -> None:
+    """Hand all records of the input to the producer; also those before an invalid line, whose error is raised."""
+    router = KeyRouter(cluster, producer, source.finds_keys, progress, lambda: interrupts.pending)
+    try:
+        _route(router, producer, source, interrupts, progress)
+    except (UsageError, InputStopped):
+        router.release()
+        raise
+    router.release()
+    progress.clear()
+    router.report(lambda key: _key_text(key, source.key_format))
+
+
+def _key_text(key: bytes, form: str) -> str:
+    with suppress(KeyError, ValueError):  # no format of numbers, or a JSON record with an encoding of its own
+        return number_text(key, form)
+    return repr(key[:80].decode(errors="backslashreplace"))
+
+
+def _route(
+    router: KeyRouter, producer: Producer, source: Source, interrupts: intake.Interrupts, progress: output.Progress
+) -> None:
     meter = intake.Meter(source.files)
     is_typed = STDIN in source.files and sys.stdin.isatty()  # a progress line would overwrite the typed text
-    for records in source.records(interrupts, meter):
+    for records in source.records(interrupts, meter, lambda: _TOMBSTONE_PATIENCE_S if router.is_holding else 0.0):
         if records is None:
+            router.release()
             producer.flush()
             continue
         if isinstance(records, LineRun):
-            producer.add_run(records.records, records.first_line, source.partition)
+            router.add_run(records, source.partition)
         else:
             for (record, named), line in records:
-                producer.add(record, line, source.partition if source.partition is not None else named)
+                router.add(record, line, source.partition if source.partition is not None else named)
         if not is_typed and progress.due():
             rate = producer.tally.acknowledged / progress.elapsed_s
             read = "" if meter.share is None else f", {meter.share:.0%} of the input read"

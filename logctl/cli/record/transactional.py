@@ -44,7 +44,7 @@ def produce_in_transaction(
     progress = progress_of(session, producer)
     transaction.begin()
     with intake.Interrupts(termination=True) as interrupts:
-        is_committed = _write(transaction, producer, source, interrupts, progress)
+        is_committed = _write(session, transaction, producer, source, interrupts, progress)
     if not is_committed:
         interrupts.raise_termination()
     return Exit.DONE if is_committed else Exit.INTERRUPTED
@@ -70,6 +70,7 @@ def _max_timeout_ms(session: Session) -> int | None:
 
 
 def _write(
+    session: Session,
     transaction: TransactionalProducer,
     producer: Producer,
     source: Source,
@@ -80,7 +81,7 @@ def _write(
     tally = producer.tally
     try:
         try:
-            feed(producer, source, interrupts, progress)
+            feed(session.cluster, producer, source, interrupts, progress)
             if not interrupts.pending:
                 transaction.flush()
                 transaction.check_topics()

@@ -191,13 +191,13 @@ class TopicBrowsing:
 
     def check_search(self, text: str) -> None:
         """Raises UsageError for a search that cannot be read."""
-        parse_search(text, self.decoder.structure)
+        parse_search(text, self.decoder)
 
     def search(self, text: str) -> None:
         """Look for other records. An empty text returns to the page before the search. Raises UsageError."""
         if text == self.search_text:
             return
-        self._keep = parse_search(text, self.decoder.structure)
+        self._keep = parse_search(text, self.decoder)
         if not self.search_text:
             self._unsearched = self.page, self.newest_last
         self.search_text = text

@@ -12,6 +12,7 @@ from logctl.common.errors import OperationFailed
 from logctl.services.sql.admin.adhoc_reads import AdhocReads, MaskedChunk, RecordParts, TopicSpans
 from logctl.services.sql.admin.masking import MASKED_WHOLE, MASKED_WHOLE_REASON
 from logctl.services.sql.model.adhoc.pushdown import ReadBounds, read_bounds
+from logctl.services.sql.model.adhoc.split_keys import SplitKeys
 from logctl.services.sql.model.adhoc.streamed_query import ArrayScan, TableFeed
 from logctl.services.sql.model.adhoc.syntax import TableReference
 from logctl.services.sql.model.adhoc.topic_fields import RECORD_COLUMNS, TopicFields
@@ -108,6 +109,7 @@ class TopicSource:
         self._restarts = 0
         self._unreadable = RecordCount()
         self._keyless = RecordCount()
+        self._split_keys = SplitKeys()
         self._has_repeated_headers = False
 
     def prepare(self, database: duckdb.DuckDBPyConnection) -> None:
@@ -158,6 +160,12 @@ class TopicSource:
         if self._keyless.count:
             keyless = "1 record" if self._keyless.count == 1 else f"{self._keyless.count:,} records"
             notices.append(f"topic {self._topic}: the SQL function latest() left out {keyless} without a key")
+        if split := self._split_keys.count():
+            notices.append(
+                f"topic {self._topic} has {'1 key' if split == 1 else f'{split:,} keys'} in several partitions: "
+                "latest() takes the record with the latest timestamp, but compaction keeps a record in each partition, "
+                "and a tombstone deletes the key only in its own partition"
+            )
         if self._has_repeated_headers:
             remark = "column _headers has only the last value of a repeated header; _header_list has all values"
             notices.append(f"topic {self._topic}: {remark}")
@@ -180,6 +188,7 @@ class TopicSource:
             json_only="_value" not in columns,
         )
         unreadable, keyless = self._unreadable, self._keyless = RecordCount(), RecordCount()
+        split_keys = self._split_keys = SplitKeys()
         chunks = self._in_time(self._reads.chunks(self._spans, parts, with_key_ids=is_latest))
         for chunk, key_ids, schemas in chunks:
             converted = self._rows.convert(chunk, key_ids, schemas)
@@ -192,6 +201,8 @@ class TopicSource:
             if unreadable.count and self._reads.options.strict:
                 raise unreadable_failure(self._topic, unreadable)
             keyless.count += chunk.rows - int(chunk.keys.is_present.sum()) if is_latest else 0
+            if is_latest and len(self._spans) > 1:
+                split_keys.add(chunk.keys if key_ids is None else key_ids, chunk.partitions)
             self._has_repeated_headers |= converted.has_repeated_headers and "_headers" in columns
             yield from converted.arrays
 

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import json
+import random
+import re
 
 import pytest
 
 from logctl.admin.records.decoding import PayloadDecoder
+from logctl.admin.records.json_layout import indented, json_lines, paths_of
 from logctl.admin.records.json_path import parse_path
 from logctl.admin.records.masks import parse_masks
-from logctl.admin.records.search import parse_search
+from logctl.admin.records.search import exact_term, parse_search
 from logctl.common.errors import UsageError
 from logctl.wire.records import Record
 
@@ -59,7 +62,7 @@ def test_a_value_that_is_null_is_empty() -> None:
     [
         ("value~(", "is not a regular expression"),
         ("re:[", "is not a regular expression"),
-        ('"open', "a quotation mark is not closed"),
+        ('key="open', "a quotation mark is not closed"),
         ("$.id>many", "'many' is not a number"),
         ("$[x]", "is invalid at"),
     ],
@@ -125,3 +128,73 @@ def test_a_rule_that_names_no_part_is_refused() -> None:
         match="masking rule 'card': 'card' is not a record field: expected a Kafka record's key, value or header",
     ):
         parse_masks(["card"], PayloadDecoder().exact)
+
+
+@pytest.mark.parametrize(
+    ("text", "description", "matches"),
+    [
+        ('"name": "Ann Lee"', """the text '"name": "Ann Lee"'""", True),
+        ('"name":"ann lee",\n  "tags": [\n', """the text '"name":"ann lee", "tags": ['""", True),
+        ('"name": "Ann"', """the text '"name": "Ann"'""", False),
+        ("Lee Ann", "the text 'Lee Ann'", False),
+        ('"Lee" "Ann"', "the text 'Lee' and the text 'Ann'", True),
+        ('"id": 42 $.total>1 !bob', """the text '"id": 42' and $.total > 1 and not the text 'bob'""", True),
+        ('"key=order-42"', "the text 'key=order-42'", False),
+        ('value~"id":', 'value ~ /"id":/', True),
+        ('$.customer.name="Ann L*"', "$.customer.name = 'Ann L*'", True),
+        ('$.customer.name=="Ann L*"', '$.customer.name == "Ann L*"', False),
+        ("$.paid==1", "$.paid == 1", False),
+        ("$5 off", "the text '$5 off'", False),
+        ("trace = t1", "the text 'trace = t1'", True),
+    ],
+)
+def test_text_is_literal_unless_it_has_an_operator(text: str, description: str, matches: bool) -> None:
+    search = parse_search(text)
+    assert search is not None
+    assert (search.description, search(RECORD)) == (description, matches)
+
+
+def _document(chance: random.Random, depth: int = 0) -> object:
+    def text() -> str:
+        return "".join(
+            chance.choices(["a", "Bc", "é", "日本", " ", '"', "\\", "/", "\n", ":", ",", "{", "*", "'"], k=4)
+        )
+
+    if depth and (depth > 2 or chance.random() < 0.6):
+        return chance.choice([text(), text(), chance.randrange(-99, 99), chance.random(), True, None, {}, []])
+    members = [_document(chance, depth + 1) for _ in range(chance.randint(1, 4))]
+    return members if chance.random() < 0.3 else {f"{text()}{index}": member for index, member in enumerate(members)}
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_any_fragment_of_a_shown_record_finds_the_record(seed: int) -> None:
+    chance, decoder = random.Random(seed), PayloadDecoder()
+    for _ in range(60):
+        stored = json.dumps(
+            _document(chance),
+            ensure_ascii=chance.random() < 0.5,
+            indent=chance.choice([None, 1]),
+            separators=chance.choice([(",", ":"), (", ", ": ")]),
+        )
+        record, lines = Record(0, 0, None, stored.encode(), ()), list(json_lines(stored))
+        views = stored, indented(lines), decoder.decode(stored.encode()).text, json.dumps(stored, ensure_ascii=False)
+        for shown in views * 4:
+            start = chance.randrange(len(shown))
+            fragment = shown[start : start + chance.randint(1, 60)]
+            if shown is views[-1] and "\\" not in fragment:
+                continue  # half an escape of -o json, or its outer quotation mark
+            search = parse_search(fragment)
+            assert search is None or search(record), (fragment, stored)
+        for path, line in paths_of(lines):
+            if line.value[0] not in "[{" and not (
+                "'" in path and re.search(r'\["[^"]*"[^]]', path)
+            ):  # no path has both quotes
+                search = parse_search(exact_term(path, line.value))
+                assert search is not None
+                assert search(record), (path, stored)
+
+
+def test_binary_data_is_found_by_its_hexadecimal_digits() -> None:
+    record = RECORD._replace(value=bytes.fromhex("00ff10203040"))
+    searches = [parse_search(text) for text in ("ff102030", "ff 10 20 30", "1020")]
+    assert [search and search(record) for search in searches] == [True, True, False]

@@ -1,0 +1,161 @@
+"""The records of Kafka's coordinators and of MirrorMaker as JSON, and as Apache's message formatters print them."""
+
+from __future__ import annotations
+
+import json
+import re
+import struct
+from collections.abc import Callable, Collection
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+from logctl.wire.primitives import MalformedMessage
+from logctl.wire.records import Record
+
+if TYPE_CHECKING:
+    from logctl.wire.stored.framing import CoordinatorRecord
+
+Fields = dict[str, Any]
+InternalReader = Callable[[Record], tuple[Fields, Fields | None]]
+"""Returns the fields of a record's key and value; None for a tombstone. Raises ValueError."""
+
+_COORDINATORS: Final = {
+    "__consumer_offsets": "GROUPS",
+    "__transaction_state": "TRANSACTIONS",
+    "__share_group_state": "SHARE_STATE",
+}
+_TRANSACTION_STATES: Final = dict(
+    enumerate(
+        ("Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort", "Dead",
+         "PrepareEpochFence")
+    )
+)  # fmt: skip
+
+
+class _MirrorMakerLayout(NamedTuple):
+    """`key`, `value`: the fields, each with its code of `struct`, or 's' for a string. `text`: what Apache prints."""
+
+    topics: str
+    key: dict[str, str]
+    value: dict[str, str]
+    text: str
+
+
+_MIRROR_MAKER: Final = {
+    "HeartbeatFormatter": _MirrorMakerLayout(
+        r"(.+\.)?heartbeats",
+        {"sourceClusterAlias": "s", "targetClusterAlias": "s"},
+        {"version": "h", "timestamp": "q"},
+        "Heartbeat{{sourceClusterAlias={sourceClusterAlias}, targetClusterAlias={targetClusterAlias}, "
+        "timestamp={timestamp}}}",
+    ),
+    "CheckpointFormatter": _MirrorMakerLayout(
+        r".+\.checkpoints\.internal",
+        {"group": "s", "topic": "s", "partition": "i"},
+        {"version": "h", "upstreamOffset": "q", "offset": "q", "metadata": "s"},
+        "Checkpoint{{consumerGroupId={group}, topicPartition={topic}-{partition}, upstreamOffset={upstreamOffset}, "
+        "downstreamOffset={offset}, metadata={metadata}}}",
+    ),
+    "OffsetSyncFormatter": _MirrorMakerLayout(
+        r"mm2-offset-syncs\..+\.internal",
+        {"topic": "s", "partition": "i"},
+        {"upstreamOffset": "q", "offset": "q"},
+        "OffsetSync{{topicPartition={topic}-{partition}, upstreamOffset={upstreamOffset}, downstreamOffset={offset}}}",
+    ),
+}
+_COORDINATOR_FORMATTERS: Final[dict[str, tuple[str, Collection[int]]]] = {
+    "OffsetsMessageFormatter": ("GROUPS", (0, 1)),
+    "GroupMetadataMessageFormatter": ("GROUPS", (2,)),
+    "ShareGroupMessageFormatter": ("GROUPS", range(10, 16)),
+    "TransactionLogMessageFormatter": ("TRANSACTIONS", (0,)),
+    "ShareGroupStateMessageFormatter": ("SHARE_STATE", (0, 1)),
+}
+"""The catalogue of each formatter, and the record types that the formatter prints."""
+FORMATTERS: Final = (*_COORDINATOR_FORMATTERS, *_MIRROR_MAKER)
+
+
+def internal_reader(topic: str) -> InternalReader | None:
+    """Return the reader for a topic with the name of an internal topic. A user's topic may have one of MirrorMaker's
+    names, so those readers accept only records that have exactly MirrorMaker's layout."""
+    if topic in _COORDINATORS:
+        return partial(_coordinator_fields, _COORDINATORS[topic])
+    layout = next((layout for layout in _MIRROR_MAKER.values() if re.fullmatch(layout.topics, topic)), None)
+    return None if layout is None else partial(_mirror_maker_fields, layout)
+
+
+def _stored(catalogue: str, record: Record) -> CoordinatorRecord:
+    from logctl.wire.stored import framing
+
+    serde: framing.CoordinatorRecordSerde = getattr(framing, catalogue)
+    try:
+        return serde.read(record.key or b"", record.value)
+    except MalformedMessage as error:
+        raise ValueError(str(error)) from None
+
+
+def _coordinator_fields(catalogue: str, record: Record) -> tuple[Fields, Fields | None]:
+    from logctl.admin.records.stored_records import value_form
+    from logctl.wire.json_form import json_form
+    from logctl.wire.stored.framing import UnknownRecord
+
+    key, value, version = _stored(catalogue, record)
+    if isinstance(key, UnknownRecord) or isinstance(value, UnknownRecord):
+        raise ValueError(f"logctl does not know the record type {key.api_key} in version {max(0, version)}")
+    named = {"type": type(key).__name__.removesuffix("Key"), **json_form(key, 0)}
+    if value is None:
+        return named, None
+    fields = {"version": version, **value_form(value, version)}
+    if (status := fields.get("transactionStatus")) is not None:
+        fields["transactionStatus"] = _TRANSACTION_STATES.get(status, status)
+    return named, fields
+
+
+def _mirror_maker_fields(layout: _MirrorMakerLayout, record: Record) -> tuple[Fields, Fields | None]:
+    return _unpacked(record.key or b"", layout.key), None if record.value is None else _unpacked(
+        record.value, layout.value
+    )
+
+
+def _unpacked(data: bytes, codes: dict[str, str]) -> Fields:
+    fields: Fields = {}
+    position = 0
+    try:
+        for name, code in codes.items():
+            if code == "s":
+                code, position = f"{struct.unpack_from('>H', data, position)[0]}s", position + 2
+            [value] = struct.unpack_from(f">{code}", data, position)
+            fields[name] = value.decode() if isinstance(value, bytes) else value
+            position += struct.calcsize(f">{code}")
+    except (struct.error, UnicodeDecodeError):
+        position = -1
+    if position != len(data) or fields.get("version"):
+        raise ValueError("the record does not have MirrorMaker's format")
+    return fields
+
+
+def formatter_text(formatter: str, record: Record, masked: Callable[[Fields, Fields | None], Any]) -> bytes:
+    """Return what Apache's formatter prints for a record; nothing for the record types that the formatter skips.
+    `masked` returns the fields of key and value after the masking rules. Raises ValueError."""
+    if formatter in _MIRROR_MAKER:
+        layout = _MIRROR_MAKER[formatter]
+        fields: Fields = {}
+        for names, part in zip((layout.key, layout.value), masked(*_mirror_maker_fields(layout, record)), strict=True):
+            fields |= part if isinstance(part, dict) else dict.fromkeys(names, part or "null")
+        return f"{layout.text.format_map(fields)}\n".encode()
+    from logctl.wire.json_form import json_form
+    from logctl.wire.stored.framing import UnknownRecord
+
+    if record.key is None:
+        return b""
+    catalogue, types = _COORDINATOR_FORMATTERS[formatter]
+    key, value, version = _stored(catalogue, record)
+    if isinstance(key, UnknownRecord) or key.api_key not in types:
+        return b""
+    if isinstance(value, UnknownRecord):
+        raise ValueError(f"logctl does not know the record type {key.api_key} in version {version}")
+    key_data, value_data = masked(json_form(key, 0), None if value is None else json_form(value, version))
+    document = {
+        "key": {"type": key.api_key, "data": key_data},
+        "value": None if value is None else {"version": version, "data": value_data},
+    }
+    return json.dumps(document, ensure_ascii=False, separators=(",", ":")).encode()

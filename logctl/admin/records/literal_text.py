@@ -1,0 +1,72 @@
+"""Finds a text in a record as any view may show the record: laid out, decoded, escaped or in hexadecimal. Pure."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from typing import Final
+
+from logctl.admin.listings.text import neutral
+from logctl.admin.records.decoding import PayloadDecoder, is_text
+from logctl.admin.records.json_layout import json_lines
+from logctl.wire.records import Record
+
+_PIECES: Final = re.compile(r"\s+|[][{}:,=]|[^][{}:,=\s]+")
+_PUNCTUATION: Final = frozenset("[]{}:,=")
+_HEXADECIMAL: Final = re.compile(r"[0-9a-fA-F]{8,}")
+"""Fewer digits would occur in most binary data."""
+
+
+def literal_pattern(text: str) -> re.Pattern[str]:
+    """Return a pattern for the text in any case, with any blanks between words and around the punctuation of JSON."""
+    parts: list[str] = []
+    previous, has_blank = "", False
+    for piece in _PIECES.findall(text):
+        if piece.isspace():
+            has_blank = True
+            continue
+        if previous and not _PUNCTUATION.isdisjoint((previous, piece)):
+            parts.append(r"\s*+")
+        elif has_blank:
+            parts.append(r"\s++" if previous else r"\s")
+        parts.append(re.escape(piece))
+        previous, has_blank = piece, False
+    return re.compile("".join(parts) + r"\s" * has_blank, re.IGNORECASE)
+
+
+def containing(text: str, decoder: PayloadDecoder) -> Callable[[Record], bool]:
+    """Return a test of whether a record's key, value or headers show the text."""
+    search = literal_pattern(text).search
+    has_escapes, is_hexadecimal = "\\" in text, _HEXADECIMAL.fullmatch(text.replace(" ", "")) is not None
+    digits = text.replace(" ", "").lower()
+
+    def is_in(data: bytes | None) -> bool:
+        if data is None:
+            return False
+        stored = data.decode("utf-8", "surrogateescape")
+        if search(stored):
+            return True
+        if (has_escapes or "\\" in stored or decoder.has_schema(data)) and any(map(search, other_texts(data, stored))):
+            return True
+        return is_hexadecimal and digits in data.hex() and not is_text(data, len(data))
+
+    def other_texts(data: bytes, stored: str) -> Iterator[str]:
+        if decoder.has_schema(data):
+            with suppress(ValueError, RecursionError):
+                yield json.dumps(decoder.structure(data), ensure_ascii=False)
+        if "\\u" in stored or "\x7f" in stored:
+            yield "".join(f"{name and f'{name}:'}{value}{comma}" for _, name, value, comma in json_lines(stored))
+        if has_escapes:
+            yield from (neutral(data.decode("utf-8", "backslashreplace")), json.dumps(stored, ensure_ascii=False))
+
+    def test(record: Record) -> bool:
+        if is_in(record.value) or is_in(record.key):
+            return True
+        if not record.headers:
+            return False
+        pairs = (f"{name}={'null' if data is None else data.decode(errors='replace')}" for name, data in record.headers)
+        return search(", ".join(pairs)) is not None or any(is_in(data) for _, data in record.headers)
+
+    return test
