@@ -55,7 +55,8 @@ _WHOLE_BYTES_MAX: Final = 1 << 20
 
 class BrowsedRecord(NamedTuple):
     """A record of a page. `size_bytes`: of key, value and headers as they are in the topic. `is_cut`: only their
-    beginning is kept, and `whole_hash` identifies the whole record. `is_masked`: a masking rule has changed it."""
+    beginning is kept, and `whole_hash` identifies the whole record. `is_masked`: a masking rule has changed it.
+    `decoded`: the record as text, masked too, if its topic has numbers or is an internal topic."""
 
     partition: int
     record: Record
@@ -63,6 +64,12 @@ class BrowsedRecord(NamedTuple):
     is_cut: bool = False
     whole_hash: int = 0
     is_masked: bool = False
+    decoded: Record | None = None
+
+    @property
+    def readable(self) -> Record:
+        """The record as it is shown and searched."""
+        return self.decoded or self.record
 
 
 class TopicRecreated(OperationFailed):
@@ -118,6 +125,13 @@ class TopicScan(NamedTuple):
     prepare: Prepare | None = None
     keep: Keep | None = None
     topic_id: bytes | None = None
+    decode: Prepare | None = None
+
+    def decoded(self, stored: Record) -> Record | None:
+        """Return the record as text, masked; None if there is no `decode`."""
+        if self.decode is None:
+            return None
+        return self.decode(stored) if self.prepare is None else self.prepare(self.decode(stored))
 
     def options(self, stop: Position | None = END, at_most: int | None = None) -> ConsumeOptions:
         partitions = None if self.partition is None else (self.partition,)
@@ -232,7 +246,9 @@ def read_record(scan: TopicScan, partition: int, offset: int) -> BrowsedRecord:
         if isinstance(event, Delivered) and event.records and event.records[0].offset == offset:
             record = event.records[0]
             shown = record if scan.prepare is None else scan.prepare(record)
-            return BrowsedRecord(partition, shown, _size_bytes(record), is_masked=shown != record)
+            return BrowsedRecord(
+                partition, shown, _size_bytes(record), is_masked=shown != record, decoded=scan.decoded(record)
+            )
     raise OperationFailed(f"partition {partition} of topic {scan.topic} no longer has the record at offset {offset}")
 
 
@@ -359,11 +375,15 @@ class _Portion:
             size_bytes = _size_bytes(original)
             self._read_bytes += size_bytes
             record = original if prepare is None else prepare(original)
-            if keep is None or keep(record):
+            decoded = self._scan.decoded(original)
+            if keep is None or keep(decoded or record):
                 is_cut = size_bytes > _WHOLE_BYTES_MAX or self.whole_bytes + size_bytes > PAGE_BYTES_MAX
                 self.whole_bytes += 0 if is_cut else size_bytes
                 shown, whole_hash = (_beginning(record), hash(record)) if is_cut else (record, 0)
-                found.append(BrowsedRecord(event.partition, shown, size_bytes, is_cut, whole_hash, record != original))
+                decoded = _beginning(decoded) if decoded and is_cut else decoded
+                found.append(
+                    BrowsedRecord(event.partition, shown, size_bytes, is_cut, whole_hash, record != original, decoded)
+                )
         progress = self.progress
         self.progress = progress._replace(
             records=progress.records + len(event.records),

@@ -12,6 +12,7 @@ from typing import Final
 
 from logctl.admin.listings.text import neutral_text
 from logctl.admin.records.json_layout import indented, is_json, json_lines, split_at_scalars
+from logctl.admin.records.numbers import NUMBER_FORMATS, number_bytes, number_text
 from logctl.common.errors import UsageError
 from logctl.wire.records import Headers
 
@@ -43,8 +44,10 @@ def as_text(data: bytes, form: str) -> str | None:
     if form == HEX:
         return data.hex(" ")
     try:
+        if form in NUMBER_FORMATS:
+            return number_text(data, form)
         text = data.decode()
-    except UnicodeDecodeError:
+    except ValueError:
         return None
     if form == TEXT:
         return text if neutral_text(text) == text and not _LINE_SEPARATORS.search(text) else None
@@ -62,6 +65,8 @@ def as_bytes(text: str, form: str, part: str, original: bytes | None = None) -> 
     try:
         if form == HEX:
             return bytes.fromhex(text)
+        if form in NUMBER_FORMATS:
+            return number_bytes(text, form)
         if form == SCHEMA:
             text = _compact(text)
         if form == JSON:

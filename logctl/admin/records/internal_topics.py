@@ -104,10 +104,14 @@ def _coordinator_fields(catalogue: str, record: Record) -> tuple[Fields, Fields 
     named = {"type": type(key).__name__.removesuffix("Key"), **json_form(key, 0)}
     if value is None:
         return named, None
-    fields = {"version": version, **value_form(value, version)}
-    if (status := fields.get("transactionStatus")) is not None:
-        fields["transactionStatus"] = _TRANSACTION_STATES.get(status, status)
-    return named, fields
+    return named, {"version": version, **_with_state_name(value_form(value, version))}
+
+
+def _with_state_name(fields: Fields) -> Fields:
+    """Return the fields with the name of a transaction's state in place of its number."""
+    if "transactionStatus" in fields:
+        fields["transactionStatus"] = _TRANSACTION_STATES.get(fields["transactionStatus"], fields["transactionStatus"])
+    return fields
 
 
 def _mirror_maker_fields(layout: _MirrorMakerLayout, record: Record) -> tuple[Fields, Fields | None]:
@@ -153,7 +157,9 @@ def formatter_text(formatter: str, record: Record, masked: Callable[[Fields, Fie
         return b""
     if isinstance(value, UnknownRecord):
         raise ValueError(f"logctl does not know the record type {key.api_key} in version {version}")
-    key_data, value_data = masked(json_form(key, 0), None if value is None else json_form(value, version))
+    key_data, value_data = masked(
+        json_form(key, 0), None if value is None else _with_state_name(json_form(value, version))
+    )
     document = {
         "key": {"type": key.api_key, "data": key_data},
         "value": None if value is None else {"version": version, "data": value_data},

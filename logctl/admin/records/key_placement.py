@@ -30,6 +30,19 @@ def held_ranges(cluster: Cluster, topic: str, deadline: Deadline) -> dict[TopicP
     return ranges(cluster, Consumer(cluster, [topic], ConsumeOptions()).partitions(deadline), False, deadline)
 
 
+def partition_count(cluster: Cluster, topic: str) -> int:
+    """Return the number of partitions by the metadata that was read last."""
+    return sum(name == topic for name, _ in cluster.leaders)
+
+
+def unsearched_warning(topic: str, partitioner: str) -> str:
+    """Return the warning for tombstones whose keys the user may not search."""
+    return (
+        f"finding keys needs the read permission on topic {topic}; tombstones go where the partitioner {partitioner} "
+        "puts their keys, and miss keys that lie elsewhere"
+    )
+
+
 def may_be_compacted(cluster: Cluster, topic: str, deadline: Deadline) -> bool:
     """Return whether the topic is compacted; True also if the user may not read its settings."""
     described, _ = topic_configs(cluster, [topic], deadline, ["cleanup.policy"])
@@ -82,7 +95,7 @@ def placement_warning(cluster: Cluster, topic: str, partitioner: str, option: st
 
     A topic that cannot be read in two seconds, or by this user, gives no warning. `option`: the words before the name
     of a partitioner that choose it."""
-    count = sum(name == topic for name, _ in cluster.leaders)
+    count = partition_count(cluster, topic)
     sample = _sample(cluster, topic) if count > 1 else set()
     return judged_placement(topic, sample, count, partitioner, option)
 

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import time
+from typing import NamedTuple
 
+from logctl.admin.records import key_placement
 from logctl.client.consumer import ConsumeOptions, Consumer
 from logctl.client.deadline import Deadline
+from logctl.client.partitioner import partition_for
 from logctl.client.producer import ProduceOptions, Producer
 from logctl.client.routing import Cluster
-from logctl.common.errors import OperationFailed
+from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.wire.records import NO_TIMESTAMP, NewRecord, Record
 
 
@@ -18,11 +21,40 @@ def check_target(cluster: Cluster, topic: str, partition: int | None, deadline: 
     Consumer(cluster, [topic], options).partitions(deadline)
 
 
+class RecordPlacement(NamedTuple):
+    """The partitions that get a record; None leaves the choice to the producer. `warning` may be empty."""
+
+    partitions: tuple[int | None, ...]
+    warning: str = ""
+
+
+def place_record(
+    cluster: Cluster, record: Record, topic: str, partition: int | None, partitioner: str, deadline: Deadline
+) -> RecordPlacement:
+    """Return where a record goes, as for `record produce --json`: a tombstone of a compacted topic goes to every
+    partition that holds its key. Raises as `check_target`."""
+    check_target(cluster, topic, partition, deadline)
+    if partition is not None or record.key is None:
+        return RecordPlacement((partition,))
+    count = key_placement.partition_count(cluster, topic)
+    hashed = (partition_for(record.key, count, partitioner),)
+    if record.value is not None or count == 1 or not key_placement.may_be_compacted(cluster, topic, deadline):
+        return RecordPlacement(hashed, key_placement.placement_warning(cluster, topic, partitioner, "-X partitioner="))
+    try:
+        held = key_placement.held_ranges(cluster, topic, deadline)
+        holders = key_placement.partitions_with_keys(cluster, held, {record.key}, deadline)
+    except AccessDenied:
+        return RecordPlacement(hashed, key_placement.unsearched_warning(topic, partitioner))
+    if not holders:
+        return RecordPlacement(hashed, f"topic {topic} has no value for this key")
+    return RecordPlacement(tuple(sorted(holders[record.key])))
+
+
 def write_record(
     cluster: Cluster, record: Record, topic: str, partition: int | None, deadline: Deadline
 ) -> tuple[int, int]:
-    """Write key, value and headers with a new timestamp; returns partition and offset. Without a partition the key
-    decides. Raises OperationFailed where the broker does not accept the record."""
+    """Write key, value and headers with a new timestamp; returns partition and offset. Raises OperationFailed where the
+    broker does not accept the record."""
     options = ProduceOptions(timeout_s=deadline.timeout_s)
     producer = Producer(cluster, topic, options, lambda: int(time.time() * 1000))
     producer.open(deadline, partition)

@@ -137,10 +137,7 @@ class KeyRouter:
             return key_placement.partitions_with_keys(self._cluster, self._ranges, keys, deadline, self._show_progress)
         except AccessDenied:
             self._searches, self._is_sampled = False, True
-            output.warn(
-                f"finding the keys needs the read permission on topic {producer.topic}; the tombstones go where the "
-                f"partitioner {producer.options.partitioner} puts their keys, and miss keys that lie elsewhere"
-            )
+            output.warn(key_placement.unsearched_warning(producer.topic, producer.options.partitioner))
             return None
         finally:
             self._progress.clear()

@@ -21,10 +21,11 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from logctl.admin.contexts.record_settings import record_settings
+from logctl.admin.contexts.record_settings import listed_words, record_settings
 from logctl.admin.records.browse import (
     BrowsedRecord,
     Keep,
+    Prepare,
     RecordPage,
     TopicRecreated,
     TopicScan,
@@ -35,9 +36,12 @@ from logctl.admin.records.browse import (
     older,
     read_again,
 )
+from logctl.admin.records.internal_topics import internal_reader
 from logctl.admin.records.record_fields import RecordField, parse_field
 from logctl.admin.records.record_view import record_view
-from logctl.admin.records.search import parse_search
+from logctl.admin.records.search import RecordSearch, parse_search
+from logctl.admin.records.text import Forms
+from logctl.admin.records.topic_formats import FORMAT_PROPERTY, TopicFormat, formats_of
 from logctl.client.names import check_name
 from logctl.client.positions import END, Position, PositionKind, parse_position
 from logctl.common.errors import Cancelled, LogctlError, unexpected
@@ -80,20 +84,24 @@ class _Operation:
 
 def _follow_from_end(scan: TopicScan) -> Iterator[RecordPage]:
     [last] = deque(at_position(scan._replace(keep=None), END), maxlen=1)
-    kept = last.records if scan.keep is None else [one for one in last.records if scan.keep(one.record)]
+    kept = last.records if scan.keep is None else [one for one in last.records if scan.keep(one.readable)]
     yield from follow(scan, last._replace(records=kept))
 
 
 def _is_replaced(before: BrowsedRecord, now: BrowsedRecord) -> bool:
     """The same record may be cut on one page and whole on the next."""
-    return before != now and before.is_cut == now.is_cut
+    return before.record != now.record and before.is_cut == now.is_cut
 
 
 class TopicBrowsing:
     """The screen reads its attributes; `changed` is called in other threads when they have changed."""
 
-    def __init__(self, topic: str, partition: int | None, cluster: ShownCluster, collector: Collector) -> None:
-        """Raises UsageError for settings of the context that cannot be used: nothing is shown unmasked."""
+    def __init__(
+        self, topic: str, partition: int | None, cluster: ShownCluster, collector: Collector, forms: Forms | None = None
+    ) -> None:
+        """`forms`: in place of those of logctl.format.
+
+        Raises UsageError for settings of the context that cannot be used: nothing is shown unmasked."""
         settings = record_settings(cluster.target, cluster.connection_settings)
         self.topic = topic
         self.partition = partition
@@ -102,6 +110,9 @@ class TopicBrowsing:
         """Those that a shell command needs beside the cluster's flags."""
         self._view = record_view(*settings)
         self.decoder, self.masked, self.schemas = self._view
+        rules = listed_words(cluster.target, cluster.connection_settings, FORMAT_PROPERTY)
+        self.usual_forms = formats_of(topic, rules)
+        self.format = TopicFormat(forms or self.usual_forms, internal_reader(topic))
         self.page = RecordPage()
         self.items: Sequence[Item] = ()
         self.error: LogctlError | None = None
@@ -122,7 +133,7 @@ class TopicBrowsing:
         """Whether an operation has found another topic id, and waits for `start_over`."""
         self.changed: Callable[[], None] = lambda: None
         self._collector = collector
-        self._keep: Keep | None = None
+        self.terms: RecordSearch | None = None
         self._position = END
         self._unsearched = RecordPage(), True
         """The page before the search, and `newest_last` of it."""
@@ -197,12 +208,12 @@ class TopicBrowsing:
         """Look for other records. An empty text returns to the page before the search. Raises UsageError."""
         if text == self.search_text:
             return
-        self._keep = parse_search(text, self.decoder)
+        self.terms = parse_search(text, self.decoder)
         if not self.search_text:
             self._unsearched = self.page, self.newest_last
         self.search_text = text
         (before, newest_last), following = self._unsearched, self.is_following
-        if self._keep is None and before.held and not following:
+        if self.terms is None and before.held and not following:
             self.stop()
             self._take(before)
             self.number, self.newest_last = self.number + 1, newest_last
@@ -213,6 +224,23 @@ class TopicBrowsing:
             self.follow()
         else:
             self._go(self._position)
+
+    def show_as(self, forms: Forms) -> None:
+        """Read the records again, with these formats of keys and values."""
+        self.format, self._unsearched = self.format._replace(forms=forms), (RecordPage(), True)
+        self._go(self._position)
+
+    def arrived(self, ends: Mapping[int, int]) -> int:
+        """Return how many offsets were written since the page was read, given the partitions' present ends."""
+        page = self.page
+        if self.is_running or not page.held:
+            return 0
+        read = {number: max(held.end, page.high.get(number, 0)) for number, held in page.held.items()}
+        return sum(max(0, end - read.get(number, 0)) for number, end in ends.items() if number not in page.offline)
+
+    @property
+    def _decode(self) -> Prepare | None:
+        return self.format.decoded if self.format.numbers or self.format.internal else None
 
     def show_fields(self, titles: Sequence[str]) -> None:
         """Give each row a cell for these fields, from now on. Raises UsageError."""
@@ -230,7 +258,9 @@ class TopicBrowsing:
 
     def read_again(self, session: Session, shown: BrowsedRecord) -> BrowsedRecord:
         """Raises OperationFailed unless the topic still has this very record. Called in worker threads."""
-        return read_again(TopicScan(session.cluster, self.topic, session.deadline, prepare=self.masked), shown)
+        return read_again(
+            TopicScan(session.cluster, self.topic, session.deadline, prepare=self.masked, decode=self._decode), shown
+        )
 
     # -- operations ----------------------------------------------------------------------------------------------------
 
@@ -249,7 +279,7 @@ class TopicBrowsing:
         self.is_running, self.is_following, self.newest_last = True, following, newest_last
         self.wanted_offset = wanted_offset
         self._again = partial(self._begin, pages, newest_last=newest_last, following=following)
-        operation = self._operation = _Operation(pages, self._keep)
+        operation = self._operation = _Operation(pages, self.terms)
         threading.Thread(target=self._work, args=(operation,), name=f"browse {self.topic}", daemon=True).start()
         self.changed()
 
@@ -277,7 +307,9 @@ class TopicBrowsing:
             with self._taking:
                 operation.check()
                 topic_id = self.topic_id = cluster.topic_ids.get(self.topic)
-        return TopicScan(cluster, self.topic, session.deadline, self.partition, self.masked, operation.keep, topic_id)
+        return TopicScan(
+            cluster, self.topic, session.deadline, self.partition, self.masked, operation.keep, topic_id, self._decode
+        )
 
     def _show(self, operation: _Operation, pages: Iterator[RecordPage]) -> None:
         reported_s, last = 0.0, None

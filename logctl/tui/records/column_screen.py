@@ -31,7 +31,7 @@ _TYPED: Final = ("$", "key:", "value:", "header:")
 
 def suggested_fields(item: Item) -> dict[str, str]:
     """The fields of a row's record, each with its value."""
-    record = item["record"].record
+    record = item["record"].readable
     key, value = ((data or b"")[:_READ_BYTES].decode(errors="replace") for data in (record.key, record.value))
     decoded = item["value_start"] or ""  # by a schema, where there is one
     found = _scalars(value if value.lstrip().startswith(OPENING) else decoded)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from bisect import bisect_left, bisect_right
+from collections.abc import Sequence
 from typing import Final
 
 from rich.segment import Segment
@@ -15,6 +16,7 @@ from textual.strip import Strip
 
 from logctl.admin.wording import counted
 from logctl.tui.records.record_document import MATCHES_MAX, Rows, message_document, wrapped_rows
+from logctl.tui.records.search_marks import marked_line
 from logctl.tui.widgets.columns import MUTED
 from logctl.tui.widgets.lines_view import RoleStyles
 from logctl.tui.widgets.styled import KEY, REVERSED, Span
@@ -27,8 +29,10 @@ class DocumentView(ScrollView, can_focus=True, inherit_bindings=False):
     class Resized(Message):
         """The rows must be wrapped to `text_width`."""
 
-    def __init__(self) -> None:
+    def __init__(self, marks: Sequence[re.Pattern[str]] = ()) -> None:
+        """`marks`: what the search of the topic has matched, highlighted while the document is not searched."""
         super().__init__()
+        self._marks = marks
         self.rows = wrapped_rows(message_document(""), 10)
         self._shown = [0]
         """The rows outside of folds; the cursor is an index of this list."""
@@ -51,7 +55,7 @@ class DocumentView(ScrollView, can_focus=True, inherit_bindings=False):
 
     def show(self, rows: Rows) -> None:
         """Folds and cursor stay if only the width differs."""
-        line = self._line if rows.document is self.rows.document else 0
+        line = self.line if rows.document is self.rows.document else 0
         if rows.document is not self.rows.document:
             self._folded = set()
             self._matches, self._match = rows.document.matches(self._pattern) if self._pattern else [], -1
@@ -59,7 +63,7 @@ class DocumentView(ScrollView, can_focus=True, inherit_bindings=False):
         self._arrange(rows.firsts[line])
 
     @property
-    def _line(self) -> int:
+    def line(self) -> int:
         return self.rows.lines[self._shown[self._cursor]]
 
     def _arrange(self, row: int) -> None:
@@ -81,7 +85,7 @@ class DocumentView(ScrollView, can_focus=True, inherit_bindings=False):
 
     def toggle_fold(self) -> None:
         """Of the innermost container at the cursor."""
-        first = next(self.rows.document.containers_of(self._line), None)
+        first = next(self.rows.document.containers_of(self.line), None)
         if first is not None:
             self._folded ^= {first}
             self._arrange(self.rows.firsts[first])
@@ -98,7 +102,7 @@ class DocumentView(ScrollView, can_focus=True, inherit_bindings=False):
 
     def on_click(self, event: events.Click) -> None:
         self.go_to(self.scroll_offset.y + event.y)
-        if self._line in self.rows.document.closing:
+        if self.line in self.rows.document.closing:
             self.toggle_fold()
 
     # -- searching -----------------------------------------------------------------------------------------------------
@@ -108,7 +112,7 @@ class DocumentView(ScrollView, can_focus=True, inherit_bindings=False):
         self._pattern = re.compile(re.escape(text), re.IGNORECASE) if text else None
         self._pattern_length = len(text)
         self._matches = self.rows.document.matches(self._pattern) if self._pattern else []
-        self._match = bisect_left(self._matches, (self._line, 0))
+        self._match = bisect_left(self._matches, (self.line, 0))
         self.next_match(0)
 
     def next_match(self, step: int) -> None:
@@ -152,6 +156,8 @@ class DocumentView(ScrollView, can_focus=True, inherit_bindings=False):
         document, line = self.rows.document, self.rows.lines[row]
         start, end, reach = self.rows.starts[row], self.rows.end(row), self._pattern_length - 1
         spans: list[Span] = []
+        if self._pattern is None and self._marks:
+            return marked_line(document.spans(line, start, end), self._marks)
         if self._pattern is not None:
             for found in self._pattern.finditer(document.texts[line], max(0, start - reach), end + reach):
                 spans += document.spans(line, start, found.start())

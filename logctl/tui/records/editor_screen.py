@@ -13,6 +13,7 @@ from textual.widgets import Input, Label, Select, Static, TextArea
 
 from logctl.admin.listings.units import size_text
 from logctl.admin.records.drafts import HEADER_FORMS, HEX, JSON, NULL, SCHEMA, TEXT
+from logctl.admin.records.numbers import NUMBER_FORMATS
 from logctl.common.errors import UsageError
 from logctl.tui.dialogs.dialog import Dialog
 from logctl.tui.records.record_draft import COMPACTED, DraftField, DraftSource, RecordDraft, converted
@@ -20,9 +21,10 @@ from logctl.tui.records.workbench_keys import WorkbenchKeys
 from logctl.tui.widgets.columns import ALERT, MUTED, WARNING
 from logctl.tui.widgets.styled import KEY, Span, content
 
+_NUMBERS: Final = tuple((form, form) for form in NUMBER_FORMATS)
 _FORMS: Final = {
-    "key": (("text", TEXT), ("hex", HEX), ("schema", SCHEMA)),
-    "value": (("JSON", JSON), ("text", TEXT), ("hex", HEX), ("tombstone", NULL), ("schema", SCHEMA)),
+    "key": (("text", TEXT), ("hex", HEX), ("schema", SCHEMA), *_NUMBERS),
+    "value": (("JSON", JSON), ("text", TEXT), ("hex", HEX), ("tombstone", NULL), ("schema", SCHEMA), *_NUMBERS),
 }
 _HINTS: Final = (("ctrl+r", "review"), ("esc", "cancel"), ("tab", "next field"), ("ctrl+z", "undo"))
 
@@ -95,7 +97,7 @@ class EditorScreen(Dialog[RecordDraft]):
             draft.target()
             value = self._source.edited(draft).value
         except UsageError as error:
-            is_untouched = draft.value.form in (JSON, SCHEMA) and not draft.value.text
+            is_untouched = draft.value.form in (JSON, SCHEMA, *NUMBER_FORMATS) and not draft.value.text
             self._show("#about", ("", ""))
             self._show("#editor-problem", ("" if is_untouched else error.with_hint(), ALERT))
             return
@@ -155,6 +157,8 @@ class EditorScreen(Dialog[RecordDraft]):
             self._key.value = field.text
         else:
             self._value.text, self._value.disabled = field.text, form == NULL
+            if form == NULL and self._key.value and self._partition.value == self._source.draft.partition:
+                self._partition.value = ""  # a tombstone belongs in every partition that holds the key
         self._check()
 
     def action_review(self) -> None:

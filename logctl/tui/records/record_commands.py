@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.listings import shell_words
-from logctl.admin.records.text import as_item
+from logctl.admin.records.text import DecodedJson, as_item
 
 if TYPE_CHECKING:
     from logctl.admin.records.browse import BrowsedRecord, Record
@@ -36,6 +36,11 @@ def page_command(browsing: TopicBrowsing) -> str:
     else:
         flags = [] if browsing.partition is None else ["-p", str(browsing.partition)]
     flags += [f"--search={browsing.search_text}"] if browsing.search_text else []
+    for part, form, usual in zip(("key", "value"), browsing.format.forms, browsing.usual_forms, strict=True):
+        flags += [f"--{part}-format", form] if form != usual else []
+    is_internal = browsing.format.internal and not browsing.format.numbers
+    if is_internal and any(isinstance(browsed.readable.key, DecodedJson) for browsed in page.records):
+        flags.append("--decode")
     return _command("consume", browsing.topic, [*flags, "-o", "json", *_property_flags(browsing)])
 
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+from collections.abc import Sequence
 from typing import Final
 
 from logctl.admin.listings.units import iso_time, size_text
@@ -9,6 +11,7 @@ from logctl.admin.records.json_layout import OPENING, json_lines
 from logctl.tui.data.collect import Item
 from logctl.tui.records.json_colours import by_member, flowing
 from logctl.tui.records.record_rows import DETAIL_LENGTH
+from logctl.tui.records.search_marks import marked_line
 from logctl.tui.view import Detail
 from logctl.tui.widgets.columns import MUTED
 from logctl.tui.widgets.styled import Line, cut, labelled, wrapped
@@ -18,11 +21,13 @@ _INDENTED_LINES_MAX: Final = 10
 """In a large terminal the pane has the height for so many lines of JSON; longer documents fill its width instead."""
 
 
-def record_detail(item: Item, width: int) -> Detail:
+def record_detail(item: Item, width: int, marks: Sequence[re.Pattern[str]] = ()) -> Detail:
+    """`marks`: what a search highlights."""
     moment = f"  {iso_time(item['timestamp'])}" if item["timestamp"] >= 0 else ""
     title = f"{item['partition']}@{item['offset']}{moment}  {size_text(item['size_bytes'])}"
     fields = [("key", item["key"]), *([("headers", item["headers"])] if item["headers"] else [])]
     lines = [*(cut(line, width) for line in labelled(fields)), *_value_lines(item["value_start"], width)]
+    lines = [marked_line(line, marks) for line in lines] if marks else lines
     is_cut = item["record"].is_cut or len(item["record"].record.value or b"") > DETAIL_LENGTH
     is_cut |= len(item["value_start"] or "") >= DETAIL_LENGTH  # hexadecimal and decoded texts are longer than the bytes
     return Detail(title, [*lines, *([[("… press enter for the whole record value", MUTED)]] if is_cut else [])])

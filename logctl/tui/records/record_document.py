@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from array import array
 from bisect import bisect_right
+from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence, Set
 from itertools import accumulate, islice
 from typing import Final, NamedTuple
@@ -19,7 +20,7 @@ from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import UNKNOWN, iso_time, size_text
 from logctl.admin.records.browse import Record
 from logctl.admin.records.decoding import AUTO, DecodedPayload, PayloadDecoder
-from logctl.admin.records.json_layout import CLOSING, OPENING, is_json, json_lines
+from logctl.admin.records.json_layout import CLOSING, OPENING, is_json, json_lines, paths_of
 from logctl.tui.records.json_colours import line_spans
 from logctl.tui.widgets.columns import MUTED
 from logctl.tui.widgets.styled import Span
@@ -49,6 +50,8 @@ class RecordDocument:
         self.roles: list[Roles] = []
         self.closing: dict[int, int] = {}
         self.value = ""
+        self.json_starts: dict[int, str] = {}
+        """The first line of each JSON document, and 'key' or 'value'."""
         self._check = check
         self._joined = ""
         self._starts = array("q")
@@ -93,6 +96,16 @@ class RecordDocument:
         positions = [found.start() for found in islice(pattern.finditer(self._joined), MATCHES_MAX)]
         lines = [bisect_right(self._starts, position) - 1 for position in positions]
         return [(line, position - self._starts[line]) for line, position in zip(lines, positions, strict=True)]
+
+    def field_at(self, line: int) -> tuple[str, str] | None:
+        """Return the name and the JSON text of the scalar in a line, as a search writes them; None for other lines."""
+        first = next((first for first in self.json_starts if first < line < self.closing.get(first, 0)), None)
+        if first is None:
+            return None
+        [(path, last)] = deque(paths_of(list(json_lines("\n".join(self.texts[first : line + 1])))), maxlen=1)
+        if last.value.startswith(OPENING) or self.texts[line].startswith(CLOSING):
+            return None
+        return f"key:{path}" if self.json_starts[first] == "key" else path, last.value
 
     def containers_of(self, line: int) -> Iterator[int]:
         """The first lines of the containers that hold the line or begin with it, the innermost first."""
@@ -146,6 +159,7 @@ def _add_payload(document: RecordDocument, part: str, data: bytes | None, decode
         return found.text
     document.add(_label(part), (about, MUTED))
     if found.form in ("json", "schema") and is_json(found.text):
+        document.json_starts[len(document.texts)] = part
         document.add_json(found.text)
     else:
         document.add_text(found.text)

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import json
-from typing import Final, NamedTuple
+from collections.abc import Mapping
+from typing import Any, Final, NamedTuple
 
 from logctl.admin.listings.units import size_text
 from logctl.admin.records.browse import Record
@@ -73,6 +74,16 @@ class DraftSource(NamedTuple):
         if draft.value != self.draft.value or not record.value:  # an empty text is no JSON
             record = record._replace(value=as_bytes(draft.value.text, draft.value.form, "the value", record.value))
         return record
+
+    def with_numbers(self, forms: Mapping[str, str]) -> DraftSource:
+        """Return the source with a number in each field that has such a format and is empty or fits the format."""
+        fields: dict[str, Any] = {}
+        for part, form in forms.items():
+            data = getattr(self.record, part)
+            text = as_text(data, form) if data else ""
+            if text is not None and getattr(self.draft, part).form != NULL:
+                fields[part] = DraftField(text, form)
+        return self._replace(draft=self.draft._replace(**fields))
 
     def to_encode(self, draft: RecordDraft) -> list[str]:
         """The parts that a schema must encode: 'key', 'value'."""

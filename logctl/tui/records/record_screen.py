@@ -17,6 +17,7 @@ from textual.widgets import Input, Static
 from logctl.admin.listings.units import size_text
 from logctl.admin.records.browse import BrowsedRecord
 from logctl.admin.records.decoding import AUTO, PAYLOAD_FORMS, PayloadDecoder
+from logctl.admin.records.search import RecordSearch, exact_term
 from logctl.common.errors import Cancelled, LogctlError
 from logctl.tui.dialogs.dialog import Dialog
 from logctl.tui.records.document_view import DocumentView
@@ -29,8 +30,8 @@ from logctl.tui.widgets.styled import KEY, REVERSED, Line, content, key_hints
 _QUICK_BYTES_MAX: Final = 64 << 10
 _WAITING_CELLS: Final = 30
 _HINTS: Final = (
-    ("esc", "back"), ("/", "search"), ("space", "fold"), ("-", "fold all"), ("+", "unfold"), ("← →", "record"),
-    ("e", "edit"), ("c", "copy"),
+    ("esc", "back"), ("/", "search"), ("*", "filter by field"), ("space", "fold"), ("← →", "record"),
+    ("-", "fold all"), ("+", "unfold"), ("e", "edit"), ("c", "copy"),
 )  # fmt: skip
 
 Whole = Callable[["BrowsedRecord"], "BrowsedRecord"]
@@ -39,7 +40,7 @@ Whole = Callable[["BrowsedRecord"], "BrowsedRecord"]
 
 class RecordScreen(Dialog[tuple[int, bool]]):
     """`records`: those of the table, to go from one to the next. Ends with the index of the record that was shown last,
-    and whether that record is to be edited."""
+    and whether that record is to be edited. `terms`: the table's search, to which `filter_by` adds a term."""
 
     AUTO_FOCUS = "DocumentView"
 
@@ -52,7 +53,14 @@ class RecordScreen(Dialog[tuple[int, bool]]):
             super().__init__()
 
     def __init__(
-        self, topic: str, records: Sequence[BrowsedRecord], index: int, decoder: PayloadDecoder, whole: Whole
+        self,
+        topic: str,
+        records: Sequence[BrowsedRecord],
+        index: int,
+        decoder: PayloadDecoder,
+        whole: Whole,
+        terms: RecordSearch | None,
+        filter_by: Callable[[str], None],
     ) -> None:
         super().__init__()
         self._topic = topic
@@ -65,7 +73,8 @@ class RecordScreen(Dialog[tuple[int, bool]]):
         self._number = 0
         self._width = 0
         self._document: RecordDocument | None = None
-        self._view = DocumentView()
+        self._view = DocumentView(terms.marks if terms else ())
+        self._filter_by = filter_by
         self._search = Input(compact=True, select_on_focus=False)
         self._working = threading.Lock()
 
@@ -134,7 +143,7 @@ class RecordScreen(Dialog[tuple[int, bool]]):
                 raise Cancelled("the dashboard stopped decoding a record because the result is no longer needed")
 
         try:
-            return record_document(self._whole(browsed).record, self._decoder, forms, check)
+            return record_document(self._whole(browsed).readable, self._decoder, forms, check)
         except LogctlError as error:
             return message_document(error.message)
         except Exception as error:
@@ -181,6 +190,7 @@ class RecordScreen(Dialog[tuple[int, bool]]):
             "left h": partial(self._step, -1),
             "tab": self._switch_part,
             "c": self._copy,
+            "*": self._filter_by_field,
             **{str(number): partial(self._choose_form, form) for number, form in enumerate(PAYLOAD_FORMS, 1)},
         }
 
@@ -188,6 +198,15 @@ class RecordScreen(Dialog[tuple[int, bool]]):
         if 0 <= self._index + records < len(self._records):
             self._index += records
             self._show_record()
+
+    def _filter_by_field(self) -> None:
+        """Return to the table, which then shows the records whose field has the value under the cursor."""
+        field = None if self._document is None else self._document.field_at(self._view.line)
+        if field is None:
+            self._set_status([("move the cursor to a JSON field with a single value to filter by that field", ALERT)])
+            return
+        self.dismiss((self._index, False))
+        self._filter_by(exact_term(*field))
 
     def _switch_part(self) -> None:
         self._part = "key" if self._part == "value" else "value"

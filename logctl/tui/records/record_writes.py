@@ -8,11 +8,12 @@ from typing import Final
 from logctl.admin.changes.events import Event, Verified
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import Resource
+from logctl.admin.contexts.record_settings import partitioner_of
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
 from logctl.admin.records.browse import Record
 from logctl.admin.records.decoding import PayloadDecoder
-from logctl.admin.records.single_write import check_target, write_record
+from logctl.admin.records.single_write import check_target, place_record, write_record
 from logctl.admin.runner import Answer, ChangeRun, refuse
 from logctl.tui.records.record_address import RecordAddress
 from logctl.tui.records.record_rows import cell_text, headers_cell
@@ -36,11 +37,16 @@ class WriteRun(ChangeRun):
     ) -> None:
         session.cluster.refresh(session.deadline)
         sentence = f"write {subject} to topic {target.topic}"
-        sentence += "" if target.partition is None else f", partition {target.partition}"
+        partitioner = partitioner_of(session.target, session.connection_settings)
+        self._partitions, warning = place_record(
+            session.cluster, record, target.topic, target.partition, partitioner, session.deadline
+        )
+        numbers = [str(number) for number in self._partitions if number is not None]
+        sentence += f", partition{'s' * (len(numbers) > 1)} {', '.join(numbers)}" if numbers else ""
         plan = Plan(
             sentence,
             steps=(Step("record.produce", sentence, {}),),
-            warnings=(_TOMBSTONE,) if record.value is None else (),
+            warnings=tuple(filter(None, (_TOMBSTONE if record.value is None else "", warning))),
             cluster_id=session.cluster.cluster_id,
             summary=(*_described(record), *(f"  {note}" for note in notes)),
         )
@@ -56,12 +62,11 @@ class WriteRun(ChangeRun):
         """Write the record, with a new timestamp, and report its address."""
         refuse(self.ruling(answer._replace(can_ask=False)))
         session, target = self.session, self._target
-        partition, offset = write_record(
-            session.cluster, self._record, target.topic, target.partition, session.deadline
-        )
-        self._written()
-        address = f"{target.topic}:{partition}@{offset}"
-        yield Verified(Change(Resource("record", address), None, {}), {}, f"wrote record {address}")
+        for chosen in self._partitions:
+            partition, offset = write_record(session.cluster, self._record, target.topic, chosen, session.deadline)
+            self._written()
+            address = f"{target.topic}:{partition}@{offset}"
+            yield Verified(Change(Resource("record", address), None, {}), {}, f"wrote record {address}")
 
 
 def _described(record: Record) -> tuple[str, ...]:

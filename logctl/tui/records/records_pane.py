@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+from itertools import takewhile
 from typing import TYPE_CHECKING, Any, Final, cast
 
 from rich.cells import cell_len, set_cell_size
+from rich.segment import Segment
+from rich.style import Style
 from textual.app import ComposeResult
 from textual.containers import Vertical
 from textual.message import Message
+from textual.strip import Strip
 from textual.timer import Timer
 from textual.widgets import Static
 
@@ -16,11 +20,15 @@ from logctl.admin.listings.units import rate_count_text
 from logctl.admin.wording import counted
 from logctl.common.errors import LogctlError
 from logctl.tui.records.browsing import TopicBrowsing
+from logctl.tui.records.search_marks import marked_ranges, split_at_marks
+from logctl.tui.widgets.columns import GAP, MUTED
+from logctl.tui.widgets.styled import KEY, Span, content
 from logctl.tui.widgets.table import ItemTable, PaintedLine
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from logctl.admin.records.search import RecordSearch
     from logctl.tui.app import DashboardApp
     from logctl.tui.data.collect import Item
     from logctl.tui.screens.messages import Messages
@@ -38,6 +46,7 @@ class RecordTable(ItemTable):
         self._browsing = browsing
         self._operation = 0
         self._timer: Timer | None = None
+        self._marked_terms = browsing.terms
 
     def show(self, items: Sequence[Item], columns: Sequence[TableColumn] | None = None) -> None:
         """The cursor goes to the newest record of a page that was read backwards, and stays there while new ones
@@ -47,6 +56,9 @@ class RecordTable(ItemTable):
         is_new = browsing.number != self._operation
         before = len(self.shown)
         super().show(items, columns)
+        if browsing.terms is not self._marked_terms:
+            self._marked_terms = browsing.terms
+            self.refresh()
         if not self.shown:
             return
         if is_new:
@@ -74,6 +86,19 @@ class RecordTable(ItemTable):
         else:
             self._browsing.search("")
 
+    def render_line(self, y: int) -> Strip:
+        """Highlight the matches of the search, from the key on."""
+        strip, terms = super().render_line(y), self._browsing.terms
+        if terms is None or not self.shown or y < self._title_lines:
+            return strip
+        columns = zip(self._visible, self._widths, strict=True)
+        start = sum(width + GAP for _, width in takewhile(lambda pair: pair[0].number, columns))
+        segments = list(strip)
+        pieces = split_at_marks([segment.text for segment in segments], marked_ranges(strip.text, terms.marks, start))
+        styles = [segment.style or Style() for segment in segments]
+        marked = [style + Style(underline=True, reverse=not style.reverse) for style in styles]
+        return Strip([Segment(text, (marked if is_marked else styles)[index]) for index, text, is_marked in pieces])
+
     def _line(self, index: int) -> PaintedLine | None:
         """Of a value that is too long its beginning is shown."""
         line = super()._line(index)
@@ -95,6 +120,7 @@ class RecordsPane(Vertical):
     def __init__(self, view: Messages) -> None:
         super().__init__(classes="live")
         self._view = view
+        self._shown_terms: RecordSearch | None = None
         self._checked_id = view.summary_topic_id
         """The summary may be left from an earlier visit, so only a change of its topic id counts."""
 
@@ -108,12 +134,13 @@ class RecordsPane(Vertical):
             yield Static("a dashboard recording does not include the records of topics", markup=False)
             return
         try:
-            browsing = view.browsing = TopicBrowsing(view.topic, view.partition, app.cluster, app.collector)
+            browsing = view.browsing = TopicBrowsing(view.topic, view.partition, app.cluster, app.collector, view.forms)
         except LogctlError as error:
             yield Static(neutral(error.with_hint()), markup=False)
             return
         browsing.changed = lambda: cast(None, self.post_message(self.PageChanged()))
         yield RecordTable(browsing)
+        yield Static(id="terms", classes="bar")
         yield Static(id="progress", classes="bar", markup=False)
 
     def on_mount(self) -> None:
@@ -157,11 +184,23 @@ class RecordsPane(Vertical):
         """Called with the rows of the table."""
         if self._view.browsing is not None:
             self._start_over_if_recreated(self._view.browsing)
-            line, text = self.query_one("#progress", Static), progress_text(self._view.browsing)
+            line, text = self.query_one("#progress", Static), progress_text(self._view.browsing, self._view.arrived)
             if line.content != text:
                 line.update(text, layout=False)
             browsing, page = self._view.browsing, self._view.browsing.page
+            self._show_terms(browsing.terms)
             line.set_class(bool(browsing.notice or page.notices or page.offline or browsing.error), "notice")
+
+    def _show_terms(self, search: RecordSearch | None) -> None:
+        """Show how the search was understood."""
+        if search is self._shown_terms:
+            return
+        self._shown_terms, line = search, self.query_one("#terms", Static)
+        spans: list[Span] = []
+        for term in search.terms if search else ():
+            spans += [(" and " if spans else "search: ", MUTED), (neutral(term.description), KEY)]
+        line.update(content([spans]))
+        line.display = search is not None
 
     def focus(self, scroll_visible: bool = True) -> Any:
         """The table gets the focus."""
@@ -170,8 +209,8 @@ class RecordsPane(Vertical):
         return self
 
 
-def progress_text(browsing: TopicBrowsing) -> str:
-    """What is done, how far it is, and what can be done about it."""
+def progress_text(browsing: TopicBrowsing, arrived: int = 0) -> str:
+    """What is done, how far it is, and what can be done about it. `arrived`: the offsets written since the read."""
     page, done = browsing.page, browsing.page.progress
     if browsing.error is not None:
         said = [browsing.error.message, browsing.error.hint] if browsing.items else []
@@ -189,6 +228,9 @@ def progress_text(browsing: TopicBrowsing) -> str:
         parts.append("following new records; press f to stop")
     elif browsing.is_running:
         parts.append("reading records; press x to stop")
+    elif arrived:
+        parts.insert(1, f"about {counted(arrived, 'new record')} not shown, press f to follow")
+        parts.append("" if page.is_first and page.is_last else _where(browsing))
     elif page.held and not (browsing.search_text and page.is_first and page.is_last):
         parts.append(_where(browsing))
     if browsing.masks:

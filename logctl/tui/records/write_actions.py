@@ -29,6 +29,7 @@ def write_new(app: DashboardApp, browsing: TopicBrowsing) -> None:
     last = browsing.items[-1]["record"].record.value if browsing.items else None
     has_schema = last is not None and browsing.schemas.is_loaded(last)
     source = new_source(browsing.topic, browsing.partition, SCHEMA if has_schema else JSON if is_json else TEXT)
+    source = source.with_numbers(browsing.format.numbers)
     _edit(app, browsing, "a new record", source, source.draft)
 
 
@@ -37,6 +38,7 @@ def edit_and_resend(app: DashboardApp, browsing: TopicBrowsing, whole: BrowsedRe
     if whole.is_masked:
         raise Declined("a record changed by a masking rule cannot be edited", "press n to write a new record")
     source = source_of(browsing.topic, whole.partition, whole.record, browsing.decoder, browsing.schemas)
+    source = source.with_numbers(browsing.format.numbers)
     _edit(app, browsing, f"an edited copy of {_address(browsing, whole)}", source, source.draft)
 
 

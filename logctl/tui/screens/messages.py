@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import threading
 from collections.abc import Callable, Sequence
+from functools import partial
 from typing import TYPE_CHECKING, Final, cast
 
 from logctl.admin.wording import counted
@@ -21,7 +22,9 @@ from logctl.tui.widgets.columns import TableColumn
 if TYPE_CHECKING:
     from textual.widget import Widget
 
+    from logctl.admin.contexts.session import Session
     from logctl.admin.records.browse import BrowsedRecord
+    from logctl.admin.records.text import Forms
     from logctl.tui.app import DashboardApp
     from logctl.tui.data.store import ReadingStore
     from logctl.tui.records.browsing import TopicBrowsing
@@ -80,12 +83,16 @@ def _search_help(dashboard: Dashboard, items: Sequence[Item]) -> None:
 
 def _open(dashboard: Dashboard, items: Sequence[Item]) -> None:
     from logctl.tui.records.record_screen import RecordScreen
+    from logctl.tui.widgets.prompt import Prompt
 
     app, browsing = cast("DashboardApp", dashboard), _browsing(dashboard)
     table = app.table
     assert table is not None
     shown = list(table.shown)
     first = next((index for index, item in enumerate(shown) if item is table.current), 0)
+
+    def filter_by(term: str) -> None:
+        app.post_message(Prompt.Changed(f"{app.filter_text} {term}".strip()))
 
     def closed(result: tuple[int, bool] | None) -> None:
         index, edits = result or (first, False)
@@ -94,7 +101,9 @@ def _open(dashboard: Dashboard, items: Sequence[Item]) -> None:
         if edits:
             app.do(_EDIT._replace(run=lambda dashboard, items: _edit(dashboard, [shown[index]])))
 
-    screen = RecordScreen(browsing.topic, _records(shown), first, browsing.decoder, _whole(app, browsing))
+    screen = RecordScreen(
+        browsing.topic, _records(shown), first, browsing.decoder, _whole(app, browsing), browsing.terms, filter_by
+    )
     app.push_screen(screen, closed)
 
 
@@ -222,6 +231,40 @@ def _show_fields(dashboard: Dashboard, fields: Sequence[str]) -> None:
     cast("DashboardApp", dashboard).show_rows(columns=True)
 
 
+def _choose_formats(dashboard: Dashboard, items: Sequence[Item]) -> None:
+    from logctl.admin.records.topic_formats import with_choices
+    from logctl.tui.dialogs.ask_screen import AskScreen
+
+    view, browsing = cast("Messages", dashboard.view), _browsing(dashboard)
+    before = browsing.format.forms
+
+    def take(text: str, is_confirmed: bool) -> str:
+        forms = with_choices(before, text.split())
+        view.store.put(Reading(f"formats of {view.topic}", ReadItems((), facts={"forms": list(forms)})))
+        browsing.show_as(forms)
+        return ""
+
+    lines = [
+        "Formats: string, short, int, long, float, double.",
+        f"To keep a format, set logctl.format={view.topic}:key=long in the context.",
+    ]
+    text = f"key={before.key} value={before.value}"
+    screen = AskScreen("Show numbers", lines, take, lambda text: with_choices(before, text.split()), text)
+    cast("DashboardApp", dashboard).push_screen(screen)
+
+
+def _read_ends(topic: str, partition: int | None, session: Session, visible: Sequence[str]) -> ReadItems:
+    """Return the end offsets of the partitions that have a leader."""
+    from logctl.client.positions import ranges
+
+    cluster = session.cluster
+    [described] = cluster.refresh(session.deadline, [topic]).topics
+    numbers = [entry.partition_index for entry in described.partitions if entry.leader_id >= 0]
+    places = [(topic, number) for number in numbers if partition in (None, number)]
+    held = ranges(cluster, places, False, session.deadline)
+    return ReadItems((), facts={"ends": [[number, span.end] for (_, number), span in held.items()]})
+
+
 def _open_settings(dashboard: Dashboard, items: Sequence[Item]) -> None:
     dashboard.open("configs", cast("Messages", dashboard.view).topic)
 
@@ -247,6 +290,7 @@ class Messages(TopicPage):
         Action("messages.copy", "Copy as JSON", _copy, "c", SOME),
         Action("messages.produce", "Copy record to a topic", _produce, "K", ONE, _WRITES),
         Action("messages.no-columns", "Reset the columns", lambda app, items: _show_fields(app, ()), "", hint=False),
+        Action("messages.formats", "Show numbers", _choose_formats, "#", hint=False),
         Action("messages.configs", "Settings", _open_settings, "s", hint=False),
         Action("messages.stop", "Stop reading", _on_browsing(lambda browsing: browsing.stop()), "x", hint=False),
         Action("messages.again", "Reload records", _on_browsing(lambda browsing: browsing.again()), "r", hint=False),
@@ -266,12 +310,31 @@ class Messages(TopicPage):
         return self.store.fact(f"columns of {self.topic}", "fields") or ()
 
     @property
+    def forms(self) -> Forms | None:
+        """The formats that the operator chose; they are kept like the columns."""
+        from logctl.admin.records.text import Forms
+
+        chosen = self.store.fact(f"formats of {self.topic}", "forms")
+        return Forms(*chosen) if chosen else None
+
+    @property
+    def _ends_source(self) -> PolledSource:
+        name = f"end offsets of {self.topic}:{'all' if self.partition is None else self.partition}"
+        return PolledSource(name, 3.0, partial(_read_ends, self.topic, self.partition))
+
+    @property
+    def arrived(self) -> int:
+        """How many offsets were written since the shown records were read."""
+        ends = dict(self.store.fact(self._ends_source.name, "ends") or ())
+        return 0 if self.browsing is None else self.browsing.arrived(ends)
+
+    @property
     def summary_topic_id(self) -> str | None:
         """In hexadecimal, as the summary above the records has read it last."""
         return (self.store.item(summary_source(self.topic).name, self.topic) or {}).get("topic_id")
 
     def sources(self) -> Sequence[PolledSource]:
-        return (summary_source(self.topic),)
+        return summary_source(self.topic), self._ends_source
 
     def columns(self) -> Sequence[TableColumn]:
         return record_columns(self.width, self.fields, with_partition=self.partition is None)
@@ -282,7 +345,8 @@ class Messages(TopicPage):
     def detail(self, item: Item, width: int) -> Detail | None:
         from logctl.tui.records.record_detail import record_detail
 
-        return record_detail(item, width)
+        terms = self.browsing.terms if self.browsing else None
+        return record_detail(item, width, terms.marks if terms else ())
 
     def notice(self) -> str:
         browsing = self.browsing
@@ -290,8 +354,8 @@ class Messages(TopicPage):
             return "reading…"
         if browsing.error is not None:
             return self._refusal(browsing.error)
-        if browsing.search_text:
-            return "no record matches the search; esc clears the search"
+        if browsing.terms is not None:
+            return f"no record matches the search for {browsing.terms.description}; esc clears the search"
         if browsing.page.offline:
             return "no records found; partitions without a leader could not be read"
         if any(held.end > held.first for held in browsing.page.held.values()):

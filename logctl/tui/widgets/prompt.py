@@ -27,6 +27,15 @@ class Match(NamedTuple):
     about: str = ""
 
 
+class _JoiningInput(Input):
+    """Takes all lines of a pasted text, such as indented JSON; `Input` drops the lines behind the first."""
+
+    def _on_paste(self, event: events.Paste) -> None:
+        event.stop()
+        event.prevent_default()
+        self.replace(" ".join(line.strip() for line in event.text.strip().splitlines()), *self.selection)
+
+
 class Prompt(Vertical):
     """Opened with one of the two signs. `complete`: what a text that is being typed may mean."""
 
@@ -64,7 +73,7 @@ class Prompt(Vertical):
         yield Static(id="matches", markup=False)
         with Horizontal(id="line"):
             yield Static(id="sign", markup=False)
-            yield Input(compact=True, select_on_focus=False)
+            yield _JoiningInput(compact=True, select_on_focus=False)
 
     def open(self, sign: str, text: str = "") -> None:
         """Show the line and begin to type."""

@@ -15,6 +15,7 @@ from support.clusters.node import running_node
 from support.clusters.registry import avro_record, running_registry
 from support.command_runner import run_command
 from support.dashboard import dashboard
+from textual.events import Paste
 
 ORDER = b'{"id": %d, "total": 0.10, "card": "4111", "customer": {"name": "Ann", "city": "Oslo"}}'
 BINARY = b"\x00\x00\x00\x00\x07\xff\r\n"
@@ -303,3 +304,54 @@ def test_the_copied_command_reads_the_shown_records_with_their_masks(node, keys,
 def test_flags_that_cannot_be_carried_out_are_refused(node, words):
     done = run_command("record", *words.split(), "-b", node.address)
     assert (done.code, done.out) == (2, "")
+
+
+def test_pasted_json_and_a_field_find_their_record_and_new_records_are_counted(node):
+    fill(node.address, "pasted", [(b"order-%d" % n, ORDER.replace(b" ", b"") % n) for n in range(20)])
+    with dashboard(node.address, "messages", "pasted", size=(80, 24)) as dash:
+        dash.wait_for("all records")
+        dash.press("/")
+        dash.app.post_message(Paste('  "id": 7,\n  "total": 0.10,\n'))
+        dash.wait_for("20 records, 1 match")
+        dash.wait_for("""search: the text '"id": 7, "total": 0.10,'""")
+        assert any(style.underline for style in dash.styles())
+        dash.type("x")
+        dash.wait_for("no record matches the search for the text")
+        dash.press("escape")
+        dash.wait_for("all records")
+        dash.press("enter")
+        dash.wait_for("filter by field")
+        dash.wait_for('"id": 19,')
+        dash.press("j", "j", "j", "j", "*")
+        dash.wait_for("search: $.id == 19")
+        dash.wait_for("20 records, 1 match")
+        fill(node.address, "pasted", [(b"late", b"1"), (b"late", b"2")])
+        dash.wait_for("about 2 new records not shown")
+
+
+def test_a_number_is_shown_and_its_tombstone_goes_to_every_partition_with_the_key(node):
+    fill(node.address, "numbered", [((42).to_bytes(8), b"personal")] * 2, partitions=2, cleanup_policy="compact")
+    with dashboard(node.address, "messages", "numbered") as dash:
+        dash.wait_for("000000000000002a")
+        dash.press("#")
+        dash.wait_for("Show numbers")
+        dash.burst(*"key=long", "enter")
+        dash.wait_until(lambda: [row["KEY"] for row in dash.rows()] == ["42", "42"], "keys as numbers")
+        dash.press("e")
+        dash.wait_for("long")
+        dash.press("shift+tab", "enter")
+        dash.wait_for("tombstone")
+        dash.press("down", "down", "enter")
+        dash.wait_for("by key")
+        dash.press("ctrl+r")
+        confirm(dash, "partitions 0, 1")
+        dash.wait_until(lambda: len(records_of(node, "numbered")) == 4, "both tombstones")
+    assert {record["partition"] for record in records_of(node, "numbered") if record["value"] is None} == {0, 1}
+
+
+def test_committed_offsets_are_decoded(node):
+    run_command("record", "consume", "orders", "-n", "1", "--group", "browsed", "-b", node.address)
+    with dashboard(node.address, "messages", "__consumer_offsets") as dash:
+        dash.wait_for('{"type":"Offs')
+        dash.burst("/", *"key:$.group=browsed $.offset=1", "enter")
+        dash.wait_for(" 1 match")

@@ -45,4 +45,5 @@ def _hashes(keys: BinaryColumn) -> NDArray[np.uint64]:
         mixed *= np.uint64(factor)
         mixed ^= mixed >> np.uint64(31)
     sums = np.concatenate([np.zeros(1, np.uint64), np.cumsum(mixed)])
-    return np.diff(sums[bounds])
+    hashes: NDArray[np.uint64] = np.diff(sums[bounds])
+    return hashes
