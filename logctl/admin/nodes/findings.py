@@ -40,6 +40,8 @@ class HealthFinding(NamedTuple):
     wanted_replicas: int = 0
     topic: str = ""
     """The topic to which a remedy applies: one whose loss can be accepted, or whose remote segments need verifying."""
+    evidence: object = None
+    """What a service's check has found out for its own causes."""
 
     @property
     def name(self) -> str:

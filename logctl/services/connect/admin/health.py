@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 from enum import Enum, auto
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final, cast
 
 from logctl.admin.causes.evidence import Unexplained
 from logctl.admin.causes.model import Cause, cause, change_remedy, positional, read_remedy
@@ -13,6 +14,9 @@ from logctl.admin.nodes.findings import HealthFinding, Severity
 from logctl.admin.nodes.health import ClusterView
 from logctl.admin.wording import counted
 from logctl.services.connect.plugin import CONNECT
+
+if TYPE_CHECKING:
+    from logctl.services.connect.admin.failed_record import RecordFailure
 
 _CONNECTORS_SHOWN: Final = 10
 
@@ -23,6 +27,7 @@ class ConnectCode(Enum):
 
 def connector_findings(session: Session, view: ClusterView, *, is_named: bool) -> list[HealthFinding]:
     """Return a finding for each failed connector. Only their settings are read, to mask secrets in the stack traces."""
+    from logctl.services.connect.admin.failed_record import record_failure
     from logctl.services.connect.admin.rest import ConnectApi
     from logctl.services.connect.admin.status import read_connectors
 
@@ -31,12 +36,16 @@ def connector_findings(session: Session, view: ClusterView, *, is_named: bool) -
     names = None  # workers before Apache Kafka 2.3 return only names
     if isinstance(expanded, dict):
         names = [name for name, entry in expanded.items() if _has_failed(entry)]
+    failed = [connector for connector in read_connectors(api, names).values() if connector.failures]
     hint = "Connect does not restart failed connectors or tasks: fix the cause, then restart the connector"
-    code = ConnectCode.CONNECTOR_FAILED
+    finding = HealthFinding(CONNECT.name, Severity.WARNING, "", "", hint, code=ConnectCode.CONNECTOR_FAILED)
     return [
-        HealthFinding(CONNECT.name, Severity.WARNING, f"connector {connector.name}", connector.cause, hint, code=code)
-        for connector in read_connectors(api, names).values()
-        if connector.failures
+        finding._replace(
+            subject=f"connector {connector.name}",
+            sentence=connector.cause,
+            evidence=record_failure(api, connector, len(view.brokers)) if len(failed) <= _CONNECTORS_SHOWN else None,
+        )
+        for connector in failed
     ]
 
 
@@ -56,7 +65,9 @@ def connector_causes(unexplained: Unexplained) -> Iterator[Cause]:
 
 
 def _connector_cause(finding: HealthFinding) -> Cause:
-    name = finding.name
+    name, failure = finding.name, cast("RecordFailure | None", finding.evidence)
+    if failure is not None and not failure.is_passed:
+        return _record_cause(finding, failure)
     remedies = [
         change_remedy("restart the failed connectors and tasks", "connector restart", connectors=[name], failed=True),
         read_remedy("describe the connector", ["connector", "describe", *positional(name)]),
@@ -65,6 +76,37 @@ def _connector_cause(finding: HealthFinding) -> Cause:
     return cause(
         "connector-failed", "warning", finding.subject, title, finding.sentence, hint=finding.hint, remedies=remedies
     )
+
+
+def _record_cause(finding: HealthFinding, failure: RecordFailure) -> Cause:
+    """A restart is no remedy here: the task would read the same record again."""
+    name, position = finding.name, failure.position
+    hint = "a restarted task fails on the same record: set a dead letter topic, or correct the converter"
+    remedies, detail = [read_remedy("describe the connector", ["connector", "describe", *positional(name)])], ""
+    if position is not None:
+        topic, number, offset = position["topic"], position["partition"], position["offset"]
+        detail = f"cannot convert {topic}:{number} offset {offset:,}; "
+        words = ["record", "consume", "--partition", str(number), "--from", str(offset), "-n", "1", *positional(topic)]
+        remedies = [read_remedy("show the record", words, position)]
+        if failure.preceding:
+            hint += (
+                f"; skipping the record would also skip {counted(failure.preceding, 'undelivered record')} before it"
+            )
+        else:
+            hint += "; or skip the record, and then restart the connector"
+            target = {"groups": [failure.group], "topic": [f"{topic}:{number}"], "to_offset": offset + 1}
+            remedies.append(change_remedy("skip the record", "group reset", **target))
+    dead_letters = f"dlq-{re.sub(r'[^A-Za-z0-9._-]', '-', name)}"[:249]
+    settings = {
+        "errors.tolerance": "all",
+        "errors.deadletterqueue.topic.name": dead_letters,
+        "errors.deadletterqueue.topic.replication.factor": str(max(1, min(3, failure.brokers))),
+        "errors.deadletterqueue.context.headers.enable": "true",
+    }
+    label = f"send such records to the dead letter topic {dead_letters}"
+    remedies.append(change_remedy(label, "connector set", connector=name, settings=settings))
+    title, detail = f"Connector {name} has failed on a record", detail + finding.sentence
+    return cause("connector-failed", "warning", finding.subject, title, detail, hint=hint, remedies=remedies)
 
 
 def _many_connectors(failed: Sequence[HealthFinding]) -> Cause:

@@ -20,6 +20,8 @@ from logctl.services.connect.admin.rest import SILENT_WORKER_HINT, ConnectApi, c
 from logctl.services.connect.admin.status import FAILED, RUNNING, STOPPED, Connector, Instance, read_connector
 
 _QUICK_POLLS_S: Final = 6.0
+_FAILED_SINK_S: Final = 10.0
+"""A sink's task meets its first record only after its group has formed, by default 3 s after the task's start."""
 _RESTART_S: Final = 1.5
 _RESTART_POLL_S: Final = 0.005
 _POLL_S: Final = 0.05
@@ -46,6 +48,9 @@ class Settling:
         self._expected = expected
         self._began_s = self._since_s = began_s
         self._stable_s = min(2.0, timeout_s / 10)
+        before = expected.before
+        if before is not None and before.type == "sink" and before.failures:
+            self._stable_s = min(_FAILED_SINK_S, timeout_s / 3)
         self._stale_s = min(6.0, timeout_s / 5)
         self._stale_failure_s = min(60.0, timeout_s / 5)
         self._without_tasks_s = min(60.0, timeout_s / 3)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shlex
 import signal
 import subprocess
 import sys
@@ -268,6 +269,35 @@ def test_the_dashboard_shows_a_failure_and_restarts_the_task(logctl, worker, tmp
         dash.press("y")
         dash.wait_for("restarted connector a-shown")
     logctl("connector", "delete", "a-shown", "-y")
+
+
+def test_a_sink_that_fails_on_a_record_skips_it_or_gets_a_dead_letter_topic(logctl, worker, tmp_path):
+    def cause():
+        [health] = json.loads(logctl("cluster", "health", "connect", "-o", "json", code=1).out)["clusters"]
+        return next(cause for cause in health["causes"] if cause["subject"] == "connector picky")
+
+    def apply(remedy, code=0):
+        logctl(*shlex.split(remedy["command"])[1:], "-y", "--timeout", "15s", code=code)
+
+    logctl("topic", "create", "mixed")
+    logctl("record", "produce", "mixed", stdin=b'no json\n{"n": 1}\n{broken\n{"n": 2}\n')
+    config = {"connector.class": "FileStreamSink", "topics": "mixed", "file": str(tmp_path / "out")}
+    config |= {"value.converter": "org.apache.kafka.connect.json.JsonConverter"}
+    config |= {"value.converter.schemas.enable": "false"}
+    (tmp_path / "picky.json").write_text(json.dumps({"name": "picky", "config": config, "initial_state": "STOPPED"}))
+    logctl("connector", "apply", tmp_path / "picky.json")
+    worker.logctl("connector", "resume", "picky")  # the task fails before or after the command ends
+    wait_until(lambda: listed(logctl, "picky")["failed"], "the failure", PATIENCE_S)
+    logctl("connector", "restart", "picky", "--failed", code=1)
+    show, skip, _ = cause()["remedies"]
+    assert show["record"] == {"topic": "mixed", "partition": 0, "offset": 0}
+    apply(skip)
+    show, dead_letters = cause()["remedies"]  # a skip would lose the record at offset 1
+    assert show["record"]["offset"] == 2
+    apply(dead_letters)
+    wait_until(lambda: (tmp_path / "out").read_text().count("n=") == 2, "the good records", PATIENCE_S)
+    assert logctl("record", "consume", "dlq-picky", "--from", "beginning", "-n", "1").out == "{broken\n"
+    logctl("connector", "delete", "picky", "-y")
 
 
 def test_the_dashboard_names_the_flag_when_no_connect_cluster_is_known(worker):

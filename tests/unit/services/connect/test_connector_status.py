@@ -54,7 +54,8 @@ def test_a_running_task_from_before_the_change_is_no_success():
 
 def test_a_failure_from_before_the_change_counts_only_when_it_stays_or_returns():
     before = connector("failed")
-    assert verdicts(before, (0, "failed"), (5, "failed"), (5.5, "running"), (8, "running"))[-1]
+    assert verdicts(before, (0, "failed"), (5, "failed"), (5.5, "running"), (16, "running"))[-1]
+    assert not any(verdicts(before, (0, "running"), (4, "running"))), "the sink has not met its first record yet"
     for readings in ([(0, "failed"), (6, "failed")], [(0, "restarting"), (0.1, "failed")]):
         with pytest.raises(OperationFailed):
             verdicts(before, *readings)
