@@ -110,6 +110,8 @@ class DashboardApp(App[None], inherit_bindings=False):
         self._tables: list[ItemTable] = []
         """The first has the view's rows."""
         self._entered: ResourceView | None = None
+        self._unread: set[str] = set()
+        """The view's sources that have delivered nothing since it was entered."""
         self._top, self._tabs = LinesView(id="top"), ClickableLine(id="tabs")
         self._status = StatusLine(self.refresh_frame)
         self._prompt = Prompt(self._completions)
@@ -224,6 +226,7 @@ class DashboardApp(App[None], inherit_bindings=False):
         if view is self._entered:
             return  # two views were opened before the first was shown
         self._entered = view
+        self._unread = {source.name for source in view.sources()}
         body = view.body() or ItemTable(id="table")
         with self.batch_update():
             await self.frame.body.remove_children()
@@ -271,7 +274,9 @@ class DashboardApp(App[None], inherit_bindings=False):
     def on_reading_delivered(self, message: ReadingDelivered) -> None:
         before = self.store.reading(message.reading.source)
         self.store.put(message.reading)
-        if message.reading.value is not before.value or message.reading.error is not before.error:
+        is_first = message.reading.source in self._unread
+        self._unread.discard(message.reading.source)
+        if is_first or message.reading.value is not before.value or message.reading.error is not before.error:
             self.refresh_soon()
         if before.error is not None and message.reading.error is None and not self.collector.frozen:
             self.collector.retry_failed()
@@ -293,6 +298,9 @@ class DashboardApp(App[None], inherit_bindings=False):
         for body in self.frame.body.children:
             if body.has_class("live"):
                 body.refresh_from_store()  # type: ignore[attr-defined]
+        for table in self._tables:
+            is_stream = self.view.framed and table.parent is not self.frame.body  # records and query results
+            table.is_loading = is_stream or bool(self._unread)
         self.refresh_frame()
 
     @property

@@ -194,7 +194,8 @@ def health(
         item = health_item(report, monitor.checks, with_target_flags(cause_monitor.causes(now, report), now.target))
         denied = {found.check: found.obstacle for found in report.findings if found.missing_right and found.obstacle}
         view = HEALTH.view([item], denied if checks and outcome == "ok" else {}, cluster_id=report.view.cluster_id)
-        return (view if checks else folded(view, report.findings))._replace(outcome=outcome, observed=report.view)
+        shown = view if checks else folded(view, report.findings)
+        return shown._replace(outcome=outcome, observed=cause_monitor.evidence)
 
     return look
 

@@ -9,7 +9,7 @@ from logctl.admin.causes.disks import disk_causes
 from logctl.admin.causes.evidence import Evidence, Unexplained, finding_text, severity_of
 from logctl.admin.causes.groups import group_causes
 from logctl.admin.causes.model import KINDS, LEVELS, Cause
-from logctl.admin.causes.producer_quota import quota_causes
+from logctl.admin.causes.producer_quota import quota_causes, without_quota_removal
 from logctl.admin.causes.services import service_causes
 from logctl.admin.causes.transactions import transaction_causes
 
@@ -33,6 +33,8 @@ def causes_of(evidence: Evidence) -> list[Cause]:
         *balance_causes(evidence, down, unexplained),
         *findings.other_causes(evidence, unexplained),
     ]
+    if any(cause["kind"] == "disk-filling" for cause in causes):
+        causes = without_quota_removal(causes)
     return sorted(causes, key=lambda cause: _rank(evidence, cause))
 
 

@@ -81,7 +81,8 @@ class ProducerQuota(NamedTuple):
 class Evidence(NamedTuple):
     """`complete`: all health checks ran, so causes without a check are wanted too. `growth`: by broker and log
     directory. `local`: the cluster's nodes on this machine, and `faults`: why they are down; `machines`: the node ids
-    in the context's inventory. `emptied`: the nodes on this machine that have lost their log directory."""
+    in the context's inventory. `emptied`: the nodes on this machine that have lost their log directory.
+    `has_groups`: the lag of the groups could be read."""
 
     view: ClusterView
     findings: Sequence[HealthFinding]
@@ -98,6 +99,7 @@ class Evidence(NamedTuple):
     faults: Mapping[int, NodeFault] = MappingProxyType({})
     producer_quota: ProducerQuota | None = None
     emptied: Mapping[int, LocalNode] = MappingProxyType({})
+    has_groups: bool = True
 
 
 class Unexplained:

@@ -16,6 +16,8 @@ _SAME_RATE: Final = 1.5
 """Rates that differ by less than this factor are averaged; a larger difference is a change of the rate."""
 _BURST: Final = 50
 """Growth that is this many times faster than in the interval before may be a single burst."""
+_PAUSE_S: Final = 60.0
+"""Steady growth has ended only after a pause of this length: producers under a quota write in bursts."""
 _SHRINKS: Final = 64
 _TOPICS: Final = 1000
 """An interval keeps the topics that grew most."""
@@ -31,8 +33,8 @@ class Shrink(NamedTuple):
 
 class Growth(NamedTuple):
     """Bytes per second of a log directory's volume, and of each topic that grows in the directory. `steady_s`: for how
-    long the volume has grown in every interval or in regular bursts; 0 after a single burst, and once the growth has
-    stopped. `watched_s`: the time since the first sample."""
+    long the volume has grown in every interval or in bursts; 0 after a single burst, and once the growth has stopped.
+    `watched_s`: the time since the first sample."""
 
     volume_rate: float
     topic_rates: Mapping[str, float]
@@ -74,6 +76,9 @@ class _History:
         self._intervals: deque[_Interval] = deque(maxlen=_INTERVALS)
         self._shrinks: deque[Shrink] = deque(maxlen=_SHRINKS)
         self._steady_s = 0.0
+        self._burst: list[_Interval] = []
+        """The last interval with growth, behind the pause before it."""
+        self._pause: list[_Interval] = []
 
     def add(self, at_s: float, free_bytes: int, sizes: Counter[str]) -> None:
         last_s, last_free_bytes, last_sizes = self._last
@@ -86,13 +91,28 @@ class _History:
         is_steady = bool(self._intervals) and 0 < newest.rate <= _BURST * self._intervals[-1].rate
         self._steady_s = (self._steady_s or self._intervals[-1].span_s) + newest.span_s if is_steady else 0.0
         self._intervals.append(newest)
-        bursts = self._regular_bursts()
+        bridged = self._across_pause(newest)
+        bursts = self._regular_bursts() or bridged
         recent = bursts or self._at_newest_rate()
         span_s = sum(interval.span_s for interval in recent)
         grown = sum((interval.topic_bytes for interval in recent), Counter[str]())
         rates = {name: size_bytes / span_s for name, size_bytes in grown.items()}
         steady_s = span_s if bursts else self._steady_s
         self.growth = Growth(_mean_rate(recent), rates, steady_s, watched_s, tuple(self._shrinks))
+
+    def _across_pause(self, newest: _Interval) -> list[_Interval]:
+        """The last burst with the pauses around it, if the logs grew steadily before; else no intervals."""
+        if not (self.growth and self.growth.steady_s and self.growth.topic_rates):
+            self._burst, self._pause = [newest], []
+        elif newest.rate * _BURST > self._burst[-1].rate:
+            self._burst, self._pause = [*self._pause, newest], []
+        else:
+            self._pause.append(newest)
+        cycle = [*self._burst, *self._pause]
+        has_ended = sum(interval.span_s for interval in self._pause) > _PAUSE_S or _mean_rate(cycle) <= 0
+        if has_ended:
+            self._burst, self._pause = [newest], []
+        return [] if has_ended or len(cycle) == 1 else cycle
 
     def _regular_bursts(self) -> list[_Interval]:
         """The last two pauses of the logs, each with the burst after it, unless the next burst is overdue or does not

@@ -57,6 +57,9 @@ class CauseMonitor:
         self._log_dirs: object = None
         self._log_dir_paths: set[str] = set()
         self._since_ms: dict[str, int | None] | None = None
+        self._has_groups = False
+        self.evidence: Evidence | None = None
+        """Of the last round."""
 
     def causes(self, session: Session, report: HealthReport) -> list[Cause]:
         """Data that cannot be read leaves out the causes that need it, and raises nothing."""
@@ -69,7 +72,7 @@ class CauseMonitor:
             self._read_groups(cluster, view, _share_of(session.deadline))
         now_ms = int(self._clock() * 1000)
         evidence = Evidence(view, report.findings, now_ms, self._limits, self._complete, self._backlogs)
-        evidence = evidence._replace(growth=self._meter.growth, retention=self._retention)
+        evidence = evidence._replace(growth=self._meter.growth, retention=self._retention, has_groups=self._has_groups)
         with suppress(LogctlError):
             evidence = _with_volume_settings(cluster, evidence, _share_of(session.deadline))
         if self._complete and not down_brokers(view) & view.brokers.keys():
@@ -78,18 +81,19 @@ class CauseMonitor:
                 evidence = evidence._replace(producer_quota=quota)
         if any(finding.serious for finding in report.findings) or view.certificate_days:
             evidence = self._with_nodes(session, evidence)
-        return self._dated(causes_of(_with_partition_sizes(evidence, self._tiered_sizes)), now_ms)
+        self.evidence = _with_partition_sizes(evidence, self._tiered_sizes)
+        return self._dated(causes_of(self.evidence), now_ms)
 
     def _read_groups(self, cluster: Cluster, view: ClusterView, deadline: Deadline) -> None:
         """Not while a listed broker is silent: its groups would use up the time, and be missing all the same."""
-        self._backlogs, self._retention, self._tiered_sizes = (), {}, {}
+        self._backlogs, self._retention, self._tiered_sizes, self._has_groups = (), {}, {}, False
         if down_brokers(view) & view.brokers.keys():
             return
         with suppress(LogctlError), self._reuse.reading("lag", view.taken_s, _LAG_REUSE):
             backlogs = self._reader.read(cluster, deadline)
             for filter_backlogs in hooks(lambda plugin: plugin.filter_backlogs):
                 backlogs = filter_backlogs(cluster, view.topics, backlogs, deadline)
-            self._backlogs = backlogs
+            self._backlogs, self._has_groups = backlogs, True
             topics = {entry.topic for backlog in self._backlogs for entry, _ in backlog.partitions}
             self._retention = read_retention(cluster, topics, deadline)
             self._tiered_sizes = tiered_sizes(cluster, self._retention, deadline)

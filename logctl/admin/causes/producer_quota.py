@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from datetime import datetime
 from typing import Final
@@ -17,6 +17,7 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 
 _LIMIT: Final = "producer_byte_rate"
+_NAME: Final = "throttle-left cluster quota"
 _RECENT_MS: Final = 7 * 86_400_000
 """A quota that has stayed for longer is taken to be intended."""
 
@@ -66,8 +67,15 @@ def quota_causes(evidence: Evidence) -> Iterator[Cause]:
             "All producers are throttled",
             f"a default produce quota of {rate_text(quota.rate)} per client, per broker is still in force "
             "(set from this machine)",
-            hint="if the produce quota was set to keep a disk from filling, remove it once the disk has free space",
+            hint="if the produce quota was set to keep a disk from filling, remove it once the producers write less or "
+            "the disk is larger: at their former rate the disk fills again",
             remedies=[change_remedy("remove the quota", "quota unset", limits=[_LIMIT], client_defaults=True)],
             since_ms=quota.set_ms,
             variant="quota",
         )
+
+
+def without_quota_removal(causes: Sequence[Cause]) -> list[Cause]:
+    """Return the causes as they are shown while a disk is at risk."""
+    hint = "keep the produce quota while a disk is at risk"
+    return [{**cause, "remedies": [], "hint": hint} if cause["name"] == _NAME else cause for cause in causes]

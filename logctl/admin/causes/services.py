@@ -154,6 +154,13 @@ def service_causes(unexplained: Unexplained) -> Iterator[Cause]:
         yield _service_cause(finding, SERVICE_CHECKS[finding.check])
 
 
+def is_service_silent(findings: Sequence[HealthFinding], kind: str) -> bool:
+    """Return whether the service whose check reports causes of this kind is down or does not answer."""
+    checks = {check.name for check in SERVICE_CHECKS.values() if kind in check.cause_kinds}
+    codes = (None, ServiceCode.LOCAL_DOWN)
+    return any(finding.check in checks and finding.serious and finding.code in codes for finding in findings)
+
+
 def _is_of_service(finding: HealthFinding) -> bool:
     """The counts of a query's late and unreadable records are information, and have no cause."""
     return finding.check in SERVICE_CHECKS and (finding.serious or finding.obstacle is not None)

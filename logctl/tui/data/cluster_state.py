@@ -16,6 +16,9 @@ NO_ANSWER: Final = "no-answer"
 REFUSED_LOGIN: Final = "refused-login"
 CRITICAL: Final = "critical"
 INFO: Final = "info"
+ACTIVE: Final = "active"
+RECOVERING: Final = "recovering"
+RESOLVED: Final = "resolved"
 
 
 def shown_causes(store: ReadingStore) -> Sequence[Item]:
@@ -27,6 +30,18 @@ def shown_causes(store: ReadingStore) -> Sequence[Item]:
         return []
     causes: Sequence[Item] | None = reading.value.facts.get("causes")
     return _of_findings(reading.value.items) if causes is None else causes
+
+
+def shown_incidents(store: ReadingStore) -> Sequence[Item]:
+    """The causes with the incidents that are recovering or resolved. Older recordings have only causes."""
+    incidents: Sequence[Item] | None = store.fact(HEALTH.name, "incidents")
+    return shown_causes(store) if incidents is None or store.is_stale(HEALTH) else incidents
+
+
+def state_of(incident: Item) -> str:
+    """Return 'active', 'recovering' or 'resolved'. A note that has ended counts as resolved."""
+    state: str = incident.get("state", ACTIVE)
+    return RESOLVED if state == RECOVERING and incident["is_note"] else state
 
 
 def _silence(store: ReadingStore) -> Item:

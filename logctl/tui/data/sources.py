@@ -2,18 +2,22 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from heapq import nlargest
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
-from logctl.common.errors import LogctlError
-from logctl.tui.data.broker_figures import broker_figures
+from logctl.common.errors import Cancelled, LogctlError
+from logctl.tui.data.broker_figures import broker_figures, rate_facts
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 
 if TYPE_CHECKING:
     from logctl.admin.catalogue.read_registry import Poll
+    from logctl.admin.causes.incident_log import IncidentLog
     from logctl.admin.contexts.session import Session
     from logctl.admin.nodes.health import ClusterView
+    from logctl.admin.records.byte_rates import ByteRates
     from logctl.admin.topics.topics import FoundTopics
     from logctl.client.link import Address
 
@@ -74,7 +78,7 @@ def _topics(session: Session, visible: Sequence[str]) -> ReadItems:
     return items
 
 
-_last_views: dict[tuple[Address, ...], ClusterView] = {}
+_last_seen: dict[tuple[Address, ...], tuple[ClusterView, IncidentLog]] = {}
 """By bootstrap addresses: a cluster that does not answer has no id."""
 
 
@@ -82,22 +86,44 @@ def _diagnose_silence(session: Session, error: LogctlError) -> Item:
     from logctl.admin.causes.unreachable import unreachable_cause
 
     addresses = tuple(session.cluster.client.bootstrap)
-    return unreachable_cause(error, addresses, _last_views.get(addresses))
+    view, incidents = _last_seen.get(addresses, (None, None))
+    cause = unreachable_cause(error, addresses, view)
+    if incidents is not None and not isinstance(error, Cancelled):
+        incidents.add_silence(cause, int(time.time() * 1000))
+    return cause
 
 
 def _health(session: Session, visible: Sequence[str]) -> ReadItems:
+    from logctl.admin.causes.incident_log import IncidentLog
     from logctl.admin.nodes.health import faulty_topics, partition_counts
 
-    view = kept(session, HEALTH.name, lambda: poller("cluster health"))(session)
-    _last_views[tuple(session.cluster.client.bootstrap)] = view.observed
-    [health] = view.items
+    report = kept(session, HEALTH.name, lambda: poller("cluster health"))(session)
+    view, incidents = report.observed.view, kept(session, "incidents", IncidentLog)
+    _last_seen[tuple(session.cluster.client.bootstrap)] = view, incidents
+    [health] = report.items
     whole = {**health, "checks": []}
     findings = whole.pop("findings")
-    whole |= partition_counts(view.observed)._asdict()
-    whole["faulty_topics"] = {name: counts._asdict() for name, counts in faulty_topics(view.observed).items()}
-    whole["moves"] = _moves(view.observed)
-    whole["broker_figures"] = broker_figures(view.observed, kept(session, "broker addresses", dict))
+    whole |= partition_counts(view)._asdict()
+    whole["incidents"] = incidents.add(report.observed, health["causes"])
+    whole["faulty_topics"] = {name: counts._asdict() for name, counts in faulty_topics(view).items()}
+    whole["moves"] = _moves(view)
+    bytes_in, bytes_out = _byte_rates(session, view)
+    whole |= rate_facts("in", bytes_in, view) | rate_facts("out", bytes_out, view)
+    whole["broker_figures"] = broker_figures(view, kept(session, "broker addresses", dict), bytes_in, bytes_out)
     return ReadItems([{"name": f"{one['check']} {one['subject']}", **one} for one in findings], facts=whole)
+
+
+def _byte_rates(session: Session, view: ClusterView) -> tuple[ByteRates, ByteRates]:
+    """Return the bytes in and out. The first verdict does not wait for the metrics."""
+    from logctl.admin.records.byte_rates import ByteRates, WriteMeter, local_starts
+
+    read_starts = partial(local_starts, session.cluster, session.deadline, view.has_remote_storage)
+    bytes_in = kept(session, "bytes in", WriteMeter).add(view, read_starts)
+    if not bytes_in.by_broker:
+        return bytes_in, ByteRates({}, {})
+    from logctl.admin.records.bytes_out import ReadMeter
+
+    return bytes_in, kept(session, "bytes out", ReadMeter).look(session.cluster, view, session.deadline)
 
 
 def _moves(view: ClusterView) -> list[dict[str, Any]]:
@@ -166,7 +192,7 @@ def _changes(session: Session, visible: Sequence[str]) -> ReadItems:
 
 TOPICS: Final = PolledSource("topics", 2.0, _topics)
 HEALTH: Final = PolledSource("health", 5.0, _health, diagnose=_diagnose_silence)
-"""Findings of the health checks; verdict, counts, topics with faults and the moves under way are facts."""
+"""Findings of the health checks; verdict, counts, incidents, faulty topics, moves and byte rates are facts."""
 LAG: Final = PolledSource("lag", 5.0, _lag)
 """Groups with their lag and verdict, each with its worst partitions."""
 PRODUCE_RATE: Final = PolledSource("produce rate", 2.0, _produce_rate)

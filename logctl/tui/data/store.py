@@ -9,7 +9,7 @@ from types import MappingProxyType
 from typing import Any, Final
 
 from logctl.tui.data.collect import Item, PolledSource, Reading, ReadItems
-from logctl.tui.data.trends import TREND_FIELDS, Trend
+from logctl.tui.data.trends import TRENDS, Trend
 
 _OVERDUE_INTERVALS: Final = 3
 _EMPTY: Final = ReadItems(())
@@ -27,7 +27,7 @@ class ReadingStore:
         self.is_read_only = False
         self.notices: Mapping[str, str] = {}
         """By a view's name: the demo's reason why the view is empty, in place of the view's own notice."""
-        self._trends = {source: Trend(field) for source, field in TREND_FIELDS.items()}
+        self._trends = {name: Trend(name) for name in TRENDS}
         self._readings: dict[str, Reading] = {}
         self._by_name: dict[str, Mapping[str, Item]] = {}
         """Items by source and name: a table that is sorted by a figure looks up one for each row."""
@@ -38,8 +38,9 @@ class ReadingStore:
         if reading.value is None and reading.error is not None and self.pace != math.inf:
             # A new worker does not have the last value.
             reading = before._replace(error=reading.error, cause=reading.cause)
-        if reading.source in self._trends:
-            self._trends[reading.source].add(reading, self.now_s())
+        for trend in self._trends.values():
+            if trend.source == reading.source:
+                trend.add(reading, self.now_s())
         self._readings[reading.source] = reading
         self._by_name[reading.source] = _NO_ITEMS if reading.value is None else reading.value.by_name
 
@@ -78,11 +79,11 @@ class ReadingStore:
         """Whether the last read failed, or the next is overdue."""
         return self.reading(source.name).error is not None or self.is_overdue(source)
 
-    def trend(self, source: str) -> Trend:
-        return self._trends[source]
+    def trend(self, name: str) -> Trend:
+        return self._trends[name]
 
     def clear(self) -> None:
         """Forget everything: another cluster is shown."""
         self._readings.clear()
         self._by_name.clear()
-        self._trends = {source: Trend(field) for source, field in TREND_FIELDS.items()}
+        self._trends = {name: Trend(name) for name in TRENDS}

@@ -13,8 +13,17 @@ _ITEM_SAMPLES: Final = 60
 _GAP_S: Final = 60.0
 """A sample stands for the time since the previous sample, but for no more than this."""
 
-TREND_FIELDS: Final[Mapping[str, str]] = {"produce rate": "records_per_s", "lag": "total_lag"}
-"""Source -> the field of its items that has a trend. The sum over the items is the cluster's figure."""
+BYTES_IN: Final = "bytes in"
+BYTES_OUT: Final = "bytes out"
+TRENDS: Final[Mapping[str, tuple[str, str]]] = {
+    "produce rate": ("produce rate", "records_per_s"),
+    "lag": ("lag", "total_lag"),
+    BYTES_IN: ("health", "bytes_in_per_s"),
+    BYTES_OUT: ("health", "bytes_out_per_s"),
+}
+"""Trend -> its source and field. A trend with the name of its source is of the items, whose sum is the cluster's
+figure. Another trend is of a fact."""
+TREND_SOURCES: Final = frozenset(source for source, _ in TRENDS.values())
 
 
 class TrendSample(NamedTuple):
@@ -25,14 +34,18 @@ class TrendSample(NamedTuple):
 
 
 class Trend:
-    def __init__(self, field: str) -> None:
-        self._field = field
+    def __init__(self, name: str) -> None:
+        self.source, self._field = TRENDS[name]
+        self.has_values = False
+        self._is_of_items = name == self.source
         self._samples: deque[TrendSample] = deque()
         self._of_items: dict[str, deque[float]] = {}
 
     def add(self, reading: Reading, now_s: float) -> None:
         if reading.error is not None or (reading.value and reading.value.errors and not reading.value.items):
             self._append(TrendSample(reading.failed_s or now_s, None))
+        elif reading.value is not None and reading.read_s is not None and not self._is_of_items:
+            self._append(TrendSample(reading.read_s, reading.value.facts.get(self._field)))
         elif reading.value is not None and reading.read_s is not None:
             if reading.value.facts.get(self._field, 0) is None:
                 return  # a rate needs two reads
@@ -47,6 +60,7 @@ class Trend:
         if not samples or sample.at_s - samples[-1].at_s > _GAP_S:
             self._of_items.clear()
         samples.append(sample)
+        self.has_values = self.has_values or sample.value is not None
         while samples[0].at_s < sample.at_s - SPAN_S - _GAP_S:
             samples.popleft()
 

@@ -16,7 +16,7 @@ from logctl.admin.listings.units import time_text
 from logctl.common.errors import OperationFailed
 from logctl.tui.data.collect import Collector, Item, PolledSource, Reading, ReadItems
 from logctl.tui.data.sources import HEALTH
-from logctl.tui.data.trends import SPAN_S, TREND_FIELDS
+from logctl.tui.data.trends import SPAN_S, TREND_SOURCES
 from logctl.tui.recordings.recording import ClusterRecording, RecordedReading, RecordedSource
 
 _OF_PARTITIONS: Final = "partitions "
@@ -123,7 +123,7 @@ class RecordingPlayer(Collector):
             found, _ = self._found(source.name)
             place = -1 if found is None else bisect_right(found.times, now_s) - 1
             if self._delivered.get(source.name) != place:
-                if found is not None and source.name in TREND_FIELDS:
+                if found is not None and source.name in TREND_SOURCES:
                     self._deliver_skipped(found, self._delivered.get(source.name), place)
                 self._delivered[source.name] = place
                 self._deliver(self._reading(source.name, place))

@@ -12,12 +12,13 @@ from logctl.admin.nodes.listing import LISTED, described
 from logctl.tui.control.actions import NOTHING, ONE, Action, changes, opens, opens_row
 from logctl.tui.data.cluster_state import shown_causes
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
-from logctl.tui.data.sources import reasons
+from logctl.tui.data.sources import HEALTH, reasons
 from logctl.tui.screens.logdirs import LogDirs
 from logctl.tui.screens.partitions import OF_BROKER
 from logctl.tui.view import Detail, ResourceView
 from logctl.tui.widgets.columns import ALERT, ESSENTIAL, GOOD, WARNING, TableColumn, figure, listed
 from logctl.tui.widgets.figure_columns import bar_column
+from logctl.tui.widgets.rate_columns import broker_figure, broker_rate_columns
 from logctl.tui.widgets.styled import table_lines, wrapped
 
 if TYPE_CHECKING:
@@ -226,11 +227,25 @@ class Brokers(ResourceView):
         columns = {column.title: column for column in LISTED.columns}
         store = self.store
         leader_skew = _skew_column("LEADER-SKEW", lambda item: item["leader_skew"], 4)
+
+        def out_of_sync(item: Item) -> Any:
+            return broker_figure(store, item, "out_of_sync")
+
         return [
             listed(columns["NODE"]),
             broker_state_column(),
             listed(columns["CONTROLLER"]._replace(spare=USEFUL)),
             _disk_column(lambda item: (store.item(VOLUMES.name, item["name"]) or {}).get("used_share"), 8),
+            *broker_rate_columns(store, (0, USEFUL)),
+            TableColumn(
+                "OUT-OF-SYNC",
+                lambda item: count_text(out_of_sync(item)),
+                out_of_sync,
+                number=True,
+                spare=USEFUL,
+                style=lambda item: WARNING if out_of_sync(item) else "",
+                is_known=lambda: bool(store.fact(HEALTH.name, "under_replicated")),
+            ),
             figure(size("FREE", "usable_bytes", spare=DETAIL), store, VOLUMES.name, _volume_style),
             figure(columns["SIZE"]._replace(spare=0), store, SIZES.name),
             figure(_skew_column("SIZE-SKEW", self._size_skew, 0), store, SIZES.name, self._size_style),

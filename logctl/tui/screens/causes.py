@@ -1,23 +1,28 @@
-"""What needs attention in the cluster: a row for each cause, with its effects and remedies."""
+"""What needs attention in the cluster: a row for each incident, with its effects and its remedies as a checklist."""
 
 from __future__ import annotations
 
+import time
 from collections.abc import Sequence
+from itertools import chain, repeat
 from typing import Final
 
 from logctl.admin.listings.text import neutral
 from logctl.tui.control.actions import ONE, Action, Dashboard
-from logctl.tui.data.cluster_state import shown_causes
+from logctl.tui.data.cluster_state import ACTIVE, RECOVERING, RESOLVED, shown_causes, shown_incidents, state_of
 from logctl.tui.data.collect import Item, PolledSource
 from logctl.tui.data.sources import HEALTH
 from logctl.tui.data.store import ReadingStore
 from logctl.tui.view import Detail, ResourceView
-from logctl.tui.widgets.columns import ALERT, GOOD, MUTED, STRONG, WARNING, TableColumn
+from logctl.tui.widgets.columns import ACCENT, ALERT, GOOD, MUTED, STRONG, WARNING, TableColumn
 from logctl.tui.widgets.header import seconds_text
 from logctl.tui.widgets.styled import KEY, Line, wrapped
 
 REMEDY_KEYS: Final = ("enter", "h", "H")
-_MARKS: Final = {"critical": ("●", ALERT), "warning": ("▲", WARNING), "info": ("○", MUTED), "good": ("●", GOOD)}
+_MARKS: Final = {
+    "critical": ("●", ALERT), "warning": ("▲", WARNING), "info": ("○", MUTED), "good": ("●", GOOD),
+    RECOVERING: ("~", ACCENT), RESOLVED: ("=", MUTED),
+}  # fmt: skip
 _VIEWS_OF_COMMANDS: Final = {
     "logdir list": "logdirs", "reassign status": "reassignments", "partition list": "partitions", "group lag": "groups",
     "txn list": "transactions", "txn describe": "transactions", "txn find-hanging": "transactions",
@@ -27,34 +32,103 @@ _EFFECTS_SHOWN: Final = 200
 
 
 def cause_columns(store: ReadingStore) -> list[TableColumn]:
-    def title(cause: Item) -> str:
-        since_ms = cause["since_ms"]
-        duration = "" if since_ms is None else f" for {seconds_text(max(0, store.now_s() - since_ms / 1000))}"
-        return neutral(f"{_MARKS[cause['severity']][0]} {cause['title']}{duration}")
+    """A narrow window leaves out the detail, and keeps the remedy."""
 
-    def remedy(cause: Item) -> str:
-        usable = [remedy for remedy in cause["remedies"][:1] if not (remedy["change"] and store.is_read_only)]
-        return neutral(f"→ {usable[0]['label']}") if usable else ""
+    def title(incident: Item) -> str:
+        text, since_ms = incident["title"], incident["since_ms"]
+        if incident.get("ended_ms"):
+            text = f"{_clock_text(incident['began_ms'])} to {_clock_text(incident['ended_ms'])} {text}"
+        elif since_ms is not None and state_of(incident) == ACTIVE:
+            text += f" for {seconds_text(max(0, store.now_s() - since_ms / 1000))}"
+        return neutral(f"{_mark(incident)[0]} {text}")
+
+    def detail(incident: Item) -> str:
+        is_pending = state_of(incident) != RESOLVED and _checklist(incident, store.is_read_only)
+        return neutral(
+            (is_pending and incident.get("progress")) or incident["detail"] * (state_of(incident) != RECOVERING)
+        )
+
+    def remedy(incident: Item) -> str:
+        if state_of(incident) == RESOLVED:
+            return neutral(_resolution(incident))
+        return neutral(_checklist(incident, store.is_read_only) or incident.get("progress", ""))
 
     return [
         TableColumn("CAUSE", title, title, style=_role, field="title", least=38, spans=_title_spans),
-        TableColumn("DETAIL", lambda cause: neutral(cause["detail"]), lambda cause: cause["detail"], spare=1, least=30),
-        TableColumn("REMEDY", remedy, remedy, spare=2, least=24, style=lambda cause: MUTED),
+        TableColumn("DETAIL", detail, lambda incident: incident["detail"], spare=2, least=30),
+        TableColumn("REMEDY", remedy, remedy, spare=1, least=30, style=lambda incident: MUTED),
     ]
 
 
-def _role(cause: Item) -> str:
-    return _MARKS[cause["severity"]][1]
+def _clock_text(time_ms: int) -> str:
+    return time.strftime("%H:%M", time.localtime(time_ms / 1000))
+
+
+def _resolution(incident: Item) -> str:
+    changes = "; ".join(incident["resolved_by"])
+    return f"resolved by: {changes}" if changes else "" if incident["is_note"] else "resolved"
+
+
+def _checklist(incident: Item, is_read_only: bool) -> str:
+    """Return a tick for each step that is done, and the next step with its key; empty without a next step."""
+    ticks = "[x] " * sum(remedy.get("is_done", False) for remedy in incident["remedies"])
+    for key, remedy in _keyed(incident):
+        is_usable = not is_read_only if remedy["change"] else not ticks
+        if is_usable and remedy.get("is_offered", True) and not remedy.get("is_done"):
+            return f"{ticks}[ ] {key or 'a'}: {remedy['label']}" if ticks else f"→ {remedy['label']}"
+    return f"{ticks}waiting for the effect" if ticks and not incident["progress"] else ""
+
+
+def _mark(incident: Item) -> tuple[str, str]:
+    state = state_of(incident)
+    return _MARKS[incident["severity"] if state == ACTIVE else state]
+
+
+def _role(incident: Item) -> str:
+    return _mark(incident)[1]
 
 
 def _title_spans(text: str, role: str) -> Line:
     return [(text[:1], role), (text[1:], "" if role == MUTED else STRONG)]
 
 
-def remedy_actions(cause: Item) -> list[Action]:
-    """A key for each of the first remedies."""
-    remedies = zip(REMEDY_KEYS, cause["remedies"], strict=False)
-    return [_remedy_action(f"causes.remedy-{number}", key, remedy) for number, (key, remedy) in enumerate(remedies, 1)]
+def _keyed(incident: Item) -> list[tuple[str, Item]]:
+    """Return each remedy with the key of its position. Later remedies have none, and are in the list of actions."""
+    return list(zip(chain(REMEDY_KEYS, repeat("")), incident["remedies"], strict=False))
+
+
+def remedy_actions(incident: Item) -> list[Action]:
+    """The key of a remedy that no longer applies says so, and never passes to another remedy."""
+    return [
+        (_remedy_action if remedy.get("is_offered", True) else _spent_action)(f"causes.remedy-{number}", key, remedy)
+        for number, (key, remedy) in enumerate(_keyed(incident), 1)
+        if key or remedy.get("is_offered", True)
+    ]
+
+
+def _spent_action(name: str, key: str, remedy: Item) -> Action:
+    title = f"{'done' if remedy['is_done'] else 'does not apply now'}: {remedy['label']}"
+    return Action(
+        name, title, lambda dashboard, items: dashboard.say(f"{title}; d shows all steps"), key, ONE, hint=False
+    )
+
+
+def skip_actions(store: ReadingStore, topic: str, partition: int, offset: int) -> list[Action]:
+    """Return the actions that skip this record, for each group or sink that is stalled at it. A single action has
+    the key that it has on the cause."""
+    position = {"topic": topic, "partition": partition, "offset": offset}
+    skips = [
+        (cause["subject"], remedy)
+        for cause in shown_causes(store)
+        if any(remedy["record"] == position for remedy in cause["remedies"])
+        for remedy in cause["remedies"]
+        if remedy["change"] == "group reset"
+    ]
+    key = REMEDY_KEYS[1] if len(skips) == 1 else ""
+    return [
+        _remedy_action(f"messages.remedy-{number}", key, {**remedy, "label": f"skip for {subject}"})
+        for number, (subject, remedy) in enumerate(skips, 1)
+    ]
 
 
 def _remedy_action(name: str, key: str, remedy: Item) -> Action:
@@ -77,7 +151,7 @@ def _remedy_action(name: str, key: str, remedy: Item) -> Action:
 
     is_copied = not (remedy["change"] or remedy["record"] or view)
     title = f"copy the command to {remedy['label']}" if is_copied else remedy["label"]
-    return Action(name, title, run, key, ONE, (noun, verb) if remedy["change"] else None)
+    return Action(name, title, run, key, ONE, (noun, verb) if remedy["change"] else None, not remedy.get("is_done"))
 
 
 class CausesView(ResourceView):
@@ -88,7 +162,7 @@ class CausesView(ResourceView):
         return (HEALTH,)
 
     def items(self) -> Sequence[Item]:
-        return shown_causes(self.store)
+        return shown_incidents(self.store)
 
     def columns(self) -> Sequence[TableColumn]:
         return cause_columns(self.store)
@@ -100,13 +174,22 @@ class CausesView(ResourceView):
         return _role(item) != MUTED
 
     def detail(self, item: Item, width: int) -> Detail:
+        state = state_of(item)
         lines: list[Line] = [[(item["detail"], _role(item) if self.faulty(item) else "")]]
-        if item["hint"]:
+        if state != ACTIVE:
+            outcome = _resolution(item) if state == RESOLVED else item["progress"]
+            lines = [[(outcome, _role(item))], [(f"last reported: {item['detail']}", MUTED)]]
+        elif item["hint"]:
             lines.append([(item["hint"], "")])
-        for number, remedy in enumerate(item["remedies"]):
-            key = REMEDY_KEYS[number] if number < len(REMEDY_KEYS) else ""
-            lines.append([(f"{key:6}", KEY), (remedy["label"], STRONG), (f"  {remedy['command']}", MUTED)])
-        if effects := item["effects"]:
+        for key, remedy in _keyed(item):
+            box = "[x]" if remedy.get("is_done") else "[ ]" if remedy["change"] else ""
+            if remedy.get("is_offered", True):
+                lines.append(
+                    [(f"{key:6}", KEY), (f"{box:4}{remedy['label']}", STRONG), (f"  {remedy['command']}", MUTED)]
+                )
+            elif remedy["is_done"]:
+                lines.append([(f"{'':6}{box} {remedy['label']}", GOOD)])
+        if state == ACTIVE and (effects := item["effects"]):
             lines += [(), [(f"Effects ({len(effects):,})", MUTED)]]
             lines += [[(f"· {effect}", "")] for effect in effects[:_EFFECTS_SHOWN]]
         return Detail(item["title"], [part for line in lines for part in wrapped(line, width, indent=2)])

@@ -2,35 +2,60 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from heapq import nlargest
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.groups.lag_verdict import SEVERITY
 from logctl.admin.listings.columns import Column, count, duration, frequency, plain, size
-from logctl.admin.listings.units import count_text, rate_count_text
+from logctl.admin.listings.units import count_text, rate_count_text, rate_text
 from logctl.admin.topics.listing import SIZED
 from logctl.admin.wording import counted
 from logctl.common.errors import AccessDenied
 from logctl.tui.control.actions import ONE, Action, opens_row
-from logctl.tui.data.cluster_state import INFO, plain_cause, shown_causes
+from logctl.tui.data.cluster_state import (
+    ACTIVE,
+    INFO,
+    RECOVERING,
+    RESOLVED,
+    plain_cause,
+    shown_causes,
+    shown_incidents,
+    state_of,
+)
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import CHANGES, HEALTH, LAG, PRODUCE_RATE, read_rows
+from logctl.tui.data.trends import BYTES_IN, BYTES_OUT
 from logctl.tui.screens.audit import change_style, change_time
 from logctl.tui.screens.brokers import broker_remedies, broker_state_column, load_columns
 from logctl.tui.screens.causes import cause_columns, remedy_actions
 from logctl.tui.screens.groups import STUCK_RECORD, lag_state, verdict_style
 from logctl.tui.view import ResourceView
-from logctl.tui.widgets.columns import ALERT, ESSENTIAL, GOOD, MUTED, NOT_READ, WARNING, TableColumn, figure, listed
+from logctl.tui.widgets.columns import (
+    ACCENT,
+    ALERT,
+    ESSENTIAL,
+    GOOD,
+    MUTED,
+    NOT_READ,
+    WARNING,
+    TableColumn,
+    figure,
+    listed,
+)
 from logctl.tui.widgets.figure_columns import trend_column
 from logctl.tui.widgets.header import seconds_text
+from logctl.tui.widgets.rate_columns import broker_rate_columns, topic_rate_columns
 from logctl.tui.widgets.styled import Line
 
 if TYPE_CHECKING:
     from textual.widget import Widget
 
     from logctl.admin.contexts.session import Session
+    from logctl.tui.widgets.overview_body import GraphPanel
 
 _SIZE: Final = listed(next(column for column in SIZED.columns if column.title == "SIZE"))
 _ROWS_MAX: Final = 30
@@ -108,7 +133,7 @@ class Overview(ResourceView):
         return "logctl cluster health"
 
     def body(self) -> Widget:
-        from logctl.tui.widgets.overview_body import GraphPanel, OverviewBody, OverviewPanels, TablePanel
+        from logctl.tui.widgets.overview_body import OverviewBody, OverviewPanels, TablePanel
 
         def table(
             title: str,
@@ -121,10 +146,9 @@ class Overview(ResourceView):
 
         panels = OverviewPanels(
             TablePanel(self._causes_title, lambda width: self.columns(), self.items, lambda: "checking…", True),
-            GraphPanel(self._produced_title, PRODUCE_RATE.name, GOOD),
-            GraphPanel(self._lag_title, LAG.name, WARNING),
+            self._graphs(),
             table("Brokers", HEALTH, self._broker_columns, self._brokers, "brokers not recorded")._replace(
-                counts_hidden=True
+                title=self._brokers_title, counts_hidden=True
             ),
             table(
                 "Busiest topics",
@@ -159,38 +183,71 @@ class Overview(ResourceView):
         return cause_columns(self.store)
 
     def items(self) -> Sequence[Item]:
-        causes = list(shown_causes(self.store))
+        causes = list(shown_incidents(self.store))
         if self.store.reading(HEALTH.name).value is None:
             return causes
-        if not self._serious():
-            is_partial = any(cause["kind"] == "not-permitted" for cause in causes)
-            checked = "all health checks permitted to this user passed" if is_partial else "the health checks passed"
-            causes.insert(0, plain_cause("sound", "good", "Nothing needs attention", checked))
         if (moves := self.store.fact(HEALTH.name, "moves")) and self.store.reading(HEALTH.name).error is None:
             topics = ", ".join(sorted({move["topic"] for move in moves}))
             causes.append(plain_cause("moving", INFO, f"Moving {counted(len(moves), 'partition')}", topics))
-        return causes
+        return causes or [plain_cause("sound", "good", "Nothing needs attention", "the health checks passed")]
 
     def detail(self, item: Item, width: int) -> None:
         """The panels have rows of several kinds, and no pane."""
 
     def faulty(self, item: Item) -> bool:
-        return item["severity"] not in (INFO, "good")
-
-    def _serious(self) -> int:
-        return sum(cause["severity"] != INFO for cause in shown_causes(self.store))
+        return item["severity"] not in (INFO, "good") and state_of(item) != RESOLVED
 
     def _causes_title(self) -> Line:
-        return [(f"Needs attention  {self._serious():,}" if self._serious() else "Health", "")]
+        """Counts every row of the list."""
+        counts = Counter(
+            INFO if state_of(row) == ACTIVE and row["severity"] == INFO else state_of(row)
+            for row in self.items()
+            if row["severity"] != "good"
+        )
+        is_partial = any(cause["kind"] == "not-permitted" for cause in shown_causes(self.store))
+        sound = "Cluster sound as far as checked" if is_partial else "Cluster sound"
+        parts = [
+            f"Needs attention  {counts[ACTIVE]:,}" if counts[ACTIVE] else "" if counts[RECOVERING] else sound,
+            f"{counts[RECOVERING]:,} recovering" if counts[RECOVERING] else "",
+            counted(counts[INFO], "note") if counts[INFO] else "",
+            f"{counts[RESOLVED]:,} resolved" if counts[RESOLVED] else "",
+        ]
+        return [(", ".join(filter(None, parts)) if counts else "Health", "")]
 
     # -- graphs --------------------------------------------------------------------------------------------------------
 
+    def _graphs(self) -> list[GraphPanel]:
+        """A graph without a figure leaves its room to the others. Records stand in for bytes that are not reported."""
+        from logctl.tui.widgets.overview_body import GraphPanel
+
+        def has(trend: str) -> bool:
+            return self.store.trend(trend).has_values
+
+        return [
+            GraphPanel(partial(self._bytes_title, "in"), BYTES_IN, GOOD, lambda: has(BYTES_IN), is_bytes=True),
+            GraphPanel(self._produced_title, PRODUCE_RATE.name, GOOD, lambda: not has(BYTES_IN)),
+            GraphPanel(partial(self._bytes_title, "out"), BYTES_OUT, ACCENT, lambda: has(BYTES_OUT), is_bytes=True),
+            GraphPanel(self._lag_title, LAG.name, WARNING, lambda: bool(self.store.items(LAG.name))),
+        ]
+
+    def _bytes_title(self, direction: str) -> Line:
+        rate = self.store.fact(HEALTH.name, f"bytes_{direction}_per_s")
+        if rate is None or self.store.is_stale(HEALTH):
+            return self._title(direction.title(), HEALTH)
+        least = "at least " if self.store.fact(HEALTH.name, f"bytes_{direction}_is_partial") else ""
+        records = self._records_text() if direction == "in" else ""
+        return [(f"{direction.title()}  {least}{rate_text(rate)}", ""), (f"  {records}" if records else "", MUTED)]
+
     def _produced_title(self) -> Line:
+        records = self._records_text()
+        return [(f"Produced  {records}", "")] if records else self._title("Produced", PRODUCE_RATE)
+
+    def _records_text(self) -> str:
         rate = self.store.trend(PRODUCE_RATE.name).newest
         if rate is None or self.store.is_overdue(PRODUCE_RATE):
-            return self._title("Produced", PRODUCE_RATE)
+            return ""
         about = "about " if self.store.fact(PRODUCE_RATE.name, "partial") else ""
-        return [(f"Produced  {about}{rate_count_text(round(rate, 1), 'records')}", "")]
+        return about + rate_count_text(round(rate, 1), "records")
 
     def _lag_title(self) -> Line:
         trend = self.store.trend(LAG.name)
@@ -204,6 +261,14 @@ class Overview(ResourceView):
 
     # -- tables --------------------------------------------------------------------------------------------------------
 
+    def _brokers_title(self) -> Line:
+        """With the partitions that lack a replica or a leader."""
+        title = list(self._title("Brokers", HEALTH))
+        for fact, role in (("under_replicated", WARNING), ("offline", ALERT)):
+            if (number := self.store.fact(HEALTH.name, fact)) is not None and not self.store.is_stale(HEALTH):
+                title.append((f"  {number:,} {fact.replace('_', '-')}", role if number else MUTED))
+        return title
+
     def _brokers(self) -> Sequence[Item]:
         """Brokers that are down come first."""
         brokers = self.store.fact(HEALTH.name, "broker_figures") or ()
@@ -215,10 +280,11 @@ class Overview(ResourceView):
         return [
             listed(plain("ID", "id", number=True)),
             broker_state_column(),
-            listed(plain("ADDRESS", "address", spare=2)),
+            listed(plain("ADDRESS", "address", spare=3)),
             listed(plain("RACK", "rack", spare=4)),
-            *load_columns(self._brokers, max(6, min(20, (width - 80) // 4))),
-            listed(Column("ROLE", lambda item: "controller" if item["controller"] else "", spare=1)),
+            *broker_rate_columns(self.store, (0, 1)),
+            *load_columns(self._brokers, max(4, min(20, (width - 104) // 4))),
+            listed(Column("ROLE", lambda item: "controller" if item["controller"] else "", spare=2)),
         ]
 
     def _topics(self) -> Sequence[Item]:
@@ -231,10 +297,11 @@ class Overview(ResourceView):
     def _topic_columns(self, width: int) -> Sequence[TableColumn]:
         return [
             listed(plain("TOPIC", "name"))._replace(least=14),
-            listed(frequency("WRITES", "records_per_s")),
-            trend_column(self.store.trend(PRODUCE_RATE.name), lambda item: GOOD, spare=1),
-            figure(size("SIZE", "size_bytes", spare=2), self.store, _TOPIC_FIGURES.name, missing=NOT_READ),
-            figure(plain("KEEPS", "retention", spare=3), self.store, _TOPIC_FIGURES.name, missing=NOT_READ),
+            *topic_rate_columns(self.store, (0, 1)),
+            listed(frequency("WRITES", "records_per_s", spare=1)),
+            trend_column(self.store.trend(PRODUCE_RATE.name), lambda item: GOOD, spare=2),
+            figure(size("SIZE", "size_bytes", spare=3), self.store, _TOPIC_FIGURES.name, missing=NOT_READ),
+            figure(plain("KEEPS", "retention", spare=4), self.store, _TOPIC_FIGURES.name, missing=NOT_READ),
         ]
 
     def _groups(self) -> Sequence[Item]:

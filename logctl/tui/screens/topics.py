@@ -20,6 +20,7 @@ from logctl.tui.screens.sql import first_rows
 from logctl.tui.screens.topic_page import FAULTS, faults_role, faults_text, figure_meter, records_text, topic_faults
 from logctl.tui.view import Detail, ResourceView, field_lines
 from logctl.tui.widgets.columns import ESSENTIAL, MUTED, NOT_READ, TableColumn, figure, listed
+from logctl.tui.widgets.rate_columns import topic_rate_columns
 from logctl.tui.widgets.styled import Line, table_lines
 
 if TYPE_CHECKING:
@@ -147,6 +148,7 @@ class Topics(ResourceView):
             size._replace(spare=1),
             on_disk._replace(spare=8),
             *(figure(column, self.store, _FIGURES, missing=NOT_READ) for column in (_RECORDS, _RATE)),
+            *topic_rate_columns(self.store, (2, 4)),
             figure(_RETENTION, self.store, _FIGURES, missing=NOT_READ)._replace(least=10),
             TableColumn("READERS", self._readers_text, self._reader_count, number=True, spare=7),
             faults._replace(text=self._faults_text, value=self._faults_value, field="", spare=ESSENTIAL, least=18),
@@ -167,6 +169,7 @@ class Topics(ResourceView):
             *self._remote_fields(item),
             ("records", cells["RECORDS"](item)),
             ("rate", cells["RATE"](item)),
+            *((title.lower(), text) for title in ("IN", "OUT") if (text := cells[title](item)) != UNKNOWN),
             ("last write", figure(_LAST_WRITE, self.store, _FIGURES, missing=NOT_READ).text(item)),
             ("retention", cells["RETENTION"](item)),
             ("readers", self._reader_names(item)),

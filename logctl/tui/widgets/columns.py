@@ -49,7 +49,7 @@ class TableColumn(NamedTuple):
     all columns. `field`: of the item, where the column shows nothing but that; a filter searches these.
     `least`: cells that a name has before columns are left out for it. `spans`: splits the aligned text of a cell, given
     with its role, into parts of several roles. `is_drawing`: the cursor's bar leaves the cell out, because
-    reversed blocks show the opposite shape."""
+    reversed blocks show the opposite shape. `is_known`: False hides a figure that the cluster does not report."""
 
     title: str
     text: Callable[[Item], str]
@@ -62,6 +62,7 @@ class TableColumn(NamedTuple):
     least: int = 16
     spans: Callable[[str, str], Sequence[tuple[str, str]]] = lambda text, role: ((text, role),)
     is_drawing: bool = False
+    is_known: Callable[[], bool] = lambda: True
 
     @property
     def has_names(self) -> bool:

@@ -10,14 +10,18 @@ from logctl.tui.widgets.styled import BLOCKS, Line
 
 AXIS_CELLS: Final = 6
 _PREFIXES: Final = ("", "k", "M", "G", "T", "P", "E")
+_BYTE_UNITS: Final = ("B", "Ki", "Mi", "Gi", "Ti", "Pi", "Ei")
 
 
-def graph_lines(values: Sequence[float | None], height: int, role: str) -> list[Line]:
+def graph_lines(values: Sequence[float | None], height: int, role: str, *, is_bytes: bool = False) -> list[Line]:
     """A column for each value, behind an axis of AXIS_CELLS. Zero is the lowest block, unlike a gap."""
-    top = _round_up(max((value for value in values if value is not None), default=0.0))
+    highest = max((value for value in values if value is not None), default=0.0)
+    power = max(0, int(highest * 1.28).bit_length() - 1) // 10 if is_bytes else 0  # from 800 on, the next unit
+    rounded = _round_up(highest / 1024**power)
+    top = rounded * 1024**power
     steps = height * len(BLOCKS)
     levels = [0 if value is None else max(1, round(value / top * steps)) for value in values]
-    labels = {0: "0", height - 1: short_number(top)}
+    labels = {0: "0", height - 1: f"{rounded:g}{_BYTE_UNITS[power]}" if is_bytes else short_number(top)}
     return [
         [(f"{labels.get(row, ''):>{AXIS_CELLS - 1}} ", MUTED), ("".join(_block(level, row) for level in levels), role)]
         for row in reversed(range(height))

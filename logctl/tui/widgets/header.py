@@ -10,7 +10,16 @@ from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import duration_text
 from logctl.admin.wording import counted
 from logctl.tui.data.cluster import ShownCluster
-from logctl.tui.data.cluster_state import CRITICAL, INFO, NO_ANSWER, REFUSED_LOGIN, shown_causes
+from logctl.tui.data.cluster_state import (
+    CRITICAL,
+    INFO,
+    NO_ANSWER,
+    RECOVERING,
+    REFUSED_LOGIN,
+    shown_causes,
+    shown_incidents,
+    state_of,
+)
 from logctl.tui.data.collect import Item, PolledSource
 from logctl.tui.data.sources import HEALTH
 from logctl.tui.data.store import ReadingStore
@@ -75,6 +84,8 @@ def _band(store: ReadingStore, waiting_text: str) -> Span:
         return waiting_text, MUTED
     if not causes and store.is_overdue(HEALTH, _LATE_INTERVALS):
         return "WAITING for brokers", f"{WARNING} {STRONG} {REVERSED}"
+    if not causes and any(state_of(incident) == RECOVERING for incident in shown_incidents(store)):
+        return "RECOVERING", f"{ACCENT} {STRONG} {REVERSED}"
     if not causes and verdict == "healthy":
         return "HEALTHY", f"{GOOD} {STRONG} {REVERSED}"
     word = "ATTENTION" if verdict == "healthy" else verdict.upper()

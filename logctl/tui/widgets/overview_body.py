@@ -35,14 +35,15 @@ class TablePanel(NamedTuple):
 
 class GraphPanel(NamedTuple):
     title: Callable[[], Line]
-    source: str
+    trend: str
     role: str
+    is_shown: Callable[[], bool]
+    is_bytes: bool = False
 
 
 class OverviewPanels(NamedTuple):
     causes: TablePanel
-    produced: GraphPanel
-    lag: GraphPanel
+    graphs: Sequence[GraphPanel]
     brokers: TablePanel
     topics: TablePanel
     groups: TablePanel
@@ -69,7 +70,7 @@ def panel_heights(height: int, causes: int, brokers: int) -> PanelHeights:
     if left < 5:
         return PanelHeights(of_causes + left, 0, of_brokers, 0, 0)
     changes = 6 if left >= 22 else 0
-    graphs = min(12, (left - changes) // 2) if left >= 9 else 0
+    graphs = min(7, (left - changes) // 2) if left >= 9 else 0
     return PanelHeights(of_causes, graphs, of_brokers, left - changes - graphs, changes)
 
 
@@ -105,19 +106,23 @@ class _Graph(LinesView):
 
     def update(self) -> None:
         """The graph has the longest span that it fills, up to the newest read: a failed read leaves a gap."""
-        trend = self._store.trend(self._panel.source)
+        if self.display != (is_shown := self._panel.is_shown()):
+            self.display = is_shown
+        if not is_shown:
+            return
+        trend = self._store.trend(self._panel.trend)
         end_s = trend.newest_s or 0.0
         span_min = max((span for span in _SPANS_MIN if span * 60 <= trend.age_s(end_s)), default=_SPANS_MIN[0])
         set_title(self, self._panel.title(), [(f"last {span_min} min", MUTED)])
         values = trend.columns(end_s, span_min * 60, max(0, self.size.width - AXIS_CELLS))
-        self.show(graph_lines(values, self.size.height, self._panel.role))
+        self.show(graph_lines(values, self.size.height, self._panel.role, is_bytes=self._panel.is_bytes))
 
 
 class OverviewBody(Vertical):
     def __init__(self, panels: OverviewPanels, store: ReadingStore) -> None:
         super().__init__(classes="live")
         self._panels = panels
-        self._graphs = [_Graph(panels.produced, store), _Graph(panels.lag, store)]
+        self._graphs = [_Graph(panel, store) for panel in panels.graphs]
         causes, *others = self._tables = [
             _Table(panels.causes, "table"),
             *(_Table(getattr(panels, name), name) for name in ("brokers", "topics", "groups", "changes")),

@@ -100,7 +100,9 @@ class ItemTable(ScrollView, can_focus=True):
         self._cursor = 0
         self._cursor_name: str | None = None
         self._placed = False
-        """Whether the cursor was moved. Until then it stays on the first line, whichever item is sorted there."""
+        """Whether the cursor was moved. Until then it never scrolls the window, and a new order puts it on the top."""
+        self.is_loading = True
+        """While rows and figures first arrive, a cursor that was not moved stays on the first line."""
         self._marks: set[str] = set()
         self._sorted_by: str | None = None
         self._descending = False
@@ -138,7 +140,7 @@ class ItemTable(ScrollView, can_focus=True):
     @property
     def left_out(self) -> list[str]:
         """Titles of the columns that have no room."""
-        return [column.title for column in self._columns if column not in self._visible]
+        return [column.title for column in self._columns if column not in self._visible and column.is_known()]
 
     @property
     def current(self) -> Item | None:
@@ -206,7 +208,7 @@ class ItemTable(ScrollView, can_focus=True):
     def sort(self, title: str | None, *, descending: bool = False) -> None:
         """Sort by a column; None for the order in which the items come."""
         self._sorted_by, self._descending = title, descending
-        self._arrange()
+        self._arrange(is_new_order=True)
 
     @property
     def sorted_by(self) -> tuple[str | None, bool]:
@@ -217,7 +219,7 @@ class ItemTable(ScrollView, can_focus=True):
         """Keep only the items that the text describes (`filters`). Raises UsageError, and keeps the old filter, for one
         that cannot be read."""
         self._keep = keep(text, self._columns)
-        self._arrange()
+        self._arrange(is_new_order=True)
 
     @property
     def is_tree(self) -> bool:
@@ -254,7 +256,7 @@ class ItemTable(ScrollView, can_focus=True):
         self._tree = {row.name: row for row in rows}
         return [{"name": row.name} if row.prefix else row.items[0] for row in rows]
 
-    def _arrange(self) -> None:
+    def _arrange(self, *, is_new_order: bool = False) -> None:
         items = self._items if self._keep is None else [item for item in self._items if self._keep(item)]
         column = next((one for one in self._columns if one.title == self._sorted_by), None)
         if column is not None:
@@ -262,25 +264,29 @@ class ItemTable(ScrollView, can_focus=True):
         count_before = len(self._rows)
         self._shown, self._rows = items, self._as_rows(items)
         self._forget_cells()
-        self._follow_cursor()
+        self._follow_cursor(from_top=is_new_order or self.is_loading or not self._shows_cursor)
         if self._wanted_name is not None and items:
             self.go_to_name(self._wanted_name)
         if len(self._rows) != count_before:
             self.virtual_size = Size(self.size.width, len(self._rows) + self._title_lines)
         self._repaint()
 
-    def _follow_cursor(self) -> None:
+    def _follow_cursor(self, *, from_top: bool) -> None:
         """Put the cursor back on its item; where that is gone, it stays on its line."""
         shown = self._rows
         if not self._placed:
-            self._moved(shown[0]["name"] if shown else None)
+            names = [row["name"] for row in shown[: self.lines]]
+            self._cursor = names.index(self._cursor_name) if self._cursor_name in names and not from_top else 0
+            self._moved(names[self._cursor] if names else None)
             return
         if self._cursor < len(shown) and shown[self._cursor]["name"] == self._cursor_name:
             return
         place = next((index for index, item in enumerate(shown) if item["name"] == self._cursor_name), None)
         if place is not None:
             before, self._cursor = self._cursor, place
-            self.scroll_to(y=max(0, self.scroll_offset.y + place - before), animate=False, force=True, immediate=True)
+            if self.scroll_offset.y or place >= self.lines:  # at the top, new rows above the cursor stay in view
+                top = max(0, self.scroll_offset.y + place - before)
+                self.scroll_to(y=top, animate=False, force=True, immediate=True)
             return
         self._cursor = max(0, min(self._cursor, len(shown) - 1))
         self._moved(shown[self._cursor]["name"] if shown else None)
@@ -467,7 +473,9 @@ class ItemTable(ScrollView, can_focus=True):
         longest = dict(needed)
         for column, width in zip(self._visible, self._widths, strict=True):
             needed[column.title] = max(width, needed[column.title])
-        visible, widths = fitted(self._columns, needed, self._room - len(_MARK) - 1)
+        visible, widths = fitted(
+            [column for column in self._columns if column.is_known()], needed, self._room - len(_MARK) - 1
+        )
         if widths != self._widths or visible != self._visible:
             self._visible, self._widths = visible, widths
             self._painted.clear()

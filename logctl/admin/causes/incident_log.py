@@ -1,0 +1,127 @@
+"""Follows the incidents of one cluster from round to round, and describes them as rows."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+from datetime import datetime
+from functools import partial
+from typing import Any, Final
+
+from logctl.admin.causes.evidence import Evidence
+from logctl.admin.causes.incidents import ACTIVE, RECOVERING, RESOLVED, HealthRound, Incident, MadeChange, advance
+from logctl.admin.causes.model import Cause
+from logctl.admin.causes.recovery import measure_recovery
+from logctl.admin.changes.history import DONE, HANDED_OVER, JournalledPlan, read_history
+from logctl.admin.changes.journal import Journal
+from logctl.admin.changes.registry import find
+from logctl.admin.listings.units import duration_text
+from logctl.admin.nodes.health import ClusterView, missing
+from logctl.common.errors import LogctlError
+
+_TITLES: Final = {
+    "broker-down": ("{Subject} is back", "{Subject} was down"),
+    "disk-filling": ("Disk of {subject} is recovering", "Disk of {subject} was filling"),
+    "group-stalled": ("{Subject} is recovering", "{Subject} was stalled"),
+    "group-stopped": ("{Subject} is recovering", "{Subject} had no members"),
+    "connector-failed": ("{Subject} is recovering", "{Subject} had failed"),
+}
+"""Kind of cause -> its title while recovering, and when resolved."""
+_OUT_OF_SYNC: Final = "other cluster replication"
+
+
+class IncidentLog:
+    """Reads this machine's journal, which ticks off the steps, only when the journal has changed."""
+
+    def __init__(self) -> None:
+        self._incidents: list[Incident] = []
+        self._journal_state: object = None
+        self._changes: list[MadeChange] = []
+
+    def add(self, evidence: Evidence, causes: Sequence[Cause]) -> list[dict[str, Any]]:
+        """Take the next round, and return a row for each incident."""
+        if self._is_catching_up(evidence.view, causes):
+            causes = [cause for cause in causes if cause["name"] != _OUT_OF_SYNC]
+        with suppress(LogctlError, OSError):
+            self._read_changes(evidence.view.cluster_id)
+        health = HealthRound(evidence.now_ms, causes, partial(measure_recovery, evidence), self._changes)
+        self._incidents = advance(self._incidents, health)
+        return [incident_row(incident) for incident in self._incidents]
+
+    def add_silence(self, cause: Cause, now_ms: int) -> None:
+        """Take a round in which no broker answered."""
+        self._incidents = advance(self._incidents, HealthRound(now_ms, [cause], lambda incident: None))
+
+    def _is_catching_up(self, view: ClusterView, causes: Sequence[Cause]) -> bool:
+        """Whether only brokers that have just returned are out of sync: that is their recovery, and no new incident."""
+        if not any(cause["name"] == _OUT_OF_SYNC and cause["severity"] != "critical" for cause in causes):
+            return False
+        ongoing = [incident.cause for incident in self._incidents if incident.state != RESOLVED]
+        returned = {cause["subject"] for cause in ongoing if cause["kind"] == "broker-down"}
+        partitions = (partition for topic in view.topics.values() for partition in topic.partitions)
+        lagging = {f"broker {broker}" for partition in partitions for broker in missing(partition)}
+        return bool(lagging) and lagging <= returned and all(cause["name"] != _OUT_OF_SYNC for cause in ongoing)
+
+    def _read_changes(self, cluster_id: str | None) -> None:
+        ongoing = [incident for incident in self._incidents if incident.state != RESOLVED and not incident.is_note]
+        commands = {command for incident in ongoing for step in incident.steps if (command := step.remedy["change"])}
+        if not commands:
+            return
+        journal = Journal()
+        status = journal.path.stat()
+        if self._journal_state == (state := (status.st_size, status.st_mtime_ns, commands)):
+            return
+        self._journal_state = state
+        actions = {command: set(find(*command.split(" ", 1)).actions.split()) for command in commands}
+        since_ms = min(incident.seen_ms for incident in ongoing)
+        changes = []
+        for plan in read_history(journal).records:
+            with suppress(LookupError, TypeError, ValueError):
+                if plan.state in (DONE, HANDED_OVER) and plan.cluster_id in (cluster_id, None) and not plan.undoes:
+                    changes.append(_made_change(plan, actions))
+        self._changes = [change for change in changes if change.at_ms >= since_ms]
+
+
+def _made_change(plan: JournalledPlan, actions: dict[str, set[str]]) -> MadeChange:
+    steps = plan.document["steps"]
+    planned = {step["action"] for step in steps}
+    return MadeChange(
+        int(datetime.fromisoformat(plan.changed_at).timestamp() * 1000) + 999,  # the journal may lack milliseconds
+        plan.title,
+        frozenset(command for command, of_command in actions.items() if planned & of_command),
+        tuple(resource["name"] for step in steps for resource in step["about"]),
+    )
+
+
+def incident_row(incident: Incident) -> dict[str, Any]:
+    """Return the cause with the incident's name, state, times, progress and steps, as JSON."""
+    cause, done = incident.cause, sorted(step.done_by for step in incident.steps if step.done_by)
+    left = "" if incident.left_ms is None else f", {duration_text(max(1, incident.left_ms // 1000) * 1000)} left"
+    return {
+        **cause,
+        "name": incident.name,
+        "title": _title(incident),
+        "state": incident.state,
+        "is_note": incident.is_note,
+        "began_ms": cause["since_ms"] or incident.seen_ms,
+        "ended_ms": incident.ended_ms,
+        "progress": "cannot be checked now" if incident.is_unchecked else incident.progress + left,
+        "resolved_by": list(dict.fromkeys(change.title for change in done)),
+        "remedies": [
+            {**step.remedy, "is_offered": step.is_offered, "is_done": step.done_by is not None}
+            for step in incident.steps
+        ],
+    }
+
+
+def _title(incident: Incident) -> str:
+    cause, subject = incident.cause, incident.cause["subject"]
+    if incident.state == ACTIVE:
+        return cause["title"]
+    if cause["kind"] == "broker-down" and subject == "cluster":
+        return "No broker answered"
+    if incident.is_note or cause["kind"] not in _TITLES or " " not in subject:
+        return f"Ended: {cause['title']}"
+    recovering, resolved = _TITLES[cause["kind"]]
+    title = recovering if incident.state == RECOVERING else resolved
+    return title.format(subject=subject, Subject=subject[0].upper() + subject[1:])

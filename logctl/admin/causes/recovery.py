@@ -1,0 +1,80 @@
+"""Measures how far the cluster has recovered from a cause that is no longer reported."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from logctl.admin.causes.brokers import down_brokers
+from logctl.admin.causes.evidence import Evidence
+from logctl.admin.causes.incidents import Incident, Recovery
+from logctl.admin.causes.services import is_service_silent
+from logctl.admin.listings.units import rate_text
+from logctl.admin.wording import counted
+
+_CALM_MS: Final = 15_000
+"""A cause must stay away for this long: a restarted task, for example, may fail again."""
+_DISK_CALM_MS: Final = 60_000
+_OPEN_LIMIT_MS: Final = 15 * 60_000
+"""How long a volume that only a quota protects waits for the limit on its topic."""
+_CATCH_UP_MS: Final = 5 * 60_000
+"""A group that reads again for this long has recovered, even if it is still behind."""
+
+
+def measure_recovery(evidence: Evidence, incident: Incident) -> Recovery | None:
+    """Return the recovery, or None if the evidence lacks the data that would show the cause."""
+    kind, (noun, _, name) = incident.cause["kind"], incident.cause["subject"].partition(" ")
+    gone_for_ms = evidence.now_ms - (incident.gone_ms or evidence.now_ms)
+    if kind == "broker-down":
+        return _of_broker(evidence, int(name)) if noun == "broker" else Recovery(True)
+    if kind == "disk-filling":
+        return _of_disk(evidence, incident, int(name), gone_for_ms)
+    if kind.startswith("group-"):
+        return _of_group(evidence, name, gone_for_ms) if evidence.has_groups else None
+    if any(finding.serious and finding.obstacle is not None for finding in evidence.findings):
+        return None
+    if is_service_silent(evidence.findings, kind):
+        return None
+    return Recovery(gone_for_ms >= _CALM_MS, "the health checks pass again")
+
+
+def _of_broker(evidence: Evidence, broker: int) -> Recovery:
+    view = evidence.view
+    held = in_sync = 0
+    for name, topic in view.topics.items():
+        for partition in topic.partitions:
+            move = view.moves.get((name, partition.number))
+            if broker in partition.replicas and not (move and broker in move.adding):
+                held += 1
+                in_sync += broker in partition.isr
+    return Recovery(in_sync == held, f"{in_sync:,} of {counted(held, 'partition')} in sync", held - in_sync)
+
+
+def _of_disk(evidence: Evidence, incident: Incident, broker: int, gone_for_ms: int) -> Recovery | None:
+    view = evidence.view
+    if broker not in view.brokers and broker not in down_brokers(view):
+        return Recovery(True, f"broker {broker} has left the cluster")
+    path = incident.cause["name"].removeprefix(f"disk-filling broker {broker} ")
+    directory = next((entry for entry in view.log_dirs.get(broker, ()) if entry.path == path), None)
+    if directory is None and broker in view.log_dirs:
+        return Recovery(True, f"broker {broker} no longer uses {path}")
+    if directory is None or directory.used_share is None:
+        return None
+    growth = evidence.growth.get((broker, path))
+    progress = f"{directory.used_share:.0%} full"
+    if growth is not None:
+        is_growing = growth.steady_s and growth.volume_rate > 0
+        progress += f", grows by {rate_text(growth.volume_rate)}" if is_growing else ", not growing"
+    limits = [step for step in incident.steps if step.remedy["change"] == "config set"]
+    lacks_limit = any(step.is_offered for step in limits) and not any(step.done_by for step in limits)
+    if lacks_limit and evidence.producer_quota is not None and gone_for_ms < _OPEN_LIMIT_MS:
+        return Recovery(False, f"{progress}; only the producer quota protects the disk", needs_steps=True)
+    return Recovery(gone_for_ms >= _DISK_CALM_MS, progress, needs_steps=lacks_limit)
+
+
+def _of_group(evidence: Evidence, group: str, gone_for_ms: int) -> Recovery:
+    behind = [judged for backlog in evidence.backlogs if backlog.group == group for judged in backlog.partitions]
+    if not behind:
+        return Recovery(gone_for_ms >= _CALM_MS, "no partition falls behind")
+    unread = sum(entry.lag or 0 for entry, _ in behind)
+    is_reading = all(verdict.commit_rate for _, verdict in behind)
+    return Recovery(is_reading and gone_for_ms >= _CATCH_UP_MS, f"{counted(unread, 'record')} unread", unread)
