@@ -13,6 +13,7 @@ from logctl.tui.forms.fields import FieldKind, FieldProblem, FieldValues, FormFi
 from logctl.tui.forms.form import HandMadeForm
 from logctl.tui.forms.tasks import Arguments, FormRequest, change_request
 from logctl.tui.forms.topic_forms import FOREVER, POLICIES, require_unit
+from logctl.tui.widgets.columns import MUTED
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -70,12 +71,12 @@ class EditTopicForm(HandMadeForm):
             return FormField(name, label, kind, about, is_extra=True)
 
         cleanup = "'delete' removes old records, 'compact' keeps each key's newest record."
-        policies = {**POLICIES, "": f"keep {present.get('policy', 'unchanged')}"}
+        note = [(f"now {present['policy']}", MUTED)] if "policy" in present else []
         return [
             typed("partitions", "Partitions", "The new total. Partitions can be added, but not removed."),
             typed("retention", "Retention", f"How long records are kept: 12h, 7d or {FOREVER}."),
             typed("size", "Size limit", f"How much each partition keeps: 10GiB or {_NO_LIMIT['size']}."),
-            FormField("policy", "Cleanup", FieldKind.CHOICE, cleanup, options=policies),
+            FormField("policy", "Cleanup", FieldKind.CHOICE, cleanup, options={**POLICIES, "": "keep"}, note=note),
             typed("min_isr", "Min ISR", "In-sync replicas that a write with acks=all needs."),
             typed("replication_factor", "Replicas", "Copies of each partition. Change this value alone."),
             FormField("config", "Settings", FieldKind.PAIRS, "Other settings.", "name=value", names="topic setting"),

@@ -14,7 +14,7 @@ from logctl.tui.dialogs.dialog import Dialog
 from logctl.tui.menu.entries import ActionMenu, MenuEntry
 from logctl.tui.widgets.columns import ALERT, MUTED, TableColumn, shortened
 from logctl.tui.widgets.lines_view import LinesView, set_title
-from logctl.tui.widgets.styled import KEY, key_hints
+from logctl.tui.widgets.styled import KEY, cut, key_hints
 from logctl.tui.widgets.table import ItemTable
 
 if TYPE_CHECKING:
@@ -23,6 +23,8 @@ if TYPE_CHECKING:
 _WIDTH_MAX: Final = 96
 _FRAME_LINES: Final = 3
 """The border, and the line of keys."""
+_FRAME_CELLS: Final = 16
+"""The border, the keys, the gaps and the scrollbar."""
 _MOVES: Final = {"down": 1, "j": 1, "tab": 1, "up": -1, "k": -1, "shift+tab": -1, "pagedown": 10, "pageup": -10}
 _HINTS: Final = key_hints([("↑ ↓", "select"), ("enter", "choose"), ("esc", "close")])
 
@@ -64,7 +66,8 @@ class MenuScreen(Dialog[None]):
         self._box.styles.width = width
         self._box.styles.height = min(self.app.size.height, len(self._entries) + _FRAME_LINES)
         set_title(self._box, [(shortened(neutral(self.menu.title), width - 6), "")])
-        self._table.show([_row(entry) for entry in self._entries])
+        room = width - _FRAME_CELLS - max(len(entry.action.title) for entry in self._entries)
+        self._table.show([_row(entry, room) for entry in self._entries])
 
     def on_item_table_moved(self, message: ItemTable.Moved) -> None:
         message.stop()
@@ -99,6 +102,8 @@ class MenuScreen(Dialog[None]):
             cast("DashboardApp", self.app).do(entry.action, entry.items)
 
 
-def _row(entry: MenuEntry) -> Item:
+def _row(entry: MenuEntry, present_cells: int) -> Item:
+    """The present value loses its end, where the table would shorten each of its names."""
+    present = "".join(text for text, _ in cut([(entry.present.text, "")], present_cells))
     title = entry.action.title[:1].upper() + entry.action.title[1:]
-    return {"name": entry.action.name, "key": entry.key, "title": title, "present": entry.present.text, "entry": entry}
+    return {"name": entry.action.name, "key": entry.key, "title": title, "present": present, "entry": entry}

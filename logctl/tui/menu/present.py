@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final, NamedTuple
 
+from logctl.admin.listings.short_names import NameRoom, numbered, short_names
 from logctl.admin.listings.units import count_text, rate_count_text, size_text
 from logctl.admin.topics.figures import retention_text
 from logctl.admin.wording import counted
@@ -22,6 +23,7 @@ from logctl.tui.screens.users import USERS
 from logctl.tui.widgets.columns import NOT_READ
 
 _READERS_SHOWN: Final = 6
+_READER_CELLS: Final = 18
 
 
 class PresentValue(NamedTuple):
@@ -95,7 +97,7 @@ def _topic_figures(topic: Item, faults: str) -> PresentValues:
         ),
         "topics.retention": _joined(retention_text(topic), size and f"holds {size}"),
         "topics.trigger": _joined(size) if is_compacted else PresentValue("not a compacted topic", applies=False),
-        "topics.alter": _joined(partitions),
+        "topics.add-partitions": _joined(partitions),
         "topics.configs": _joined(policy and f"cleanup.policy={policy}"),
         "topics.empty": PresentValue("the topic has no records", applies=False) if count == 0 else _joined(records),
         "topics.delete": _joined(records, size),
@@ -104,7 +106,9 @@ def _topic_figures(topic: Item, faults: str) -> PresentValues:
 
 def _readers(groups: Sequence[Item], errors: Mapping[str, str]) -> PresentValue:
     behind = sorted(groups, key=lambda group: -(group["lag"] or 0))[:_READERS_SHOWN]
-    parts = [f"{group['name']}: {_lag_text(group['lag'])}" for group in behind]
+    names, room = [group["name"] for group in behind], NameRoom(_READER_CELLS)
+    forms = numbered(short_names(names, room), names, room)
+    parts = [f"{forms.get(group['name'], group['name'])}: {_lag_text(group['lag'])}" for group in behind]
     parts += [f"{len(groups) - len(behind):,} more"] * (len(groups) > len(behind))
     parts += ["some groups could not be read"] * bool(errors)
     return PresentValue("; ".join(parts) or "no group reads the topic")

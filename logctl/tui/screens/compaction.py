@@ -212,7 +212,7 @@ class Compaction(ResourceView):
 _UNCOMPACTED: Final = Column("UNCOMPACTED", _uncompacted, number=True, value=lambda status: status.get("uncompacted"))
 _SETTINGS: Final = (
     plain("POLICY", _POLICY, spare=USEFUL),
-    plain("DIRTY-RATIO", "min.cleanable.dirty.ratio", number=True),
+    plain("DIRTY-RATIO", "min.cleanable.dirty.ratio", number=True, spare=USEFUL),
     duration("MIN-LAG", "min.compaction.lag.ms", spare=DETAIL),
     duration("MAX-LAG", "max.compaction.lag.ms", spare=USEFUL),
     duration("TOMBSTONES", "delete.retention.ms", spare=USEFUL),

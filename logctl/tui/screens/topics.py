@@ -101,11 +101,13 @@ class Topics(ResourceView):
     title = "Topics"
     actions = (
         opens("topics.messages", "Records", "messages", "enter|m"),
+        changes("topics.create", "New topic", ("topic", "create"), key="n", takes=0),
         opens("topics.readers", "Readers", "readers", "l"),
         changes("topics.retention", "Retention", ("topic", "alter"), _to_alter("config"), takes=ONE),
         changes("topics.trigger", "Compact now", ("compact", "trigger"), to_compact, "X", hint=False, review=True),
         changes("topics.grant", "Grant access", ("acl", "grant"), _to_grant, "A", hint=False),
-        changes("topics.alter", "Edit, add partitions", ("topic", "alter"), _to_alter("partitions"), "e", ONE),
+        changes("topics.add-partitions", "Add partitions", ("topic", "alter"), _to_alter("partitions"), takes=ONE),
+        changes("topics.alter", "Edit", ("topic", "alter"), _to_alter("partitions"), "e", ONE),
         changes("topics.empty", "Empty", ("topic", "trim"), _to_empty, review=True),
         changes("topics.delete", "Delete", ("topic", "delete"), names("topics"), "ctrl+d"),
         opens("topics.partitions", "Partitions", "partitions", "P", hint=False),
@@ -113,7 +115,6 @@ class Topics(ResourceView):
         opens("topics.acls", "ACLs", "topic-acls"),
         opens_row("topics.sql", "SQL query", lambda item: ("sql", first_rows(item["name"])), "S")._replace(hint=False),
         changes("topics.clone", "Clone", ("topic", "clone"), lambda items: {"source": items[0]["name"]}, "K", ONE),
-        changes("topics.create", "New topic", ("topic", "create"), key="n", takes=0),
     )  # fmt: skip
 
     def __init__(self, store: ReadingStore, argument: str = "") -> None:

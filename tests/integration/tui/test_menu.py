@@ -14,7 +14,7 @@ DUTIES = {
     "Readers": ("", r"billing .* 3 "),
     "Retention": ("2d", r"--config retention\.ms=2d"),
     "Compact now": ("", "compact trigger prices"),
-    "Edit, add partitions": ("5", "--partitions 5"),
+    "Add partitions": ("5", "--partitions 5"),
     "Empty": ("", "topic trim prices --to-latest"),
     "Delete": ("", "topic delete prices"),
 }
@@ -73,6 +73,7 @@ def test_the_menu_shows_present_values_and_why_an_entry_does_not_apply(node):
         dash.press("e")
         dash.wait_for("Edit topic orders")
         dash.wait_for("now 3 d")
+        dash.wait_for("now delete")
 
 
 def test_a_read_only_menu_opens_pages_and_refuses_changes(node):
