@@ -25,7 +25,8 @@ Kept = TypeVar("Kept")
 _CHANGES_KEPT: Final = 200
 _PARTITIONS_KEPT: Final = 12
 _PARTITION_FIELDS: Final = (
-    "topic", "partition", "committed", "lag", "client_id", "verdict", "reason", "commit_rate", "produce_rate",
+    "topic", "partition", "committed", "lag", "client_id", "verdict", "diagnosis", "reason", "remedy",
+    "commit_rate", "produce_rate",
 )  # fmt: skip
 
 
@@ -167,7 +168,7 @@ def _lag(session: Session, visible: Sequence[str]) -> ReadItems:
 def _worst_partitions(partitions: Sequence[Item]) -> list[Item]:
     from logctl.admin.groups.lag_verdict import SEVERITY
 
-    worst = nlargest(_PARTITIONS_KEPT, partitions, key=lambda row: (SEVERITY.get(row["verdict"], 0), row["lag"] or 0))
+    worst = nlargest(_PARTITIONS_KEPT, partitions, key=lambda row: (SEVERITY[row["diagnosis"]], row["lag"] or 0))
     return [{field: row[field] for field in _PARTITION_FIELDS} for row in worst]
 
 

@@ -165,6 +165,8 @@ def test_a_topic_is_described_with_its_settings_and_partitions(logctl: Logctl, n
         f"topic {name}, id {found['id']}, partitions 2, replication factor 1\n"
         "  cleanup.policy=compact\n"
         "  retention.ms=1000\n"
+        "size 0 B, 0 records, last write never, retention compact\n"
+        "read by no group\n"
         "PARTITION  LEADER  REPLICAS  ISR\n"
         "        0       1  1         1\n"
         "        1       1  1         1\n"
@@ -181,7 +183,7 @@ def test_a_description_has_every_form(logctl: Logctl, topic: str) -> None:
         "id,partitions,replication,internal,configs"
     )
     assert row.startswith(f"{topic},0,1,1,1,,")
-    wide = logctl("topic", "describe", topic, "-o", "wide").out.splitlines()
+    wide = logctl("topic", "describe", topic, "-o", "wide", "--no-usage").out.splitlines()
     assert wide[1] == "PARTITION  LEADER  REPLICAS  ISR  OFFLINE  ADDING  REMOVING  EPOCH  ELR  LAST-KNOWN-ELR"
 
 

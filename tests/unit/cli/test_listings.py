@@ -39,6 +39,7 @@ DERIVED = {
     ".acls.name": "the other fields of the ACL in words",
     ".entity": "the parts of the quota's name",
     ".limits": "of no known kind, as made up",
+    ".usage": "of topics, which have these columns with --usage",
     ".brokers": "for topic size --by-broker",
     ".causes": "documents of their own; the rows are the findings",
     ".partitions.lag_rate": "WRITES less READS",
@@ -49,7 +50,7 @@ DERIVED = {
 """Fields that CSV does not repeat, and why."""
 OF_PARTITIONS = {
     ".time_lag_ms", ".commit_rate", ".produce_rate", ".catch_up_ms", ".reason", ".partition_count", ".unknown_count",
-    ".total_uncommitted_lag", ".lag_rate",
+    ".total_uncommitted_lag", ".lag_rate", ".blocked_records", ".blocked_ms", ".remedy", ".partitions.remedy",
 }  # fmt: skip
 """Of a group with listed partitions: each row has its own, and --summary shows the group's."""
 OF_TIERED_PARTITIONS = {
