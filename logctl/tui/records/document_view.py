@@ -16,7 +16,7 @@ from textual.strip import Strip
 
 from logctl.admin.wording import counted
 from logctl.tui.records.record_document import MATCHES_MAX, Rows, message_document, wrapped_rows
-from logctl.tui.records.search_marks import marked_line
+from logctl.tui.records.search_marks import marked_lines
 from logctl.tui.widgets.columns import MUTED
 from logctl.tui.widgets.lines_view import RoleStyles
 from logctl.tui.widgets.styled import KEY, REVERSED, Span
@@ -157,7 +157,7 @@ class DocumentView(ScrollView, can_focus=True, inherit_bindings=False):
         start, end, reach = self.rows.starts[row], self.rows.end(row), self._pattern_length - 1
         spans: list[Span] = []
         if self._pattern is None and self._marks:
-            return marked_line(document.spans(line, start, end), self._marks)
+            return marked_lines([document.spans(line, start, end)], self._marks)[0]
         if self._pattern is not None:
             for found in self._pattern.finditer(document.texts[line], max(0, start - reach), end + reach):
                 spans += document.spans(line, start, found.start())

@@ -11,7 +11,7 @@ from logctl.admin.records.json_layout import OPENING, json_lines
 from logctl.tui.data.collect import Item
 from logctl.tui.records.json_colours import by_member, flowing
 from logctl.tui.records.record_rows import DETAIL_LENGTH
-from logctl.tui.records.search_marks import marked_line
+from logctl.tui.records.search_marks import marked_lines
 from logctl.tui.view import Detail
 from logctl.tui.widgets.columns import MUTED
 from logctl.tui.widgets.styled import Line, cut, labelled, wrapped
@@ -27,7 +27,7 @@ def record_detail(item: Item, width: int, marks: Sequence[re.Pattern[str]] = ())
     title = f"{item['partition']}@{item['offset']}{moment}  {size_text(item['size_bytes'])}"
     fields = [("key", item["key"]), *([("headers", item["headers"])] if item["headers"] else [])]
     lines = [*(cut(line, width) for line in labelled(fields)), *_value_lines(item["value_start"], width)]
-    lines = [marked_line(line, marks) for line in lines] if marks else lines
+    lines = [*marked_lines(lines, marks)] if marks else lines
     is_cut = item["record"].is_cut or len(item["record"].record.value or b"") > DETAIL_LENGTH
     is_cut |= len(item["value_start"] or "") >= DETAIL_LENGTH  # hexadecimal and decoded texts are longer than the bytes
     return Detail(title, [*lines, *([[("… press enter for the whole record value", MUTED)]] if is_cut else [])])

@@ -30,8 +30,8 @@ from logctl.tui.widgets.styled import KEY, REVERSED, Line, content, key_hints
 _QUICK_BYTES_MAX: Final = 64 << 10
 _WAITING_CELLS: Final = 30
 _HINTS: Final = (
-    ("esc", "back"), ("/", "search"), ("*", "filter by field"), ("space", "fold"), ("← →", "record"),
-    ("-", "fold all"), ("+", "unfold"), ("e", "edit"), ("c", "copy"),
+    ("esc", "back"), ("/", "search"), ("*", "filter by field"), ("space", "fold"), ("← →", "record"), ("e", "edit"),
+    ("c", "copy"), ("-", "fold all"), ("+", "unfold"),
 )  # fmt: skip
 
 Whole = Callable[["BrowsedRecord"], "BrowsedRecord"]

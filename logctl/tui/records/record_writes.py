@@ -24,7 +24,7 @@ _TOMBSTONE: Final = "the value is null: in a compacted topic this tombstone dele
 
 class WriteRun(ChangeRun):
     """`subject` names the record in the preview. `written` is called in the job's thread after the acknowledgement.
-    `notes`: further lines of the preview."""
+    `notes`: further lines of the preview. `shown_as`: decodes the record for the preview."""
 
     def __init__(
         self,
@@ -34,6 +34,7 @@ class WriteRun(ChangeRun):
         subject: str,
         written: Callable[[], None],
         notes: Sequence[str] = (),
+        shown_as: Callable[[Record], Record] = lambda record: record,
     ) -> None:
         session.cluster.refresh(session.deadline)
         sentence = f"write {subject} to topic {target.topic}"
@@ -44,11 +45,11 @@ class WriteRun(ChangeRun):
         numbers = [str(number) for number in self._partitions if number is not None]
         sentence += f", partition{'s' * (len(numbers) > 1)} {', '.join(numbers)}" if numbers else ""
         plan = Plan(
-            sentence,
+            f"write {subject}",
             steps=(Step("record.produce", sentence, {}),),
             warnings=tuple(filter(None, (_TOMBSTONE if record.value is None else "", warning))),
             cluster_id=session.cluster.cluster_id,
-            summary=(*_described(record), *(f"  {note}" for note in notes)),
+            summary=(*_described(shown_as(record)), *(f"  {note}" for note in notes)),
         )
         super().__init__(session, plan)
         self._record = record

@@ -33,10 +33,12 @@ def split_at_marks(texts: Sequence[str], ranges: Sequence[tuple[int, int]]) -> l
     return pieces
 
 
-def marked_line(line: Line, patterns: Sequence[re.Pattern[str]]) -> list[Span]:
-    """Return the line with its matches reversed."""
-    texts = [text for text, _ in line]
-    pieces = split_at_marks(texts, marked_ranges("".join(texts), patterns))
-    return [
-        (text, f"{line[index][1]} {REVERSED}" if is_marked else line[index][1]) for index, text, is_marked in pieces
-    ]
+def marked_lines(lines: Sequence[Line], patterns: Sequence[re.Pattern[str]]) -> list[list[Span]]:
+    """Return the lines with their matches reversed, also the matches that continue in the next line."""
+    spans = [(number, *span) for number, line in enumerate(lines) for span in (*line, ("\n", ""))]
+    texts = [text for _, text, _ in spans]
+    marked: list[list[Span]] = [[] for _ in lines]
+    for index, text, is_marked in split_at_marks(texts, marked_ranges("".join(texts), patterns)):
+        number, _, role = spans[index]
+        marked[number].append((text, f"{role} {REVERSED}" if is_marked and text.strip() else role))
+    return [line[:-1] for line in marked]

@@ -62,7 +62,9 @@ def _edit(app: DashboardApp, browsing: TopicBrowsing, subject: str, source: Draf
             if notes:
                 app.call_from_thread(show_command, command_of(record))
             notes += [f"the record value is {COMPACTED}"] if source.is_compacted(edited) else []
-            return WriteRun(session, record, target, subject, _when_written(app, browsing, target), notes)
+            return WriteRun(
+                session, record, target, subject, _when_written(app, browsing, target), notes, browsing.format.decoded
+            )
 
         def show_command(command: str) -> None:
             job.command = command
@@ -101,7 +103,9 @@ def write_copy(app: DashboardApp, browsing: TopicBrowsing, source: BrowsedRecord
             except LogctlError:
                 app.call_from_thread(withdraw_command)  # it would copy whichever record has the offset now
                 raise
-            return WriteRun(session, record, target, subject, _when_written(app, browsing, target))
+            return WriteRun(
+                session, record, target, subject, _when_written(app, browsing, target), (), browsing.format.decoded
+            )
 
         def withdraw_command() -> None:
             job.command = ""

@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import json
 import struct
+from pathlib import Path
 
 import pytest
 from confluent_kafka import Producer
+from support.clusters.node import running_node
+from support.command_runner import run_command
 from support.fixtures.cli import Logctl, lines, make_topic
 
 KEYS = [f"user{number}" for number in range(20)]
@@ -115,3 +118,20 @@ def test_a_search_without_a_match_says_what_was_searched(logctl: Logctl, topic: 
     done = logctl("record", "consume", topic, "--search", "c8 $.id>1")
     assert (done.code, done.out) == (0, "")
     assert "the text 'c8' and $.id > 1" in done.err
+
+
+def test_keys_and_tombstones_are_written_without_the_right_to_read(tmp_path: Path) -> None:
+    authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+    with running_node(
+        tmp_path, {"authorizer.class.name": authorizer, "allow.everyone.if.no.acl.found": "true"}
+    ) as node:
+        at = "-b", node.address
+        assert run_command("topic", "create", "t", "--partitions", "6", *at).code == 0
+        write(node.address, "t", KEYS)
+        grant = "acl", "grant", "--principal", "User:ANONYMOUS", "--operation", "write", "--topic", "t", "-y"
+        assert run_command(*grant, *at).code == 0
+        (tmp_path / "keys").write_text("user1\n")
+        done = run_command("record", "produce", "t", str(tmp_path / "keys"), "-k", "user1", *at)
+        assert (done.code, "warning" in done.err) == (0, False), done.err
+        done = run_command("record", "produce", "t", str(tmp_path / "keys"), "--tombstones", *at)
+        assert (done.code, "needs the read permission" in done.err, "1 record" in done.err) == (0, True, True), done.err

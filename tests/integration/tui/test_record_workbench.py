@@ -314,7 +314,7 @@ def test_pasted_json_and_a_field_find_their_record_and_new_records_are_counted(n
         dash.app.post_message(Paste('  "id": 7,\n  "total": 0.10,\n'))
         dash.wait_for("20 records, 1 match")
         dash.wait_for("""search: the text '"id": 7, "total": 0.10,'""")
-        assert any(style.underline for style in dash.styles())
+        dash.wait_until(lambda: any(style.underline for style in dash.styles()), "a highlighted match")
         dash.type("x")
         dash.wait_for("no record matches the search for the text")
         dash.press("escape")
