@@ -23,7 +23,7 @@ def corrected(arguments: Sequence[str], error: Any) -> list[str]:
     """Return the arguments with logctl's words in place of the known words that the parser has refused with `error`.
     Raises UsageError with a hint at what to write instead."""
     context = getattr(error, "ctx", None)
-    typed_path = context.command_path if context is not None else "logctl"
+    typed_path = context.command_path if context else " ".join(["logctl", *locate(tree(), arguments).path])
     path, words = unnested(typed_path.split()[1:]), unnested(arguments)
     sentence, hint = error.format_message(), ""
     if unknown := _UNKNOWN.match(sentence):
@@ -31,7 +31,7 @@ def corrected(arguments: Sequence[str], error: Any) -> list[str]:
             return replaced
         if hint := _meant(path, words[len(path) :]):
             sentence = unknown[1]
-    elif type(error).__name__ == "NoSuchOption":
+    elif context and type(error).__name__ == "NoSuchOption":
         replaced = [*path, *_with_own_options(path, words[len(path) :], _options_of(context.command))]
         if replaced != words:
             return replaced

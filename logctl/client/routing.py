@@ -383,6 +383,10 @@ def refusal(subject: str, code: int, message: str | None = None, hint: str = "",
         kind = AccessDenied
     elif code == errors.REQUEST_TIMED_OUT:
         kind = DeadlineExceeded
+    elif code == errors.INVALID_CONFIG and message and not hint:
+        from logctl.client.setting_releases import release_hint
+
+        hint = release_hint(message.removeprefix("Unknown topic config name: "))
     error = kind(sentence, hint)
     error.kafka_name = info.name
     error.kafka_message = message or info.meaning

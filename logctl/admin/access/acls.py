@@ -55,7 +55,7 @@ def _all_rules(cluster: Cluster, deadline: Deadline) -> list[Rule]:
 
 
 def _with_hint(error: LogctlError) -> LogctlError:
-    error.hint = _NO_AUTHORIZER if error.kafka_name == "SECURITY_DISABLED" else ""
+    error.hint = _NO_AUTHORIZER if error.kafka_name == "SECURITY_DISABLED" else error.hint
     return error
 
 

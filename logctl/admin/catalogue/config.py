@@ -170,12 +170,13 @@ def _shown(items: list[SettingItem], failures: Mapping[str, LogctlError], *, sev
 
 def _unknown(entity: Entity, name: str, known: Mapping[str, Config]) -> LogctlError:
     from logctl.client.names import near_names
+    from logctl.client.setting_releases import release_hint
 
     near = near_names(name, known)
     hint = LIST_HINT
     if near:
         hint = f"did you mean the setting {' or '.join(near)}?"
-    return OperationFailed(f"{entity} {entity.has} no setting {name}", hint)
+    return OperationFailed(f"{entity} {entity.has} no setting {name}", release_hint(name) or hint)
 
 
 @read(DIFFERENCES, example="--topic orders --topic payments", shares=_entity_arguments)

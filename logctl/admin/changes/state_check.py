@@ -58,6 +58,8 @@ def state_of(snapshot: Snapshot, resource: Resource) -> State:
 def agrees(seen: State, wanted: State, types: Types = MappingProxyType({})) -> bool:
     """Is everything that `wanted` names so in `seen`? Nested dictionaries are compared in the same way, and settings by
     what their values mean (`types`: as the snapshot has them). Of a secret it is only known whether there is one."""
+    if seen is None and wanted is not None and wanted.keys() == {"offsets"}:
+        seen = {"offsets": {}}  # before Apache Kafka 4.0 a group without members ends with its last offset
     if seen is None or wanted is None:
         return seen is wanted
     for key, value in wanted.items():

@@ -36,6 +36,7 @@ from logctl.client.connections import Lost
 from logctl.client.deadline import Deadline
 from logctl.client.names import near_names, unknown_topics
 from logctl.client.routing import Cluster
+from logctl.client.setting_releases import release_hint
 from logctl.common.amounts import is_byte_rate, is_small_rate, small_rate_warning
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, UsageError
 from logctl.security.secrets import Secret, looks_secret
@@ -240,6 +241,8 @@ class _Part:
         return not self.names or name in self.names or name in _LISTED_WHEN_SET
 
     def _near(self, name: str) -> str:
+        if hint := release_hint(name):
+            return hint
         near = near_names(name, self.names)
         return f"did you mean the setting {' or '.join(near)}?" if near else ""
 

@@ -10,6 +10,7 @@ from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.moves.held import refuse_unknown
 from logctl.admin.topics.changes import CombinedOperation
 from logctl.client.admin.configs import Entity
+from logctl.client.setting_releases import release_hint
 from logctl.common.errors import OperationFailed
 
 _SETTING: Final = "cordoned.log.dirs"
@@ -38,7 +39,7 @@ class CordonBroker(NamedTuple):
         if self.cordoned and _SETTING not in values:
             raise OperationFailed(
                 f"broker {self.node_id} cannot be cordoned (closed to new replicas): it has no setting {_SETTING}",
-                "run the command without --cordon",
+                f"run the command without --cordon: {release_hint(_SETTING)}",
             )
         return Plan("") if (values.get(_SETTING) == _ALL) == self.cordoned else self._change.plan(snapshot)
 

@@ -103,6 +103,14 @@ def levels_of_release(release: str) -> dict[str, int]:
     return {METADATA_VERSION: of_metadata[-1], **others}
 
 
+def _unknown_feature(name: str) -> OperationFailed:
+    release = ".".join(map(str, min(_SINCE[name]))) if name in _SINCE else ""
+    since = f", which Apache Kafka uses from release {release} on" if release else ""
+    return OperationFailed(
+        f"this cluster has no feature {name}{since}", "run `logctl cluster features` to list the features"
+    )
+
+
 def metadata_level(text: str) -> int:
     """'30', '4.3-IV0' or '4.3' as a level of metadata.version. Raises UsageError."""
     if text.isdecimal():
@@ -199,9 +207,7 @@ class ChangeFeatures(NamedTuple):
             if state is not None and self._concerns(name, state, level, notes):
                 changes.append(Change(resource, {"level": state["level"]}, {"level": level}))
             elif state is None and not self.as_far:
-                raise OperationFailed(
-                    f"this cluster has no feature {name}", "run `logctl cluster features` to list the features"
-                )
+                raise _unknown_feature(name)
         verb = "raise" if self.how == RAISE else "lower"
         title = f"{verb} feature levels"
         if not changes:

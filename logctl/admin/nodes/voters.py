@@ -180,7 +180,7 @@ def refuse_fixed_voters(snapshot: Snapshot) -> None:
         able = feature is not None and (feature["highest"] or 0) >= 1
         raise OperationFailed(
             "the voters of this cluster are fixed by controller.quorum.voters (kraft.version 0)",
-            _UPGRADE if able else "first upgrade the nodes to a release that supports kraft.version 1",
+            _UPGRADE if able else "first upgrade the nodes to Apache Kafka 4.1 or later, which can raise kraft.version",
         )
 
 

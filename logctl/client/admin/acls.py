@@ -11,8 +11,8 @@ from typing import Final, NamedTuple
 from logctl.client.capabilities import ask_each
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster, item_codes, refusal_in, top_level
-from logctl.common.errors import LogctlError
-from logctl.wire.access_control import ANY, AccessControlEntry
+from logctl.common.errors import AccessDenied, LogctlError
+from logctl.wire.access_control import ANY, AccessControlEntry, AclOperation
 from logctl.wire.addresses import java_spelling, network_of
 
 RANGES_SINCE: Final = "4.4-IV1"
@@ -48,7 +48,11 @@ def create_acls(
     for acls in _parts(list(subjects)):
         request = CreateAclsRequest([AclCreation(*acl) for acl in acls])
         results = cluster.ask(request, deadline, item_codes("results") if retry else top_level).results
-        yield from (refusal_in(result, subjects[acl]) for acl, result in zip(acls, results, strict=True))
+        for acl, result in zip(acls, results, strict=True):
+            error = refusal_in(result, subjects[acl])
+            if error and acl.operation == AclOperation.TWO_PHASE_COMMIT and not isinstance(error, AccessDenied):
+                error.hint = "the operation two-phase-commit needs Apache Kafka 4.1 or later"
+            yield error
 
 
 def delete_acls(

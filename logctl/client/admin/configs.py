@@ -40,6 +40,8 @@ _SOURCES: Final = {
 }
 _SET_ON: Final = {"topic": 1, "broker": 2, "all": 3, "broker-logger": 6, "client-metrics": 7, "group": 8}
 _VALUE_TYPES: Final = ("unknown", "boolean", "string", "int", "short", "long", "double", "list", "class", "password")
+_KINDS_SINCE: Final = {"client-metrics": "3.7", "group": "4.0"}
+"""Earlier releases refuse a request for the settings of such an entity as malformed."""
 _ALL_KINDS_SINCE: Final = 1
 """ListConfigResources 1 lists every kind; before, client metrics alone."""
 _TOPICS_PER_REQUEST: Final = 200
@@ -241,6 +243,9 @@ def _refusal(entity: Entity, result: Any) -> LogctlError | None:
         return None
     if result.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
         return OperationFailed(f"{entity} does not exist", "run `logctl topic list` to list the topics")
+    if result.error_code == errors.INVALID_REQUEST and entity.kind in _KINDS_SINCE and entity.name:
+        release = _KINDS_SINCE[entity.kind]
+        return NotOffered(f"this cluster has no settings of {entity}; they need Apache Kafka {release} or later")
     return refusal(f"cannot read the settings of {entity}", result.error_code, result.error_message, name=entity.name)
 
 

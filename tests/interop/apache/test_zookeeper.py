@@ -14,21 +14,18 @@ from collections.abc import Iterator
 from contextlib import closing, contextmanager
 
 import pytest
-from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
+from confluent_kafka import KafkaError, Producer
 from confluent_kafka.admin import (
     AclBinding,
     AclOperation,
     AclPermissionType,
     AdminClient,
-    ConfigResource,
-    ConfigSource,
     ResourcePatternType,
     ResourceType,
 )
-from support.clients.librdkafka import SILENCE
+from support.clients.observed_kafka import ObservedKafka
 from support.clusters.apache import skip_without
 from support.clusters.zookeeper_cluster import RELEASE, ZooKeeperCluster, release_classpath
-from support.command_runner import CommandResult, run_command
 from support.ports import free_port
 from support.waiting import wait_until
 
@@ -36,40 +33,10 @@ pytestmark = [pytest.mark.xdist_group("zookeeper"), pytest.mark.timeout(400)]
 TEMPORARY = {"min.cleanable.dirty.ratio": "0.0", "segment.ms": "10000"}
 
 
-class Kafka:
-    """Commands against the cluster, and what another client sees of it."""
-
+class Kafka(ObservedKafka):
     def __init__(self, cluster: ZooKeeperCluster) -> None:
+        super().__init__(cluster.bootstrap)
         self.cluster = cluster
-        self.settings = {"bootstrap.servers": cluster.bootstrap, "logger": SILENCE}
-
-    def __call__(self, line: str, code: int = 0, stdin: bytes = b"") -> CommandResult:
-        done = run_command(*line.split(), "--bootstrap-server", self.cluster.bootstrap, stdin=stdin)
-        assert done.code == code, f"{line}: {done.out}{done.err}"
-        return done
-
-    def replicas(self, topic: str) -> list[list[int]]:
-        found = AdminClient(self.settings).list_topics(timeout=30).topics.get(topic)
-        return [partition.replicas for _, partition in sorted(found.partitions.items())] if found else []
-
-    def configs(self, topic: str) -> dict[str, str]:
-        admin = AdminClient(self.settings)
-        [described] = admin.describe_configs([ConfigResource("topic", topic)]).values()
-        own = ConfigSource.DYNAMIC_TOPIC_CONFIG.value
-        return {name: entry.value for name, entry in described.result().items() if entry.source == own}
-
-    def produce(self, topic: str, count: int, **settings: object) -> set[int | None]:
-        """Records of five keys; returns the error codes."""
-        producer, codes = Producer({**self.settings, **settings}), set()
-        for number in range(count):
-            value, key = b"%0100d" % number, b"%d" % (number % 5)
-            producer.produce(topic, value, key, on_delivery=lambda error, _: codes.add(error and error.code()))
-        assert not producer.flush(60)
-        return codes
-
-    def committed(self, group: str, topic: str) -> int:
-        with closing(Consumer({**self.settings, "group.id": group})) as consumer:
-            return consumer.committed([TopicPartition(topic, 0)], 60)[0].offset
 
 
 @pytest.fixture(scope="module")

@@ -25,7 +25,7 @@ RELEASE: Final = os.environ.get("ZOOKEEPER_KAFKA", "3.9.1")
 BROKERS: Final = (1, 2)
 _DATA_HOME: Final = folders.data_home().with_name("logctl-tests")
 """Apart from the user's engines, because `logctl up` cannot run these releases."""
-_SETTINGS: Final = {
+SETTINGS: Final = {
     "authorizer.class.name": "kafka.security.authorizer.AclAuthorizer",
     "allow.everyone.if.no.acl.found": "true",
     "auto.create.topics.enable": "false",
@@ -39,11 +39,11 @@ _SETTINGS: Final = {
 }
 
 
-def release_classpath() -> str:
+def release_classpath(release: str = RELEASE) -> str:
     """The jars of the release, fetched by Maven on first use. Raises LogctlError."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("XDG_DATA_HOME", str(_DATA_HOME))
-        return apache.classpath(RELEASE)
+        return apache.classpath(release)
 
 
 class ZooKeeperCluster:
@@ -94,7 +94,7 @@ class ZooKeeperCluster:
             "log.dirs": self._folder / f"broker-{broker}",
             "zookeeper.connect": f"127.0.0.1:{self._ports[0]}",
         }
-        self._launch(f"broker-{broker}", "kafka.Kafka", {**_SETTINGS, **own})
+        self._launch(f"broker-{broker}", "kafka.Kafka", {**SETTINGS, **own})
 
     def _launch(self, name: str, main_class: str, settings: Mapping[str, object]) -> None:
         file = self._folder / f"{name}.properties"
