@@ -128,9 +128,14 @@ class DashboardApp(App[None], inherit_bindings=False):
 
     async def on_mount(self) -> None:
         self._mounted = True
-        self.store.is_read_only = bool(self.refusal_of_changes)
+        self._tell_store()
         self.set_interval(1.0, self._tick)
         await self._enter()
+
+    def _tell_store(self) -> None:
+        """Give the views what they need to know of the shown cluster."""
+        self.store.is_read_only = bool(self.refusal_of_changes)
+        self.store.advice = str if self.cluster is None else self.cluster.advice
 
     def on_resize(self) -> None:
         self.call_after_refresh(self.refresh_soon)
@@ -498,7 +503,7 @@ class DashboardApp(App[None], inherit_bindings=False):
         self._status.show_notice(StatusNotice(sentence, error))
 
     def say_error(self, error: LogctlError) -> None:
-        self.say(error.with_hint(), error=True)
+        self.say(self.store.advice(error.with_hint()), error=True)
 
     def recording_failed(self, sentence: str) -> None:
         """Nothing more can be recorded."""
@@ -543,7 +548,7 @@ class DashboardApp(App[None], inherit_bindings=False):
         self.collector = Collector(cluster.connect, self.take)
         self.store.clear()
         self.store.pace, self.store.is_paused = self.collector.pace, False
-        self.store.is_read_only = bool(self.refusal_of_changes)
+        self._tell_store()
         self.jobs.publish()
         self.navigation.start_again()
 

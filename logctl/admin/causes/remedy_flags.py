@@ -10,7 +10,9 @@ from logctl.admin.contexts.service_kinds import KINDS
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.listings import shell_words
 
-_OF_THIS_MACHINE: Final = ("logctl service ", "logctl tls ", "logctl node logs ")
+OF_THIS_MACHINE: Final = tuple(
+    f"logctl {words}" for words in ("service ", "tls ", "node logs", "context ", "up", "down")
+)
 """Commands that work on local files and processes."""
 
 
@@ -19,7 +21,7 @@ def with_target_flags(causes: Iterable[Cause], target: ClusterTarget) -> list[Ca
 
 
 def _with_flags(remedy: Remedy, target: ClusterTarget) -> Remedy:
-    if remedy["command"].startswith(_OF_THIS_MACHINE):
+    if remedy["command"].startswith(OF_THIS_MACHINE):
         return remedy
     words = shell_words.split(remedy["command"])
     given = [

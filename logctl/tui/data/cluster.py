@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Final, NamedTuple
@@ -17,6 +18,9 @@ _SERVICE_FLAGS: Final = (
     ("--registry", "schema.registry.url", ("schema", "playbook", "state")),
 )
 _ADDRESS_PROPERTIES: Final = ("bootstrap.servers", "metadata.broker.list")
+_ADVISED_COMMAND: Final = re.compile(r"(?<=`)logctl [^`|]+(?=`)|(?:^|(?<=: ))logctl [a-z]+ [^`|;]+$")
+"""A command in backticks, behind a colon at the end of a sentence, or alone."""
+_NAMES_CLUSTER: Final = re.compile(r" (?:-[bC]|--from) ")
 
 
 class ShownCluster(NamedTuple):
@@ -81,6 +85,18 @@ class ShownCluster(NamedTuple):
         # A shell would cut the name at the NUL, and the command would change another resource.
         has_nul = any("\0" in word for word in words)
         return f"# for reference only, do not run (a shell cannot pass a NUL byte): {line}" if has_nul else line
+
+    def advice(self, text: str) -> str:
+        """Return the text with the cluster's flags in each command that needs them."""
+        from logctl.admin.causes.remedy_flags import OF_THIS_MACHINE
+
+        def with_flags(command: re.Match[str]) -> str:
+            if command[0].startswith(OF_THIS_MACHINE) or _NAMES_CLUSTER.search(command[0]):
+                return command[0]
+            before, dashes, after = command[0].partition(" -- ")
+            return f"{before} {shell_words.join(self.flags)}{dashes}{after}"
+
+        return _ADVISED_COMMAND.sub(with_flags, text)
 
     def _service_flags(self, noun: str) -> list[str]:
         """The flags for the services that the dashboard's own flags name, where the noun's commands use them."""

@@ -25,6 +25,8 @@ class ReadingStore:
         """The collector's factor of all intervals; infinite where a late reading is no fault."""
         self.is_paused = False
         self.is_read_only = False
+        self.advice: Callable[[str], str] = str
+        """Names the shown cluster in the commands that a text advises."""
         self.notices: Mapping[str, str] = {}
         """By a view's name: the demo's reason why the view is empty, in place of the view's own notice."""
         self._trends = {name: Trend(name) for name in TRENDS}

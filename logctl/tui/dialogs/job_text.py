@@ -63,9 +63,13 @@ def body_lines(job: Job, width: int, *, verbose: bool = False) -> list[Line]:
     shows_effect = job.effect is not None and (is_done or not job.state.over)
     shown = job.verbose_preview if verbose else job.preview
     results = [line for line in job.lines[:] if not _repeats_error(job, line)]
+    consequences = [
+        line._replace(text=job.cluster.advice(line.text))
+        for line in (shown.consequences if shown and not has_results else ())
+    ]
     blocks: list[Sequence[Line]] = [
         list(_error_lines(job)),
-        styled_lines(shown.consequences, width) if shown is not None and not has_results else (),
+        styled_lines(consequences, width),
         job.effect.lines(width, is_done=is_done) if job.effect is not None and shows_effect else (),
         list(checklist_lines(job.checklist)) if job.checklist is not None else (),
         [[("✓ ", GOOD), (text, "")] if role == GOOD else [(text, role)] for text, role in results],
@@ -94,7 +98,7 @@ def _error_lines(job: Job) -> Iterator[Line]:
     if job.state is JobState.FAILED:
         yield [(job.error.message, ALERT)]
     if hint := hint_of(job.error):
-        yield [(hint, "")]
+        yield [(job.cluster.advice(hint), "")]
 
 
 def checklist_lines(checklist: Checklist) -> Iterator[Line]:

@@ -143,7 +143,7 @@ def _remedy_action(name: str, key: str, remedy: Item) -> Action:
         elif view is not None:
             dashboard.open(view)
         elif not remedy["change"]:
-            dashboard.copy(remedy["command"])
+            dashboard.copy(dashboard.store.advice(remedy["command"]))
         elif None in remedy["arguments"].values():
             dashboard.change(find(noun, verb), remedy["arguments"])
         else:
@@ -180,13 +180,12 @@ class CausesView(ResourceView):
             outcome = _resolution(item) if state == RESOLVED else item["progress"]
             lines = [[(outcome, _role(item))], [(f"last reported: {item['detail']}", MUTED)]]
         elif item["hint"]:
-            lines.append([(item["hint"], "")])
+            lines.append([(self.store.advice(item["hint"]), "")])
         for key, remedy in _keyed(item):
             box = "[x]" if remedy.get("is_done") else "[ ]" if remedy["change"] else ""
             if remedy.get("is_offered", True):
-                lines.append(
-                    [(f"{key:6}", KEY), (f"{box:4}{remedy['label']}", STRONG), (f"  {remedy['command']}", MUTED)]
-                )
+                command = self.store.advice(remedy["command"])
+                lines.append([(f"{key:6}", KEY), (f"{box:4}{remedy['label']}", STRONG), (f"  {command}", MUTED)])
             elif remedy["is_done"]:
                 lines.append([(f"{'':6}{box} {remedy['label']}", GOOD)])
         if state == ACTIVE and (effects := item["effects"]):

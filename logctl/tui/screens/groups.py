@@ -51,7 +51,7 @@ def lag_state(item: Item) -> str | None:
     return "keeping up" if word == "ok" else word and word.replace("-", " ")
 
 
-def verdict_lines(item: Item, width: int) -> list[Line]:
+def verdict_lines(item: Item, width: int, advice: Callable[[str], str]) -> list[Line]:
     """The whole reason of the verdict on a group or a partition, the rates, and the remedy."""
     state = (lag_state(item) or "lag not assessed yet").capitalize()
     lines = wrapped([(f"{state}: ", f"{verdict_style(item)} {STRONG}"), (item["reason"], "")], width)
@@ -63,7 +63,7 @@ def verdict_lines(item: Item, width: int) -> list[Line]:
         "catches up": catch_up not in (None, "-") and str(catch_up),
     }
     spans = [span for label, text in figures.items() if text for span in ((f"{label} ", MUTED), (f"{text}   ", ""))]
-    remedy = wrapped([("remedy ", MUTED), (item["remedy"], "")], width) if item.get("remedy") else []
+    remedy = wrapped([("remedy ", MUTED), (advice(item["remedy"]), "")], width) if item.get("remedy") else []
     return [*lines, *(wrapped(spans, width) if spans else ()), *remedy]
 
 
@@ -211,7 +211,7 @@ class GroupsView(ResourceView):
         if group is None:
             return Detail(item["name"], lines or [[("reading the lag…", MUTED)]])
         title = f"{item['name']}  {group['state']}, {counted(group['member_count'], 'member')}"
-        lines += verdict_lines(group, width)
+        lines += verdict_lines(group, width, self.store.advice)
         if partitions := group["partitions"]:
             lines += table_lines(_partition_columns(partitions), partitions, width)
         if partitions and (more := group["partition_count"] - len(partitions)):

@@ -121,7 +121,8 @@ class LagView(ReadView):
         texts = {"client": "client_id", "host": "host", "member": "member", "waits for": "waits_for"}
         fields += [(label, item[field]) for label, field in texts.items() if item[field]]
         return Detail(
-            f"{item['topic']}:{item['partition']}", [*verdict_lines(item, width), *field_lines(fields, width)]
+            f"{item['topic']}:{item['partition']}",
+            [*verdict_lines(item, width, self.store.advice), *field_lines(fields, width)],
         )
 
     def faulty(self, item: Item) -> bool:

@@ -76,7 +76,7 @@ def _retention(figures: Item) -> str | None:
 _RECORDS: Final = Column("RECORDS", records_text, number=True, value=lambda item: item["records"], spare=5)
 _RATE: Final = frequency("RATE", "records_per_s", spare=3)
 _LAST_WRITE: Final = Column("LAST-WRITE", last_write_text)
-_RETENTION: Final = Column("RETENTION", _retention, value=lambda item: item["retention_ms"], spare=6)
+_RETENTION: Final = Column("RETENTION", _retention, value=lambda item: item["retention_ms"], spare=5)
 
 
 def _to_alter(first_argument: str) -> Callable[[Sequence[Item]], Mapping[str, Any]]:
@@ -151,7 +151,7 @@ class Topics(ResourceView):
             *(figure(column, self.store, _FIGURES, missing=NOT_READ) for column in (_RECORDS, _RATE)),
             *topic_rate_columns(self.store, (2, 4)),
             figure(_RETENTION, self.store, _FIGURES, missing=NOT_READ)._replace(least=10),
-            TableColumn("READERS", self._readers_text, self._reader_count, number=True, spare=7),
+            TableColumn("READERS", self._readers_text, self._reader_count, number=True, spare=6),
             faults._replace(text=self._faults_text, value=self._faults_value, field="", spare=ESSENTIAL, least=18),
             *(column._replace(spare=9) for column in others),
         ]

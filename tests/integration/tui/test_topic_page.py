@@ -40,12 +40,12 @@ def node(tmp_path_factory):
 
 
 def test_topics_are_listed_with_records_rate_retention_and_readers(node):
-    with dashboard(node.address, "topics", size=(140, 40)) as dash:
+    with dashboard(node.address, "topics", size=(240, 40)) as dash:  # the long name takes its room first
         dash.wait_for("0/s")
         dash.press("down")
         screen = dash.wait_for("billing (idle)")
-    assert re.search(r"orders +1 +1 .* 1,200 +0/s +36500 d +1", screen)
-    assert re.search(rf"{LONG[-10:]} .* 0 +0/s +compact +0", screen)
+    assert re.search(r"orders +1 +1 .* 1,200 +0/s .*36500 d +1", screen)
+    assert re.search(rf"{LONG[-10:]} .* 0 +0/s .*compact +0", screen)
 
 
 @pytest.mark.parametrize("width", [80, 40])
@@ -90,5 +90,5 @@ def test_a_deletion_is_previewed_for_a_user_who_sees_neither_size_nor_readers(no
     run_command(*deny.split(), "-b", node.address)  # cannot be verified, since that needs the denied right
     done = run_command("topic", "delete", "secret", "--dry-run", "-b", node.address)
     assert done.code == 0
-    impact = "topic secret has an unknown size (you lack permission); no consumer group visible to you reads it"
+    impact = "topic secret has an unknown size (you lack permission), up to 1 record; no consumer group visible to you reads it"
     assert impact in done.out
