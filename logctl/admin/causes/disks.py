@@ -13,6 +13,8 @@ from logctl.admin.listings.units import duration_text, rate_text, size_text
 from logctl.local.node_faults import FREE_SPACE_HINT
 
 _IMMINENT_S: Final = 600.0
+_QUOTA_WORKS_MS: Final = 90_000
+"""After this time the measured rate is that under the quota."""
 _TITLE_CELLS: Final = 38
 _NOTABLE_SHARE: Final = 0.01
 
@@ -95,6 +97,17 @@ def _hint(evidence: Evidence, volume: FillingVolume) -> str:
         )
     if retention is not None and retention.local is not None:
         return _tiered_hint(volume.topic, retention.local, is_late=is_retention_late(evidence, volume))
+    quota = evidence.producer_quota
+    if (
+        quota
+        and quota.set_ms
+        and evidence.now_ms - quota.set_ms > _QUOTA_WORKS_MS
+        and is_retention_late(evidence, volume)
+    ):
+        return (
+            f"the producer quota of {rate_text(quota.rate)} is not enough: it applies to each client id, and each new "
+            "connection may send one request; stop the producers, or enlarge the volume"
+        )
     if retention is not None and is_retention_late(evidence, volume):
         delay = duration_text(retention.delay_ms)
         return f"retention may take {delay} to free space: first slow down or stop the producers, then lower retention"

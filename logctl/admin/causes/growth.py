@@ -18,6 +18,8 @@ _BURST: Final = 50
 """Growth that is this many times faster than in the interval before may be a single burst."""
 _PAUSE_S: Final = 60.0
 """Steady growth has ended only after a pause of this length: producers under a quota write in bursts."""
+_BURST_INTERVALS: Final = 3
+"""Growth in so many intervals in a row is steady again."""
 _SHRINKS: Final = 64
 _TOPICS: Final = 1000
 """An interval keeps the topics that grew most."""
@@ -76,9 +78,10 @@ class _History:
         self._intervals: deque[_Interval] = deque(maxlen=_INTERVALS)
         self._shrinks: deque[Shrink] = deque(maxlen=_SHRINKS)
         self._steady_s = 0.0
-        self._burst: list[_Interval] = []
-        """The last interval with growth, behind the pause before it."""
-        self._pause: list[_Interval] = []
+        self._burst_rate = 0.0
+        """Of the last interval that was no pause."""
+        self._pause_s = 0.0
+        self._since_pause = _BURST_INTERVALS
 
     def add(self, at_s: float, free_bytes: int, sizes: Counter[str]) -> None:
         last_s, last_free_bytes, last_sizes = self._last
@@ -101,18 +104,22 @@ class _History:
         self.growth = Growth(_mean_rate(recent), rates, steady_s, watched_s, tuple(self._shrinks))
 
     def _across_pause(self, newest: _Interval) -> list[_Interval]:
-        """The last burst with the pauses around it, if the logs grew steadily before; else no intervals."""
-        if not (self.growth and self.growth.steady_s and self.growth.topic_rates):
-            self._burst, self._pause = [newest], []
-        elif newest.rate * _BURST > self._burst[-1].rate:
-            self._burst, self._pause = [*self._pause, newest], []
+        """The pause or burst with the minute before it, if the logs grew steadily until then; else no intervals."""
+        steady_s = self.growth.steady_s if self.growth and self.growth.topic_rates else 0.0
+        if steady_s and newest.rate * _BURST <= self._burst_rate and self._pause_s + newest.span_s <= _PAUSE_S:
+            self._pause_s, self._since_pause = self._pause_s + newest.span_s, 0
         else:
-            self._pause.append(newest)
-        cycle = [*self._burst, *self._pause]
-        has_ended = sum(interval.span_s for interval in self._pause) > _PAUSE_S or _mean_rate(cycle) <= 0
-        if has_ended:
-            self._burst, self._pause = [newest], []
-        return [] if has_ended or len(cycle) == 1 else cycle
+            is_burst = steady_s and newest.rate * _BURST > self._burst_rate
+            self._since_pause = self._since_pause + 1 if is_burst else _BURST_INTERVALS
+            self._burst_rate, self._pause_s = newest.rate, 0.0
+        if self._since_pause >= _BURST_INTERVALS:
+            return []
+        recent, left_s = [], min(steady_s + newest.span_s, self._pause_s + _PAUSE_S)
+        for interval in reversed(self._intervals):
+            if left_s > interval.span_s / 2 or not recent:
+                recent.append(interval)
+            left_s -= interval.span_s
+        return recent if _mean_rate(recent) > 0 else []
 
     def _regular_bursts(self) -> list[_Interval]:
         """The last two pauses of the logs, each with the burst after it, unless the next burst is overdue or does not

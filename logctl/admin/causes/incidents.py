@@ -130,6 +130,8 @@ def _reported(incident: Incident, cause: Cause) -> Incident:
         remedy = offered.pop(meaning(step.remedy), None)
         steps.append(RemedyStep(remedy or step.remedy, remedy is not None, step.done_by))
     steps += map(RemedyStep, offered.values())
+    if cause["since_ms"] is not None:  # a cause that returns has a new time
+        cause = {**cause, "since_ms": min(cause["since_ms"], incident.cause["since_ms"] or incident.seen_ms)}
     is_note = incident.is_note and cause["severity"] == "info"
     return Incident(incident.name, cause, incident.seen_ms, ACTIVE, is_note, tuple(steps))
 

@@ -7,12 +7,13 @@ removed an unknown amount. The partition then keeps its last rate for a while, a
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 from heapq import nlargest
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 if TYPE_CHECKING:
-    from logctl.admin.nodes.health import ClusterView
+    from logctl.admin.changes.snapshot import Topic
+    from logctl.client.admin.log_dirs import BrokerLogDir
     from logctl.client.deadline import Deadline
     from logctl.client.positions import TopicPartition
     from logctl.client.routing import Cluster
@@ -33,6 +34,14 @@ class ByteRates(NamedTuple):
     by_broker: Mapping[int, float]
 
 
+class LogSample(NamedTuple):
+    """`log_dirs`: by broker. `taken_s`: by a monotonic clock."""
+
+    topics: Mapping[str, Topic]
+    log_dirs: Mapping[int, Sequence[BrokerLogDir]]
+    taken_s: float
+
+
 class WriteMeter:
     """Remembers the sizes of the last sample, and the rate and start offset of each partition that was written."""
 
@@ -44,13 +53,13 @@ class WriteMeter:
         self._starts: Mapping[TopicPartition, int] = {}
         self._measured: dict[TopicPartition, tuple[float, float]] = {}
 
-    def add(self, view: ClusterView, read_starts: ReadStarts) -> ByteRates:
-        """Take the log directories of a view, unless they are those of the last view, and return the newest rates."""
-        span_s = _MIN_INTERVAL_S if self._taken_s is None else view.taken_s - self._taken_s
-        if view.log_dirs is self._log_dirs or span_s < _MIN_INTERVAL_S:
+    def add(self, sample: LogSample, read_starts: ReadStarts) -> ByteRates:
+        """Take a sample, unless it has the log directories of the last sample, and return the newest rates."""
+        span_s = _MIN_INTERVAL_S if self._taken_s is None else sample.taken_s - self._taken_s
+        if sample.log_dirs is self._log_dirs or span_s < _MIN_INTERVAL_S:
             return self.rates
-        before, self._sizes = self._sizes, _leader_sizes(view)
-        self._log_dirs, self._taken_s = view.log_dirs, view.taken_s
+        before, self._sizes = self._sizes, _leader_sizes(sample)
+        self._log_dirs, self._taken_s = sample.log_dirs, sample.taken_s
         growth = {
             partition: size_bytes - before[partition][1]
             for partition, (directory, size_bytes) in self._sizes.items()
@@ -62,22 +71,22 @@ class WriteMeter:
         for partition, start in self._starts.items():
             if earlier_starts.get(partition, start) != start:
                 del growth[partition]
-        self._measured = {key: entry for key, entry in self._measured.items() if view.taken_s - entry[0] <= _KEPT_S}
-        self._measured.update((key, (view.taken_s, grown / span_s)) for key, grown in growth.items() if grown >= 0)
-        self.rates = self._sums(view)
+        self._measured = {key: entry for key, entry in self._measured.items() if sample.taken_s - entry[0] <= _KEPT_S}
+        self._measured.update((key, (sample.taken_s, grown / span_s)) for key, grown in growth.items() if grown >= 0)
+        self.rates = self._sums(sample)
         return self.rates
 
-    def _sums(self, view: ClusterView) -> ByteRates:
+    def _sums(self, sample: LogSample) -> ByteRates:
         """A topic needs the rate of each partition that has a leader. A broker needs one: new topics do not hide it."""
         by_topic: dict[str, float] = {}
-        by_broker = dict.fromkeys(view.log_dirs.keys() - {place[0] for place, _ in self._sizes.values()}, 0.0)
-        for name, topic in view.topics.items():
+        by_broker = dict.fromkeys(sample.log_dirs.keys() - {place[0] for place, _ in self._sizes.values()}, 0.0)
+        for name, topic in sample.topics.items():
             total, is_known = 0.0, True
             for partition in topic.partitions:
                 entry = self._measured.get((name, partition.number))
                 if partition.leader is None:
                     continue
-                if entry is None or partition.leader not in view.log_dirs:
+                if entry is None or partition.leader not in sample.log_dirs:
                     is_known = False
                 else:
                     total += entry[1]
@@ -87,11 +96,13 @@ class WriteMeter:
         return ByteRates(by_topic, by_broker if self._measured else {})
 
 
-def _leader_sizes(view: ClusterView) -> dict[TopicPartition, tuple[tuple[int, str], int]]:
+def _leader_sizes(sample: LogSample) -> dict[TopicPartition, tuple[tuple[int, str], int]]:
     """Return the broker, the directory and the size of each leader's replica."""
-    leaders = {(name, entry.number): entry.leader for name, topic in view.topics.items() for entry in topic.partitions}
+    leaders = {
+        (name, entry.number): entry.leader for name, topic in sample.topics.items() for entry in topic.partitions
+    }
     sizes = {}
-    for directory in (directory for directories in view.log_dirs.values() for directory in directories):
+    for directory in (directory for directories in sample.log_dirs.values() for directory in directories):
         place = directory.broker, directory.path
         for replica in directory.replicas:
             partition = replica.topic, replica.partition

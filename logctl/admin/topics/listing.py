@@ -9,7 +9,7 @@ from logctl.admin.listings.cells import joined
 from logctl.admin.listings.columns import DETAIL, LEADER, Column, count, plain, size
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral, neutral_text
-from logctl.admin.listings.units import count_text, size_text
+from logctl.admin.listings.units import count_text, rate_text, size_text
 from logctl.admin.topics.usage_listing import TopicUsage, usage_lines
 
 if TYPE_CHECKING:
@@ -118,7 +118,11 @@ class RemoteSize(TypedDict, total=False):
     total_bytes: Annotated[int | None, "size of all records of a tiered topic, local or remote; null: unknown"]
 
 
-class SizedTopic(RemoteSize):
+class WriteRate(TypedDict, total=False):
+    bytes_in_per_s: Annotated[int, "bytes written to the topic a second; only with --watch, where known"]
+
+
+class SizedTopic(RemoteSize, WriteRate):
     name: str
     partitions: int
     leader_size_bytes: Annotated[int | None, "size of the topic's leader replicas; null if a leader's size is unknown"]
@@ -127,6 +131,12 @@ class SizedTopic(RemoteSize):
     brokers: list[BrokerSize]
 
 
+BYTES_IN = Column(
+    "IN",
+    lambda topic: rate_text(topic.get("bytes_in_per_s")),
+    number=True,
+    value=lambda topic: topic.get("bytes_in_per_s"),
+)
 SIZED = Listing(
     "topics",
     SizedTopic,
@@ -246,7 +256,7 @@ def with_moves(columns: Sequence[Column]) -> list[Column]:
     return [one._replace(wide=False) if one.title in ("ADDING", "REMOVING") else one for one in columns]
 
 
-def sized(topic: TopicSize) -> SizedTopic:
+def sized(topic: TopicSize, bytes_in_per_s: float | None = None) -> SizedTopic:
     item: SizedTopic = {
         "name": topic.name,
         "partitions": topic.partitions,
@@ -257,6 +267,8 @@ def sized(topic: TopicSize) -> SizedTopic:
             {"broker": one.broker, "replicas": one.replicas, "size_bytes": one.size_bytes} for one in topic.brokers
         ],
     }
+    if bytes_in_per_s is not None:
+        item["bytes_in_per_s"] = round(bytes_in_per_s)
     if topic.tier is not None:
         item["remote_bytes"] = topic.tier.total("remote_bytes")
         item["remote_only_records"] = topic.tier.total("remote_only_records")

@@ -10,12 +10,14 @@ the remote parts of the topics read.
 
 from __future__ import annotations
 
+import time
 from collections import Counter
 from itertools import chain, groupby
 from operator import attrgetter
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Topic
+from logctl.admin.records.byte_rates import LogSample
 from logctl.admin.topics.tier_status import TopicTier, tier_status
 from logctl.admin.topics.topics import TopicSelection, list_topics
 from logctl.client.admin.log_dirs import Directories, describe_log_dirs
@@ -55,9 +57,12 @@ class TopicSize(NamedTuple):
 
 
 class Sizes(NamedTuple):
+    """`sample`: the answers, from which a later look works out the bytes written."""
+
     topics: list[TopicSize]
     failures: dict[str, LogctlError]
     cluster_id: str | None
+    sample: LogSample = LogSample({}, {}, 0.0)
 
 
 _START: Final = "run `logctl node list` to find the offline brokers"
@@ -75,12 +80,14 @@ def topic_sizes(cluster: Cluster, selection: TopicSelection, deadline: Deadline)
     asked = {METADATA_TOPIC: [0], **wanted} if few else None
     directories = describe_log_dirs(cluster, deadline, list(cluster.brokers), asked)
     failures = {**found.failures, **directories.failures, **_absent(found.topics, directories)}
+    by_broker = {broker: list(entries) for broker, entries in groupby(directories.found, attrgetter("broker"))}
+    sample = LogSample({topic.name: topic for topic in found.topics}, by_broker, time.monotonic())
     sizes = sum_up(found.topics, directories)
     if any(replica.topic == METADATA_TOPIC for _, replica in directories.replicas()):
         status = tier_status(cluster, wanted, deadline)
         sizes = [size._replace(tier=status.topics.get(size.name)) for size in sizes]
         failures = {**status.failures, **failures}
-    return Sizes(sizes, failures, found.cluster_id)
+    return Sizes(sizes, failures, found.cluster_id, sample)
 
 
 def _absent(topics: list[Topic], directories: Directories) -> dict[str, LogctlError]:

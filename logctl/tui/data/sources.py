@@ -116,10 +116,12 @@ def _health(session: Session, visible: Sequence[str]) -> ReadItems:
 
 def _byte_rates(session: Session, view: ClusterView) -> tuple[ByteRates, ByteRates]:
     """Return the bytes in and out. The first verdict does not wait for the metrics."""
-    from logctl.admin.records.byte_rates import ByteRates, WriteMeter, local_starts
+    from logctl.admin.records.byte_rates import ByteRates, LogSample, WriteMeter, local_starts
 
     read_starts = partial(local_starts, session.cluster, session.deadline, view.has_remote_storage)
-    bytes_in = kept(session, "bytes in", WriteMeter).add(view, read_starts)
+    bytes_in = kept(session, "bytes in", WriteMeter).add(
+        LogSample(view.topics, view.log_dirs, view.taken_s), read_starts
+    )
     if not bytes_in.by_broker:
         return bytes_in, ByteRates({}, {})
     from logctl.admin.records.bytes_out import ReadMeter

@@ -76,7 +76,7 @@ def _checklist(incident: Item, is_read_only: bool) -> str:
         is_usable = not is_read_only if remedy["change"] else not ticks
         if is_usable and remedy.get("is_offered", True) and not remedy.get("is_done"):
             return f"{ticks}[ ] {key or 'a'}: {remedy['label']}" if ticks else f"→ {remedy['label']}"
-    return f"{ticks}waiting for the effect" if ticks and not incident["progress"] else ""
+    return f"{ticks}not resolved yet; d explains" if ticks and not incident["progress"] else ""
 
 
 def _mark(incident: Item) -> tuple[str, str]:
@@ -156,7 +156,7 @@ def _remedy_action(name: str, key: str, remedy: Item) -> Action:
 
 class CausesView(ResourceView):
     name = "causes"
-    title = "Needs attention"
+    title = "Incidents"
 
     def sources(self) -> Sequence[PolledSource]:
         return (HEALTH,)

@@ -15,6 +15,7 @@ from logctl.tui.control.actions import NOTHING, ONE, SOME, Action, Dashboard
 from logctl.tui.data.collect import Item, PolledSource, Reading, ReadItems
 from logctl.tui.records.record_address import parse_address
 from logctl.tui.records.record_rows import record_columns
+from logctl.tui.screens.causes import skip_actions
 from logctl.tui.screens.topic_page import TopicPage, summary_source
 from logctl.tui.view import Detail
 from logctl.tui.widgets.columns import TableColumn
@@ -341,6 +342,10 @@ class Messages(TopicPage):
 
     def items(self) -> Sequence[Item]:
         return () if self.browsing is None else self.browsing.items
+
+    def actions_for(self, item: Item | None) -> Sequence[Action]:
+        skips = () if item is None else skip_actions(self.store, self.topic, item["partition"], item["offset"])
+        return (*skips, *super().actions_for(item))
 
     def detail(self, item: Item, width: int) -> Detail | None:
         from logctl.tui.records.record_detail import record_detail

@@ -14,12 +14,13 @@ from logctl.tui.data.store import ReadingStore
 from logctl.tui.widgets.columns import MUTED, TableColumn
 from logctl.tui.widgets.graph import AXIS_CELLS, graph_lines
 from logctl.tui.widgets.lines_view import LinesView, set_title
-from logctl.tui.widgets.styled import Line
+from logctl.tui.widgets.styled import Line, width_of
 from logctl.tui.widgets.table import ItemTable
 
 _SPANS_MIN: Final = (1, 2, 3, 5, 10, 15)
 _BORDER: Final = 2
 _TITLES: Final = 1
+_TITLE_MARGIN: Final = 2
 
 
 class TablePanel(NamedTuple):
@@ -113,7 +114,12 @@ class _Graph(LinesView):
         trend = self._store.trend(self._panel.trend)
         end_s = trend.newest_s or 0.0
         span_min = max((span for span in _SPANS_MIN if span * 60 <= trend.age_s(end_s)), default=_SPANS_MIN[0])
-        set_title(self, self._panel.title(), [(f"last {span_min} min", MUTED)])
+        title = self._panel.title()
+        set_title(
+            self,
+            title if width_of(title) <= self.size.width - _TITLE_MARGIN else title[:1],
+            [(f"last {span_min} min", MUTED)],
+        )
         values = trend.columns(end_s, span_min * 60, max(0, self.size.width - AXIS_CELLS))
         self.show(graph_lines(values, self.size.height, self._panel.role, is_bytes=self._panel.is_bytes))
 

@@ -65,7 +65,8 @@ def test_a_dead_broker_is_the_first_row_and_starts_with_two_keys(three_nodes):
         dash.wait_for(": done")
         assert three_nodes.pid(2) is not None
         dash.press("enter")
-        dash.wait_until_gone("is down")
+        dash.wait_for("Broker 2 was down")
+        assert "resolved by: start" in dash.rows()[0]["REMEDY"]
 
         for node_id in (1, 2, 3):
             os.kill(three_nodes.pid(node_id), signal.SIGKILL)

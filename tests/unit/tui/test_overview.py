@@ -5,6 +5,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from rich.cells import cell_len
 
+from logctl.admin.causes.model import change_remedy, read_remedy
 from logctl.admin.listings.text import neutral
 from logctl.admin.records.produce_rate import ProduceMeter
 from logctl.common.errors import AccessDenied, Unreachable
@@ -12,9 +13,11 @@ from logctl.tui.data.cluster_state import plain_cause, shown_causes
 from logctl.tui.data.collect import Reading, ReadItems
 from logctl.tui.data.sources import HEALTH, LAG, PRODUCE_RATE
 from logctl.tui.data.store import ReadingStore
+from logctl.tui.screens.messages import Messages
 from logctl.tui.screens.overview import Overview
 from logctl.tui.screens.readers import reader_item
 from logctl.tui.views import tab_number
+from logctl.tui.widgets.columns import fitted
 from logctl.tui.widgets.graph import graph_lines
 from logctl.tui.widgets.header import ClusterLabel, header_line
 from logctl.tui.widgets.overview_body import panel_heights
@@ -24,6 +27,7 @@ from logctl.tui.widgets.tab_line import numbered_tabs
 DOWN = plain_cause("broker-down", "critical", "Broker 2 is down (2 of 3 up)", "8 partitions under-replicated")
 STALLED = plain_cause("group-stalled", "critical", "Group fraud is stalled", "orders:4 is at offset 18,204")
 NOT_PERMITTED = plain_cause("not-permitted", "info", "8 health checks not permitted", "")
+RESET = ("group", "reset")
 
 
 class Clock:
@@ -108,6 +112,36 @@ def test_the_verdict_is_whole_in_the_narrowest_terminal(store):
     line = header_line(ClusterLabel("127.0.0.1:29100", modes=["read-only"]), store, HEALTH, 40)
     assert " ATTENTION" in text_of(line)
     assert width_of(line) == 40
+
+
+def test_the_headline_counts_the_rows_of_its_list(store):
+    overview, note = Overview(store), plain_cause("group-stopped", "info", "Group a has no members", "")
+    headlines = []
+    for causes in ([], [note], [DOWN, note]):
+        put_health(store, causes=causes)
+        headlines.append((text_of(overview._causes_title()), [row["severity"] for row in overview.items()]))
+    assert headlines == [
+        ("Health", ["good"]),
+        ("Cluster sound, 1 note", ["info"]),
+        ("Needs attention  1, 1 note", ["critical", "info"]),
+    ]
+
+
+def test_the_remedy_has_room_at_80_columns(store):
+    columns, _ = fitted(Overview(store).columns(), {"CAUSE": 60, "DETAIL": 90, "REMEDY": 60}, 74)
+    assert [column.title for column in columns] == ["CAUSE", "REMEDY"]
+
+
+def test_the_record_of_a_stalled_group_has_the_key_that_skips_it(store):
+    show = read_remedy("show", ["record", "consume"], {"topic": "orders", "partition": 4, "offset": 80})
+    skip = change_remedy("skip", "group reset", groups=["fraud"], topic=["orders:4"], to_offset=81)
+    put_health(store, causes=[{**STALLED, "remedies": [show, skip]}])
+    view = Messages(store, "orders:4@80")
+    keys = [
+        [action.key for action in view.actions_for({"partition": 4, "offset": offset}) if action.changes == RESET]
+        for offset in (80, 81)
+    ]
+    assert keys == [["h"], []]
 
 
 def test_groups_of_unknown_lag_come_last(store):

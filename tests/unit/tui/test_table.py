@@ -124,6 +124,17 @@ def test_the_cursor_stays_on_its_item():
     assert [line.split()[0] for line in lines[1:5]] == ["orders", "pay", "new", "Payments-test"]
 
 
+@pytest.mark.parametrize(("is_loading", "selected"), [(True, "new"), (False, "pay")])
+def test_a_cursor_that_was_never_moved_stays_on_its_item_once_the_rows_are_loaded(is_loading, selected):
+    def act(table):
+        table.is_loading = is_loading
+        table.show([item("new"), *ITEMS])
+
+    lines, table = shown_after(act)
+    assert table.current["name"] == selected
+    assert lines[1].split()[0] == "new"
+
+
 def test_marks_stay_on_their_items_and_gone_ones_do_not_count():
     def act(table):
         table.mark(["pay", "orders"])

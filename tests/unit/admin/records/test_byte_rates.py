@@ -4,25 +4,29 @@ import pytest
 
 from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.nodes.health import ClusterView
-from logctl.admin.records.byte_rates import WriteMeter
+from logctl.admin.records.byte_rates import LogSample, WriteMeter
 from logctl.admin.records.bytes_out import ReadMeter, metrics_address
 from logctl.client.admin.log_dirs import BrokerLogDir, LogDirReplica
 
 
-def view(at_s, sizes=(0, 0), leader=1):
+def sample(at_s, sizes=(0, 0), leader=1):
     topics = {"t": Topic("t", b"", False, (Partition(0, leader, 0, (1, 2), (1, 2), ()),))}
     log_dirs = {
         broker: (BrokerLogDir(broker, "/d", None, None, False, (LogDirReplica("t", 0, size, 0, False),)),)
         for broker, size in enumerate(sizes, 1)
     }
-    return ClusterView("id", 1, dict.fromkeys((1, 2)), topics, log_dirs=log_dirs, taken_s=at_s)
+    return LogSample(topics, log_dirs, at_s)
+
+
+def view(at_s):
+    return ClusterView("id", 1, dict.fromkeys((1, 2)), sample(at_s).topics, taken_s=at_s)
 
 
 def rates(*samples):
     """Each sample, 10 s after the last: the sizes of both replicas, the leader, and the start offset."""
     meter = WriteMeter()
     return [
-        meter.add(view(10.0 * number, sizes, leader), lambda _, start=start: {("t", 0): start}).by_topic.get("t")
+        meter.add(sample(10.0 * number, sizes, leader), lambda _, start=start: {("t", 0): start}).by_topic.get("t")
         for number, (sizes, leader, start) in enumerate(samples)
     ]
 
