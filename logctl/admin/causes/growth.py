@@ -114,7 +114,8 @@ class _History:
             self._burst_rate, self._pause_s = newest.rate, 0.0
         if self._since_pause >= _BURST_INTERVALS:
             return []
-        recent, left_s = [], min(steady_s + newest.span_s, self._pause_s + _PAUSE_S)
+        recent: list[_Interval] = []
+        left_s = min(steady_s + newest.span_s, self._pause_s + _PAUSE_S)
         for interval in reversed(self._intervals):
             if left_s > interval.span_s / 2 or not recent:
                 recent.append(interval)

@@ -17,7 +17,7 @@ from operator import attrgetter
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Topic
-from logctl.admin.records.byte_rates import LogSample
+from logctl.admin.topics.byte_rates import LogSample
 from logctl.admin.topics.tier_status import TopicTier, tier_status
 from logctl.admin.topics.topics import TopicSelection, list_topics
 from logctl.client.admin.log_dirs import Directories, describe_log_dirs

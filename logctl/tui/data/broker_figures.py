@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from logctl.admin.nodes.health import ClusterView
-    from logctl.admin.records.byte_rates import ByteRates
+    from logctl.admin.topics.byte_rates import ByteRates
 
 
 def broker_figures(

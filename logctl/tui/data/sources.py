@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from logctl.admin.causes.incident_log import IncidentLog
     from logctl.admin.contexts.session import Session
     from logctl.admin.nodes.health import ClusterView
-    from logctl.admin.records.byte_rates import ByteRates
+    from logctl.admin.topics.byte_rates import ByteRates
     from logctl.admin.topics.topics import FoundTopics
     from logctl.client.link import Address
 
@@ -116,7 +116,7 @@ def _health(session: Session, visible: Sequence[str]) -> ReadItems:
 
 def _byte_rates(session: Session, view: ClusterView) -> tuple[ByteRates, ByteRates]:
     """Return the bytes in and out. The first verdict does not wait for the metrics."""
-    from logctl.admin.records.byte_rates import ByteRates, LogSample, WriteMeter, local_starts
+    from logctl.admin.topics.byte_rates import ByteRates, LogSample, WriteMeter, local_starts
 
     read_starts = partial(local_starts, session.cluster, session.deadline, view.has_remote_storage)
     bytes_in = kept(session, "bytes in", WriteMeter).add(
@@ -124,7 +124,7 @@ def _byte_rates(session: Session, view: ClusterView) -> tuple[ByteRates, ByteRat
     )
     if not bytes_in.by_broker:
         return bytes_in, ByteRates({}, {})
-    from logctl.admin.records.bytes_out import ReadMeter
+    from logctl.admin.nodes.bytes_out import ReadMeter
 
     return bytes_in, kept(session, "bytes out", ReadMeter).look(session.cluster, view, session.deadline)
 

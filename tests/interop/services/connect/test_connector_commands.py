@@ -276,11 +276,17 @@ def test_a_sink_that_fails_on_a_record_skips_it_or_gets_a_dead_letter_topic(logc
         [health] = json.loads(logctl("cluster", "health", "connect", "-o", "json", code=1).out)["clusters"]
         return next(cause for cause in health["causes"] if cause["subject"] == "connector picky")
 
-    def apply(remedy, code=0):
-        logctl(*shlex.split(remedy["command"])[1:], "-y", "--timeout", "15s", code=code)
+    def on_brokers(*words, stdin=b""):
+        result = run_command(*words, "-b", worker.bootstrap, stdin=stdin)
+        assert result.code == 0, result.err
+        return result.out
 
-    logctl("topic", "create", "mixed")
-    logctl("record", "produce", "mixed", stdin=b'no json\n{"n": 1}\n{broken\n{"n": 2}\n')
+    def apply(remedy):
+        result = run_command(*shlex.split(remedy["command"])[1:], "-y")
+        assert result.code == 0, result.err
+
+    on_brokers("topic", "create", "mixed")
+    on_brokers("record", "produce", "mixed", stdin=b'no json\n{"n": 1}\n{broken\n{"n": 2}\n')
     config = {"connector.class": "FileStreamSink", "topics": "mixed", "file": str(tmp_path / "out")}
     config |= {"value.converter": "org.apache.kafka.connect.json.JsonConverter"}
     config |= {"value.converter.schemas.enable": "false"}
@@ -296,7 +302,7 @@ def test_a_sink_that_fails_on_a_record_skips_it_or_gets_a_dead_letter_topic(logc
     assert show["record"]["offset"] == 2
     apply(dead_letters)
     wait_until(lambda: (tmp_path / "out").read_text().count("n=") == 2, "the good records", PATIENCE_S)
-    assert logctl("record", "consume", "dlq-picky", "--from", "beginning", "-n", "1").out == "{broken\n"
+    assert on_brokers("record", "consume", "dlq-picky", "--from", "beginning", "-n", "1") == "{broken\n"
     logctl("connector", "delete", "picky", "-y")
 
 

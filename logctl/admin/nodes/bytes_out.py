@@ -10,7 +10,7 @@ from typing import Final
 
 from logctl.admin.nodes.health import ClusterView
 from logctl.admin.nodes.reuse import Reuse
-from logctl.admin.records.byte_rates import ByteRates
+from logctl.admin.topics.byte_rates import ByteRates
 from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
