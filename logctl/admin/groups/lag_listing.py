@@ -95,11 +95,7 @@ def catch_up_text(item: Mapping[str, Any]) -> str:
 
 
 _VERDICT: Final = Column("VERDICT", word_of, value=lambda item: item["verdict"])
-_ADVICE: Final = (
-    plain("DIAGNOSIS", "diagnosis", wide=True, spare=DETAIL),
-    plain("REMEDY", "remedy", wide=True, prose=True),
-)
-"""For CSV, whose VERDICT is the level."""
+"""CSV keeps the level."""
 _CATCH_UP: Final = duration("CATCH-UP", "catch_up_ms", wide=True)._replace(cell=catch_up_text)
 
 LAG = Listing(
@@ -157,7 +153,10 @@ SUMMARY: Final = (
     _CATCH_UP,
     _VERDICT,
     plain("REASON", "reason", prose=True),
-    *_ADVICE,
+    plain("DIAGNOSIS", "diagnosis", wide=True, spare=DETAIL),
+    plain("REMEDY", "remedy", wide=True, prose=True),
+    count("BLOCKED", "blocked_records", wide=True),
+    duration("BLOCKED-FOR", "blocked_ms", wide=True),
 )
 """Of --summary: a row for each group."""
 
