@@ -163,10 +163,6 @@ def plan_change(session: Session, operation: Operation | Unresolved, origin: Ori
         plan = plan._replace(cluster_id=snapshot.cluster_id)
     if snapshot.services:
         plan = plan._replace(services=snapshot.services, service_ids=snapshot.service_ids)
-    if origin.undoes and any(step.action == "replicas.move" for step in plan.steps):
-        from logctl.admin.moves.report import write_warnings_of
-
-        plan = plan._replace(warnings=(*plan.warnings, *write_warnings_of(plan, session)))
     if any(step.action == "machine.uninstall" for step in plan.steps):
         from logctl.admin.remote.removal import checked_removal
 

@@ -180,7 +180,7 @@ _ROWS: Final[dict[str, Meaning]] = {
     "create acl|access-control-list": _use("acl grant"),
     "create consumer-group|cg": _RESET,
     "alter|edit broker": _use("config set --broker BROKER NAME=VALUE"),
-    "alter|edit partition": _use("partition move TOPIC:PARTITION --to BROKERS"),
+    "alter|edit partition": _use("reassign move TOPIC:PARTITION --to BROKERS"),
     "clone consumer-group|cg": _use("group clone-offsets FROM TO"),
     "delete acl|access-control-list": _REVOKE,
     "delete records": _TRIM,

@@ -159,7 +159,7 @@ DescribeDelegationToken      | token list
 DeleteGroups                 | group delete
 ElectLeaders                 | partition elect
 IncrementalAlterConfigs      | config set, config unset, config append, config subtract
-AlterPartitionReassignments  | reassign execute, reassign cancel, partition move, node drain, node decommission
+AlterPartitionReassignments  | reassign execute, reassign cancel, reassign move, node drain, node decommission
 ListPartitionReassignments   | reassign status, cluster health, node drain
 UnregisterBroker             | node decommission
 OffsetDelete                 | group delete-offsets

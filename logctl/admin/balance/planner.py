@@ -59,6 +59,8 @@ def balance(partitions: Iterable[PlacedPartition], goal: BalanceGoal) -> Balance
     if goal.fill is not None:
         reached = fill_broker(layout, goal.fill, shares_of(layout)[goal.fill].target)
     elif goal.by is not None and layout.brokers:
+        if not goal.replace:
+            even_topics(layout, layout.changed_topics(), copies_more=False)
         for_brokers, reached = _balance_brokers(layout)
         for_topics = sum(least_topic_bytes(layout, topic) for topic in layout.changed_topics())
         least_bytes = max(least_bytes, for_topics, for_brokers)

@@ -21,7 +21,7 @@ from logctl.common.durations import parse_duration_s
 from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
-    from logctl.admin.changes.operation import Unresolved
+    from logctl.admin.changes.operation import Operation, Unresolved
     from logctl.admin.contexts.session import Session
     from logctl.admin.groups.groups import FoundGroups, GroupSelection
     from logctl.admin.groups.lag_monitor import LagMonitor
@@ -336,13 +336,14 @@ def peek_(
     """
     from logctl.admin.groups.peek import peek
     from logctl.admin.groups.reset import parse_scope
+    from logctl.admin.topics.dashed_names import partition_words
 
     names = [*dict.fromkeys([group, *named] if group else named)]
     if not names:
         raise UsageError("no group was named", "run `logctl group list` to list the groups")
     if len(names) > 1:
         raise UsageError(f"group peek takes one group, but {len(names)} were named")
-    scope = parse_scope(topic)
+    scope = parse_scope(partition_words(session, topic))
     found = peek(session.cluster, names[0], session.deadline, scope=scope, before=before, after=after)
     view = PEEKED.view([peeked_item(peeked) for peeked in found.groups], found.failures, cluster_id=found.cluster_id)
     return view._replace(empty=f"group {names[0]} has no unread records after its committed offsets")
@@ -460,15 +461,16 @@ def delete(
 
 
 @change(actions="group.set_offsets", risk=Risk.DESTRUCTIVE, example={"group": "billing", "topic": ["orders"]})
-def delete_offsets(group: Group, *, topic: Topics = (), all_topics: AllTopics = False) -> Unresolved:
+def delete_offsets(group: Group, *, topic: Topics = (), all_topics: AllTopics = False) -> Operation | Unresolved:
     """Delete a group's committed offsets in the given topics. Refused for a topic that the group is consuming.
 
     Replaces kafka-consumer-groups --delete-offsets and kafka-share-groups --delete-offsets.
     """
     from logctl.admin.groups.operations import DeleteOffsets
     from logctl.admin.groups.reset_request import topics_of
+    from logctl.admin.topics.dashed_names import for_partitions
 
-    return DeleteOffsets(group, topics_of(topic, all_topics) or ())
+    return for_partitions(topic, lambda words: DeleteOffsets(group, topics_of(words, all_topics) or ()))
 
 
 @change(actions="member.remove", risk=Risk.DISRUPTIVE, example={"group": "billing", "everyone": True})

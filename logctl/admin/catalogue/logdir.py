@@ -16,7 +16,7 @@ from logctl.admin.topics.logdir_listing import DESCRIBED, LISTED, held, listed, 
 from logctl.common.errors import LogctlError, UsageError
 
 if TYPE_CHECKING:
-    from logctl.admin.changes.operation import Operation
+    from logctl.admin.changes.operation import Operation, Unresolved
     from logctl.admin.contexts.session import Session
     from logctl.client.admin.log_dirs import Directories
 
@@ -103,7 +103,7 @@ def move(
         str | None, Argument("Throttle copying between log directories, in bytes per second, such as 50MiB.", "RATE")
     ] = None,
     allow: Allow = (),
-) -> Operation:
+) -> Operation | Unresolved:
     """Move replicas to another log directory of their broker, or balance the broker's directories.
 
     If no partition is named, the directories in cordoned.log.dirs are emptied, and the broker's replicas are spread
@@ -111,7 +111,9 @@ def move(
     """
     from logctl.admin.moves.limits import parse_rate
     from logctl.admin.moves.log_dir_moves import MoveBetweenLogDirs
+    from logctl.admin.topics.dashed_names import for_partitions
     from logctl.admin.topics.partitions import parse_places
 
     rate = None if throttle is None else parse_rate(throttle)
-    return MoveBetweenLogDirs(broker, parse_places(partitions), to and os.path.normpath(to), rate, allow)
+    path = to and os.path.normpath(to)
+    return for_partitions(partitions, lambda words: MoveBetweenLogDirs(broker, parse_places(words), path, rate, allow))

@@ -10,6 +10,9 @@ Places = Annotated[
     tuple[str, ...],
     Argument("Topics, each with optional partition numbers, such as orders or orders:0,1.", "TOPIC[:PARTITION,...]"),
 ]
+ReplicaList = Annotated[
+    str | None, Argument("Broker ids of the new replicas, preferred leader first, such as 2,3,1.", "BROKER,...")
+]
 Throttle = Annotated[
     str | None,
     Argument("Replication throttle per broker: bytes per second (50MiB), auto (adapts to the load) or none.", "RATE"),

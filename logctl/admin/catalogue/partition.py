@@ -1,4 +1,4 @@
-"""List partitions and their faults, elect leaders, and move replicas."""
+"""List partitions and their faults, and elect leaders."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from logctl.admin.catalogue.move_arguments import (
     PerBroker,
     Pinned,
     Places,
+    ReplicaList,
     ThrottleOrDefault,
     Tolerance,
 )
@@ -98,10 +99,11 @@ def list_(
     With several fault filters, a partition is listed if it matches any of them. Topics may be shell patterns
     ('order*'). Replaces kafka-topics --describe with its filters.
     """
+    from logctl.admin.topics.dashed_names import partition_words
     from logctl.admin.topics.partitions import parse_places
     from logctl.admin.topics.topics import TopicSelection, list_partitions
 
-    meant = parse_places([*partitions, *topic])
+    meant = parse_places([*partition_words(session, partitions), *topic])
     selection = TopicSelection(tuple(meant), internal=not exclude_internal)
     flags = {
         "under-replicated": under_replicated,
@@ -155,11 +157,12 @@ def elect(
     path_to_json_file: Annotated[
         str | None, Argument("Read the partitions from this JSON file, as kafka-leader-election does.", "FILE")
     ] = None,
-) -> Operation:
+) -> Operation | Unresolved:
     """Run a preferred or unclean leader election for partitions.
 
     An unclean election loses acknowledged records, so it needs confirmation or -y. Replaces kafka-leader-election.
     """
+    from logctl.admin.topics.dashed_names import for_partitions
     from logctl.admin.topics.elections import Elect, ElectionType, read_places
     from logctl.admin.topics.partitions import parse_places
     from logctl.common.files.text import read_text, source_name
@@ -172,20 +175,19 @@ def elect(
     if path_to_json_file is not None:
         text = read_text(path_to_json_file, "--path-to-json-file")
         return Elect(kind, read_places(text, source_name(path_to_json_file)))
-    return Elect(kind, None if everywhere else parse_places(partitions))
+    return for_partitions(partitions, lambda words: Elect(kind, None if everywhere else parse_places(words)))
 
 
 @change(
     actions="replicas.move",
     risk=Risk.DISRUPTIVE,
     example={"partitions": ["orders:0"], "to": "2,3,1", "throttle": "50MiB"},
+    replaced_by="reassign move",
 )
 def move(
     partitions: Places = (),
     *,
-    to: Annotated[
-        str | None, Argument("Broker ids of the new replicas, preferred leader first, such as 2,3,1.", "BROKER,...")
-    ] = None,
+    to: ReplicaList = None,
     throttle: ThrottleOrDefault = None,
     per_broker: PerBroker = PER_BROKER,
     batch: Batch = None,
@@ -193,7 +195,7 @@ def move(
     reassignment_json_file: Annotated[
         str | None, Argument("Read the new replicas from this JSON file, as kafka-reassign-partitions does.", "FILE")
     ] = None,
-) -> Operation:
+) -> Operation | Unresolved:
     """Move partitions to the brokers that you name, and wait until the new replicas are in sync.
 
     With several partitions, the preferred leader rotates through the named brokers. Replicas move in waves, with the
@@ -202,23 +204,18 @@ def move(
     """
     from logctl.admin.moves.continuation import ContinuableMoves
     from logctl.admin.moves.limits import pace_or_default
-    from logctl.admin.moves.move_partitions import MovePartitions, parse_brokers
+    from logctl.admin.moves.move_partitions import MovePartitions, move_to_brokers
     from logctl.admin.moves.reassignment_files import read_targets
-    from logctl.admin.topics.partitions import parse_places
     from logctl.common.files.text import read_text, source_name
 
     pace = pace_or_default(throttle, batch, per_broker, allow)
-    if reassignment_json_file is not None:
-        if partitions or to is not None:
-            raise UsageError("--reassignment-json-file cannot be combined with partition names or --to")
-        text = read_text(reassignment_json_file, "--reassignment-json-file")
-        targets = read_targets(text, source_name(reassignment_json_file))
-        return ContinuableMoves(MovePartitions({}, listed=targets, pace=pace))
-    if not partitions:
-        raise UsageError("no partition was named", "name the partitions to move, such as orders:0")
-    if to is None:
-        raise UsageError("no target brokers were named for the partition move: add --to, such as --to 2,3,1")
-    return ContinuableMoves(MovePartitions(parse_places(partitions), parse_brokers(to), pace=pace))
+    if reassignment_json_file is None:
+        return move_to_brokers(partitions, to, pace)
+    if partitions or to is not None:
+        raise UsageError("--reassignment-json-file cannot be combined with partition names or --to")
+    text = read_text(reassignment_json_file, "--reassignment-json-file")
+    targets = read_targets(text, source_name(reassignment_json_file))
+    return ContinuableMoves(MovePartitions({}, listed=targets, pace=pace))
 
 
 @change(
@@ -262,12 +259,13 @@ def transfer_leader(
     to: Annotated[
         int, Argument("Id of the broker that becomes the leader; the broker must have an in-sync replica.", "BROKER")
     ],
-) -> Operation:
+) -> Operation | Unresolved:
     """Make a broker the preferred leader of partitions, and elect it. Nothing is copied."""
     from logctl.admin.moves.leader_transfer import TransferLeader
+    from logctl.admin.topics.dashed_names import for_partitions
     from logctl.admin.topics.partitions import parse_places
 
-    return TransferLeader(parse_places(partitions), to)
+    return for_partitions(partitions, lambda words: TransferLeader(parse_places(words), to))
 
 
 @change(
@@ -278,17 +276,18 @@ def cancel_move(
     *,
     everywhere: Annotated[bool, Argument("Cancel all running reassignments.", option="--all")] = False,
     allow: Allow = (),
-) -> Operation:
+) -> Operation | Unresolved:
     """Cancel running reassignments: the partitions keep the replicas that they had before.
 
     Replaces kafka-reassign-partitions --cancel.
     """
     from logctl.admin.moves.cancel import CancelMoves
+    from logctl.admin.topics.dashed_names import for_partitions
     from logctl.admin.topics.partitions import parse_places
 
     if bool(partitions) == everywhere:
         raise UsageError("select the reassignments to cancel with either TOPIC[:PARTITION] or --all")
-    return CancelMoves(None if everywhere else parse_places(partitions), allow)
+    return for_partitions(partitions, lambda words: CancelMoves(None if everywhere else parse_places(words), allow))
 
 
 @change(actions="config.change", risk=Risk.SAFE, example={}, replaced_by="reassign throttle clear --all")

@@ -1,4 +1,4 @@
-"""Plan, execute, monitor, cancel and roll back partition reassignments."""
+"""Move topics and partitions between brokers: plan, execute, monitor, cancel and roll back."""
 
 from __future__ import annotations
 
@@ -12,7 +12,9 @@ from logctl.admin.catalogue.move_arguments import (
     PerBroker,
     Pinned,
     Places,
+    ReplicaList,
     Throttle,
+    ThrottleOrDefault,
     Tolerance,
 )
 from logctl.admin.catalogue.read_registry import Poll, Repeat, arguments_of, read
@@ -35,6 +37,7 @@ Source = Annotated[
 
 _PACE: Final = ("throttle", "per_broker", "batch")
 _GOAL: Final = (
+    "topic", "to_brokers",
     "balance", "drain", "replace", "replication_factor", "repair_racks", "leaders", "tolerance", "pin", "exclude",
 )  # fmt: skip
 _OUTCOMES: Final[Mapping[str, ReadOutcome]] = {"done": "ok", "differs": "failed"}
@@ -45,7 +48,7 @@ _OUTCOMES: Final[Mapping[str, ReadOutcome]] = {"done": "ok", "differs": "failed"
 
 @read(
     PLANNED,
-    example="--balance bytes --leaders --save moves.json",
+    example="--topic orders --to-brokers 4,5,6 --save moves.json",
     shares=arguments_of("reassign", "execute", *_GOAL, *_PACE),
 )
 def plan(
@@ -56,7 +59,7 @@ def plan(
     ] = None,
     **arguments: Any,
 ) -> View:
-    """Plan a reassignment, such as a rebalance or a drain, that copies the fewest bytes. Nothing is changed.
+    """Plan a move of topics, a rebalance or a drain that copies the fewest bytes. Nothing is changed.
 
     Goals such as --balance and --drain can be combined. Replaces kafka-reassign-partitions --generate.
     """
@@ -173,7 +176,8 @@ def show_throttles(session: Session) -> View:
 @change(
     actions="replicas.move replica-dir.move throttles.set throttles.restore",
     risk=Risk.DISRUPTIVE,
-    example={"drain": ["4"], "throttle": "50MiB"},
+    example={"topic": ["orders"], "to_brokers": ["4,5,6"], "throttle": "50MiB"},
+    restricted_by=("topic", "to_brokers"),
 )
 def execute(
     file: Annotated[
@@ -185,6 +189,18 @@ def execute(
         ),
     ] = None,
     *,
+    topic: Annotated[
+        tuple[str, ...], Argument("Move and balance only this topic: a name or a shell pattern ('order*').", "TOPIC")
+    ] = (),
+    to_brokers: Annotated[
+        tuple[str, ...],
+        Argument(
+            "Spread the replicas and leaders of the --topic topics evenly over these brokers, such as 4,5,6, and over "
+            "their racks. The replication factor stays.",
+            "BROKER,...",
+            also=("--broker-list",),
+        ),
+    ] = (),
     balance: Annotated[
         Literal["bytes", "replicas", "rate", "bytes,rate"] | None,
         Argument(
@@ -196,7 +212,10 @@ def execute(
     replace: Annotated[
         Pairs, Argument("Move all replicas of BROKER, which may be down, to NEW-BROKER.", "BROKER=NEW-BROKER")
     ] = None,
-    replication_factor: Annotated[Pairs, Argument("Change the replication factor of TOPIC to N.", "TOPIC=N")] = None,
+    replication_factor: Annotated[
+        Pairs,
+        Argument("Change the replication factor of TOPIC, or of the --topic topics, to N.", "[TOPIC=]N", bare_name="*"),
+    ] = None,
     repair_racks: Annotated[bool, Argument("Spread each partition's replicas evenly across racks.")] = False,
     leaders: Annotated[bool, Argument("Balance preferred leaders over the brokers: per topic, then in total.")] = False,
     tolerance: Tolerance = 5,
@@ -207,7 +226,7 @@ def execute(
     batch: Batch = None,
     allow: Allow = (),
 ) -> Operation:
-    """Reassign replicas to balance or drain brokers, or to match a file, and wait until they are in sync.
+    """Move topics to other brokers, balance or drain brokers, or apply a file, and wait until replicas are in sync.
 
     Partitions move in throttled batches, called waves. Goals such as --balance and --drain can be combined. --timeout
     is the longest time without progress. After Ctrl-C the cluster finishes the current wave; repeat the command or run
@@ -223,6 +242,7 @@ def execute(
     factors = {topic: _number(count, "--replication-factor") for topic, count in (replication_factor or {}).items()}
     drained, excluded = _brokers(drain, "--drain"), _brokers(exclude, "--exclude")
     goal = MoveGoal(None, drained, replaced, factors, repair_racks, leaders, tolerance, pin, excluded)
+    goal = goal._replace(topics=topic, to_brokers=_brokers(to_brokers, "--to-brokers"))
     goal = goal._replace(by="bytes", then_by="rate") if balance == "bytes,rate" else goal._replace(by=balance)
     limits = pace_of(throttle, batch, per_broker, allow)
     if file is None:
@@ -245,17 +265,41 @@ def _brokers(texts: tuple[str, ...], option: str) -> tuple[int, ...]:
     return tuple(_number(part, option) for text in texts for part in text.split(","))
 
 
+@change(actions="replicas.move", risk=Risk.DISRUPTIVE, example={"partitions": ["orders:0"], "to": "2,3,1"})
+def move(
+    partitions: Places = (),
+    *,
+    to: ReplicaList = None,
+    throttle: ThrottleOrDefault = None,
+    per_broker: PerBroker = PER_BROKER,
+    batch: Batch = None,
+    allow: Allow = (),
+) -> Operation | Unresolved:
+    """Give partitions exactly the replicas that you name, and wait until these are in sync.
+
+    Each partition gets a replica on every named broker, so their number is the new replication factor. With several
+    partitions, the preferred leader rotates through the brokers. To spread a topic over brokers and keep its
+    replication factor, use `logctl reassign execute --topic TOPIC --to-brokers BROKER,...`, whose waves, throttle and
+    safety checks apply here too.
+    """
+    from logctl.admin.moves.limits import pace_or_default
+    from logctl.admin.moves.move_partitions import move_to_brokers
+
+    return move_to_brokers(partitions, to, pace_or_default(throttle, batch, per_broker, allow))
+
+
 @change(actions="move.cancel", risk=Risk.DISRUPTIVE, example={}, restricted_by=("partitions",))
-def cancel(partitions: Places = (), *, allow: Allow = ()) -> Operation:
+def cancel(partitions: Places = (), *, allow: Allow = ()) -> Operation | Unresolved:
     """Cancel running reassignments, and remove the throttles that logctl set for them.
 
     If no partition is named, all reassignments are cancelled. Refused while an original replica is down or out of sync.
     Completed moves are kept; `logctl reassign rollback` reverts them. Replaces kafka-reassign-partitions --cancel.
     """
     from logctl.admin.moves.cancel import CancelMoves
+    from logctl.admin.topics.dashed_names import for_partitions
     from logctl.admin.topics.partitions import parse_places
 
-    return CancelMoves(parse_places(partitions) if partitions else None, allow)
+    return for_partitions(partitions, lambda words: CancelMoves(parse_places(words) if words else None, allow))
 
 
 @change(actions="replicas.move", risk=Risk.DISRUPTIVE, example={"reassignment": "last"})

@@ -503,6 +503,7 @@ def trim(
     confirmation or -y. A compacted topic gets the policy `delete`, without retention limits, for the time of the
     deletion. Replaces kafka-delete-records.
     """
+    from logctl.admin.topics.dashed_names import for_partitions
     from logctl.admin.topics.delete_records import TrimAsListed, TrimBefore, cut_of, read_cuts
     from logctl.admin.topics.partitions import parse_places
     from logctl.common.files.text import read_text, source_name
@@ -518,7 +519,8 @@ def trim(
         return TrimAsListed(read_cuts(text, source_name(offset_json_file)))
     if not topics:
         raise UsageError("no topic was named", "name the topics or partitions to delete records from")
-    return TrimBefore(parse_places(topics), cut_of(before_offset, before))
+    cut = cut_of(before_offset, before)
+    return for_partitions(topics, lambda words: TrimBefore(parse_places(words), cut))
 
 
 @change(actions="topic.delete", risk=Risk.DESTRUCTIVE, example={"topics": ["orders"]})

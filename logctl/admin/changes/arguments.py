@@ -32,6 +32,7 @@ class Argument(NamedTuple):
     required argument is not given, where "no VALUE was named" does not fit. `also_adds`: positional values and those of
     `also` count together; otherwise they exclude each other. `aliases`: further spellings of the flag that the help
     shows. `hidden`: the whole option is one of Apache's tools, and not shown. `missing_hint`: the hint for `missing`.
+    `bare_name`: in a mapping, the name of a value that is given without one.
     """
 
     help: str
@@ -43,6 +44,7 @@ class Argument(NamedTuple):
     aliases: tuple[str, ...] = ()
     hidden: bool = False
     missing_hint: str = ""
+    bare_name: str = ""
 
 
 class ValueType(NamedTuple):
@@ -101,6 +103,8 @@ class ChangeArgument(NamedTuple):
 
     def convert(self, given: Any) -> Any:
         """The value in the type of the argument; text is converted, as forms and files give it. Raises UsageError."""
+        if self.about.bare_name and isinstance(given, str | int | list | tuple):
+            given = [text if "=" in text else f"{self.about.bare_name}={text}" for text in _texts(given)]
         if self.type is dict and isinstance(given, str | list | tuple):
             return named_values(_texts(given), "" if self.positional else self.option, self.about.value)
         if issubclass(self.type, Enum):
@@ -124,7 +128,7 @@ class ChangeArgument(NamedTuple):
         if self.type is dict:
             # The shell asks for a secret itself.
             shown = {name: "prompt:" if isinstance(text, Secret) else text for name, text in value.items()}
-            value = tuple(f"{name}={text}" for name, text in shown.items())
+            value = tuple(text if name == self.about.bare_name else f"{name}={text}" for name, text in shown.items())
         texts = [str(one) for one in value] if isinstance(value, tuple) else [str(value)]
         if self.positional:
             return texts

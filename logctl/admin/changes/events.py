@@ -92,6 +92,8 @@ class Progressed(NamedTuple):
     left_range_s: tuple[float, float] | None = None
     stuck: str = ""
     """Why it cannot end as things are."""
+    copied: tuple[tuple[tuple[str, int], float], ...] = ()
+    """Each partition of a wave of moves, with the share of its data that is copied: 1 once it has arrived."""
 
 
 class Waiting(NamedTuple):

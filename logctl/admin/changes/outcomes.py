@@ -47,7 +47,7 @@ def _elected(name: str, seen: Mapping[str, Any]) -> str:
 
 
 def _moved(name: str, seen: Mapping[str, Any]) -> str:
-    brokers = seen["brokers"]
+    brokers = seen.get("replicas", seen["brokers"])
     return f"partition {name} is now on broker{'s' * (len(brokers) != 1)} {', '.join(map(str, brokers))}"
 
 

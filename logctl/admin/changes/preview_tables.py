@@ -7,7 +7,7 @@ from operator import itemgetter
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.config_values import unset_value_term
-from logctl.admin.changes.operation import Change
+from logctl.admin.changes.operation import Change, Plan
 from logctl.admin.listings.columns import Column
 from logctl.admin.listings.setting_values import readable_value
 
@@ -28,6 +28,19 @@ def tables_of(changes: Iterable[Change]) -> list[PreviewTable]:
         if make := _settings if (change.after or {}).get("configs") else _TABLES.get(change.resource.kind):
             by_table.setdefault(make, []).append(change)
     return [table for make, members in by_table.items() if (table := make(members)).rows]
+
+
+def grid_of(plan: Plan) -> list[PreviewTable]:
+    """Return the grid of partitions by brokers, if the plan moves replicas. Only the steps have the leaders."""
+    if not any(step.action == "replicas.move" for step in plan.steps):
+        return []
+    from logctl.admin.moves.grid import replica_grid
+    from logctl.admin.moves.journalled import grid_moves
+
+    columns, rows, legend = replica_grid(grid_moves(plan))
+    return [
+        PreviewTable(columns, rows, [change for change in plan.changes if change.resource.kind == "replicas"], legend)
+    ]
 
 
 def _columns(titles: Iterable[str], numbers: Sequence[str] = ()) -> list[Column]:

@@ -12,6 +12,7 @@ from logctl.admin.changes.snapshot import topics_of
 from logctl.admin.configs.losses import inherited
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text, size_text
+from logctl.admin.topics.min_isr import tolerance_text
 from logctl.admin.topics.superseded import sample_keys
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.configs import Config, Entity, describe_each
@@ -44,7 +45,7 @@ def of_write_tolerance(plan: Plan, session: Session) -> Iterator[Consequence]:
             yield Consequence(
                 "write-tolerance",
                 Severity.WARNING if is_harmful else Severity.NOTE,
-                f"{'topic' if len(topics) == 1 else 'topics'} {listed(topics)}: {_tolerance_text(factor, minimum)}",
+                f"{'topic' if len(topics) == 1 else 'topics'} {listed(topics)}: {_described(factor, minimum)}",
                 {"topics": topics, "replication_factor": factor, "min_insync_replicas": minimum},
                 f"keep {_MIN_ISR} below the replication factor" if is_harmful else "",
             )
@@ -120,15 +121,11 @@ def of_added_partitions(plan: Plan, session: Session) -> Iterator[Consequence]:
             yield note("keys-move", f"{message} to another partition", advice, topic=topic, share=round(share, 4))
 
 
-def _tolerance_text(factor: int, minimum: int) -> str:
+def _described(factor: int, minimum: int) -> str:
     numbers = f"with replication factor {factor} and {_MIN_ISR}={minimum}"
     if minimum > factor:
         return f"{numbers}, Apache Kafka before 4.0 refuses all writes with acks=all, and no broker may stop"
-    if factor == 1:
-        return "with replication factor 1, a partition is offline while its broker is down"
-    if factor == minimum:
-        return f"{numbers}, one stopped broker blocks writes with acks=all"
-    return f"{numbers}, {counted(factor - minimum, 'broker')} may fail before writes with acks=all stop"
+    return f"{'with replication factor 1' if factor == 1 else numbers}, {tolerance_text(factor, minimum)}"
 
 
 def _configs(change: Change) -> dict[str, str | None]:

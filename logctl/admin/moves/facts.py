@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import time
 from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
@@ -74,15 +74,23 @@ def room_of(log_dir: BrokerLogDir) -> int | None:
     return max(above_reserve, spare) if spare > 0 else above_reserve
 
 
+def volumes_of(log_dirs: Iterable[BrokerLogDir]) -> Iterator[BrokerLogDir]:
+    """Yield an open directory for each volume whose size is reported. Directories of a broker that report the same
+    size and nearly the same free space count as one volume."""
+    volumes: dict[tuple[int, int], list[int]] = {}
+    for log_dir in filter(is_open, log_dirs):
+        if log_dir.total_bytes is not None and log_dir.usable_bytes is not None:
+            counted = volumes.setdefault((log_dir.broker, log_dir.total_bytes), [])
+            if all(abs(log_dir.usable_bytes - other) > _SAME_VOLUME_BYTES for other in counted):
+                counted.append(log_dir.usable_bytes)
+                yield log_dir
+
+
 def room_bytes(log_dirs: Iterable[BrokerLogDir]) -> dict[int, int]:
-    """Of each broker. Directories that report the same size and nearly the same free space count as one volume."""
+    """Return the room of each broker."""
     room: Counter[int] = Counter()
-    volumes: dict[tuple[int, int | None], list[int]] = {}
-    for one in filter(is_open, log_dirs):
-        free, counted = room_of(one), volumes.setdefault((one.broker, one.total_bytes), [])
-        if free is not None and all(abs(free - other) > _SAME_VOLUME_BYTES for other in counted):
-            counted.append(free)
-            room[one.broker] += free
+    for volume in volumes_of(log_dirs):
+        room[volume.broker] += room_of(volume) or 0
     return dict(room)
 
 

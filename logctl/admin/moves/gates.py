@@ -7,6 +7,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from logctl.admin.balance.waves import ReplicaMove, Wave, ingress_bytes_per_s
+from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.listings.units import rate_text, size_text
 from logctl.admin.moves.facts import RESERVE_PERCENT
 from logctl.admin.moves.held import HeldPartition, listed
@@ -18,8 +19,11 @@ from logctl.common.errors import Declined
 
 
 class ClosedGate(NamedTuple):
+    """`is_consequence`: a plan that is allowed through the gate has a consequence that says the same."""
+
     gate: str
     sentence: str
+    is_consequence: bool = False
 
 
 def pass_gates(closed: Sequence[ClosedGate], allowed: Collection[str]) -> tuple[str, ...]:
@@ -30,7 +34,7 @@ def pass_gates(closed: Sequence[ClosedGate], allowed: Collection[str]) -> tuple[
         ways = ["raise --throttle" for one in refusing if one.gate == "slow-throttle"]
         hint = "; ".join(ways if allowed == ONLY_WARNED else [*ways, f"to proceed anyway, add {flags}"])
         raise Declined("; ".join(one.sentence for one in refusing), hint)
-    return tuple(one.sentence for one in closed)
+    return tuple(one.sentence for one in closed if not one.is_consequence)
 
 
 def health_gates(partitions: Sequence[HeldPartition], moves: Wave, running: Collection[int]) -> Iterator[ClosedGate]:
@@ -50,19 +54,18 @@ def rack_gates(
     """`racks`: of the running brokers. A stopped broker whose rack is not reported may have been in any rack."""
     known = {**fenced_racks, **racks}
 
-    def spread(replicas: Sequence[int]) -> int:
-        return len({known.get(broker) for broker in replicas} - {None})
-
     def may_lose_rack(move: ReplicaMove) -> bool:
         unknown_before, unknown_after = (len({*brokers} - known.keys()) for brokers in (move.before, move.after))
-        return spread(move.after) + unknown_after < min(spread(move.before) + unknown_before, len(move.after))
+        most = min(rack_count(move.before, known) + unknown_before, len(move.after))
+        return rack_count(move.after, known) + unknown_after < most
 
     without = [str(broker) for broker, rack in sorted(racks.items()) if rack is None]
     if 0 < len(without) < len(racks):
         rackless = f"broker{'s' * (len(without) > 1)} {listed(without)}"
         yield ClosedGate("racks", f"only some brokers have a rack: broker.rack is not set on {rackless}")
-    if fewer := [move for move in moves if spread(move.after) < min(spread(move.before), len(move.after))]:
-        yield ClosedGate("racks", f"the replicas of these partitions would be in fewer racks than now: {_names(fewer)}")
+    if fewer := in_fewer_racks(moves, known):
+        sentence = f"the replicas of these partitions would be in fewer racks than now: {_names(fewer)}"
+        yield ClosedGate("racks", sentence, is_consequence=True)
     elif len(without) < len(racks) and (doubtful := [move for move in moves if may_lose_rack(move)]):
         yield ClosedGate(
             "racks",
@@ -71,26 +74,43 @@ def rack_gates(
         )
 
 
+def rack_count(replicas: Sequence[int], racks: Mapping[int, str | None]) -> int:
+    return len({racks.get(broker) for broker in replicas} - {None})
+
+
+def in_fewer_racks(moves: Wave, racks: Mapping[int, str | None]) -> Wave:
+    """Return the moves that leave a rack although the partition keeps enough replicas for that rack."""
+    return [
+        move for move in moves if rack_count(move.after, racks) < min(rack_count(move.before, racks), len(move.after))
+    ]
+
+
 def min_isr_gate(moves: Wave, min_isr: Mapping[str, int]) -> Iterator[ClosedGate]:
     if short := [move for move in moves if len(move.after) < min(len(move.before), min_isr.get(move.place[0], 1))]:
-        yield ClosedGate("min-isr", f"partitions would have fewer replicas than min.insync.replicas: {_names(short)}")
+        sentence = f"partitions would have fewer replicas than min.insync.replicas: {_names(short)}"
+        yield ClosedGate("min-isr", sentence, is_consequence=True)
     fewer = (move for move in moves if len(move.after) < len(move.before))
     if unknown := [move for move in fewer if min_isr.get(move.place[0]) == UNREADABLE]:
         reason = "this user cannot read the topics' min.insync.replicas"
         yield ClosedGate("min-isr", f"partitions would have fewer replicas than now, and {reason}: {_names(unknown)}")
 
 
-def write_warnings(moves: Wave, min_isr: Mapping[str, int]) -> Iterator[str]:
-    """A leader needs min.insync.replicas in sync, but at most all replicas, and those that are being added count. So a
-    partition with fewer replicas than the minimum accepts acks=all before its move, but not during it."""
+def blocked_writes(moves: Wave, min_isr: Mapping[str, int]) -> Iterator[Consequence]:
+    """Yield a warning if partitions refuse writes during their move. A leader needs min.insync.replicas in sync, but at
+    most all replicas, and those that are being added count. So a partition with fewer replicas than the minimum
+    accepts acks=all before its move, but not during it."""
     blocked = [move for move in moves if move.adding and len(move.before) < min_isr.get(move.place[0], 1)]
     if blocked:
         their = "its" if len(blocked) == 1 else "their"
         topics = sorted({move.place[0] for move in blocked})
-        yield (
+        yield warning(
+            "writes-blocked",
             f"{counted(len(blocked), 'partition')} will refuse writes with acks=all until "
-            f"{their} new replicas are in sync; to avoid that, first set min.insync.replicas="
-            f"{min(len(move.before) for move in blocked)} on topic{'s' * (len(topics) > 1)} {listed(topics)}"
+            f"{their} new replicas are in sync",
+            f"to avoid that, first set min.insync.replicas={min(len(move.before) for move in blocked)} on "
+            f"topic{'s' * (len(topics) > 1)} {listed(topics)}",
+            topics=topics,
+            partitions=len(blocked),
         )
 
 

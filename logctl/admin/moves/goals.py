@@ -5,17 +5,20 @@ from __future__ import annotations
 from collections.abc import Mapping
 from fnmatch import fnmatchcase
 from types import MappingProxyType
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from logctl.admin.balance.layout import BalanceGoal, Measure, PlacedPartition
 from logctl.admin.balance.planner import BalancedReplicas, balance
 from logctl.admin.changes.snapshot import Snapshot
 from logctl.admin.moves.facts import MoveFacts, facts_of, room_bytes
-from logctl.admin.moves.held import HeldPartition, every_partition, listed, refuse_leaderless
+from logctl.admin.moves.held import HeldPartition, every_partition, listed, refuse_leaderless, refuse_unknown
 from logctl.admin.moves.reassignments import MOVES, TargetReplicas
 from logctl.admin.wording import counted
-from logctl.client.names import check_name, unknown_topics
+from logctl.client.names import check_name, is_pattern, legal, matches, unknown_topics
 from logctl.common.errors import Declined, OperationFailed, UsageError
+
+SELECTED: Final = "*"
+"""In `MoveGoal.factors`: every topic that `topics` selects."""
 
 
 def unevenness_warnings(reasons: Mapping[str, str]) -> tuple[str, ...]:
@@ -31,7 +34,8 @@ def unevenness_warnings(reasons: Mapping[str, str]) -> tuple[str, ...]:
 
 class MoveGoal(NamedTuple):
     """See BalanceGoal. `factors`: replication factors by topic. `pinned`: names and shell patterns of topics that stay
-    where they are."""
+    where they are. `topics`: names and patterns of the only topics that count and move. `to_brokers`: the brokers over
+    which the replicas and leaders of these topics are spread."""
 
     by: Measure | None = None
     drain: tuple[int, ...] = ()
@@ -44,16 +48,24 @@ class MoveGoal(NamedTuple):
     excluded: tuple[int, ...] = ()
     fill: int | None = None
     then_by: Measure | None = None
+    topics: tuple[str, ...] = ()
+    to_brokers: tuple[int, ...] = ()
 
     @property
     def title(self) -> str:
         """Empty when nothing is to be achieved."""
-        parts = [f"drain broker {broker}" for broker in self.drain]
+        topics = f"topic{'s' * (len(self.topics) > 1 or any(map(is_pattern, self.topics)))} {listed(self.topics)}"
+        brokers = f"broker{'s' * (len(self.to_brokers) > 1)} {listed(map(str, self.to_brokers))}"
+        parts = [f"move {topics} to {brokers}"] if self.to_brokers else []
+        parts += [f"drain broker {broker}" for broker in self.drain]
         parts += [f"replace broker {old} by {new}" for old, new in self.replace.items()]
-        parts += [f"change the replication factor of topic {name} to {count}" for name, count in self.factors.items()]
+        for name, count in self.factors.items():
+            subject = f" of topic {name}" if name != SELECTED else ""
+            parts.append(f"change the replication factor{subject} to {count}")
         measures = f"{self.by} and {self.then_by}" if self.then_by else self.by
         wishes = {"repair racks": self.repair_racks, f"balance {measures}": self.by, "balance leaders": self.leaders}
-        return ", ".join([*parts, *(text for text, wanted in wishes.items() if wanted)])
+        title = ", ".join([*parts, *(text for text, wanted in wishes.items() if wanted)])
+        return f"{title} for {topics}" if title and self.topics and not self.to_brokers else title
 
     @property
     def _brokers(self) -> list[int]:
@@ -64,7 +76,7 @@ class MoveGoal(NamedTuple):
         if not self.title:
             raise UsageError(
                 "no reassignment goal was named, such as balancing or draining brokers",
-                "add a reassignment goal, for example --balance bytes, --drain 4 or --replace 4=5",
+                "add a reassignment goal, for example --topic orders --to-brokers 4,5,6, --balance bytes or --drain 4",
             )
         if not 0 <= self.tolerance_percent <= 100:
             raise UsageError(
@@ -76,12 +88,44 @@ class MoveGoal(NamedTuple):
                 f"broker {twice[0]} is named twice in --drain, --replace or --exclude",
                 "name each broker only once in --drain, --replace and --exclude",
             )
+        self._check_selection()
         for name, factor in self.factors.items():
-            check_name(name)
+            if name != SELECTED:
+                check_name(name)
             if factor < 1:
                 raise UsageError(
                     f"a topic cannot have {counted(factor, 'replica')}", "use a replication factor of 1 or more"
                 )
+
+    def _check_selection(self) -> None:
+        if not self.topics and (self.to_brokers or SELECTED in self.factors):
+            option = "--to-brokers" if self.to_brokers else "--replication-factor N"
+            raise UsageError(f"{option} needs the topics", "add --topic NAME, or --topic '*' for all topics")
+        if self.to_brokers and self._brokers:
+            raise UsageError(
+                "--to-brokers cannot be combined with --drain, --replace or --exclude",
+                "in --to-brokers, name exactly the brokers that should hold the topics",
+            )
+        if len(set(self.to_brokers)) < len(self.to_brokers):
+            raise UsageError(f"a broker is named twice in --to-brokers {','.join(map(str, self.to_brokers))}")
+        for name in self.topics:
+            if not is_pattern(name) and not legal(name):
+                hint = "repeat --topic for each topic; `logctl reassign move` moves single partitions"
+                raise UsageError(f"--topic {name}: neither a topic name nor a shell pattern", hint)
+        for name in self.factors.keys() - {SELECTED}:
+            if self.topics and not matches(name, self.topics):
+                raise UsageError(f"--replication-factor names topic {name}, which --topic does not select")
+
+    def selected(self, snapshot: Snapshot) -> set[str]:
+        """Return the topics that count for the goal."""
+        if not self.topics:
+            return set(snapshot.topics)
+        return {name for name in snapshot.topics if matches(name, self.topics) and not matches(name, self.pinned)}
+
+    def factors_of(self, snapshot: Snapshot) -> dict[str, int]:
+        """Return the replication factors that were asked for, by topic."""
+        shared = dict.fromkeys(self.selected(snapshot), self.factors[SELECTED]) if SELECTED in self.factors else {}
+        return shared | {name: factor for name, factor in self.factors.items() if name != SELECTED}
 
     def targets(self, snapshot: Snapshot) -> tuple[list[TargetReplicas], BalancedReplicas]:
         """With the partitions that are on their way to the goal already. Raises Declined, OperationFailed."""
@@ -92,40 +136,58 @@ class MoveGoal(NamedTuple):
                 "the cluster does not report the sizes of partitions",
                 "balance by replica count instead: `logctl reassign execute --balance replicas`",
             )
-        leaving = {*self.drain, *self.replace}
-        affected = [one for one in partitions if one.place[0] in self.factors or leaving & {*one.partition.replicas}]
+        selected, factors = self.selected(snapshot), self.factors_of(snapshot)
+        partitions = [one for one in partitions if one.place[0] in selected]
+        drained = set(self.drain)
+        if self.to_brokers:
+            self._refuse_unfit_brokers(snapshot, partitions, factors)
+            drained = {*snapshot.brokers, *(broker for one in partitions for broker in one.target)} - {*self.to_brokers}
+        leaving = {*drained, *self.replace}
+        affected = [
+            one
+            for one in partitions
+            if self.to_brokers or one.place[0] in factors or leaving & {*one.partition.replicas}
+        ]
         refuse_leaderless(affected)
-        pinned = {name for name in snapshot.topics if any(fnmatchcase(name, pattern) for pattern in self.pinned)}
+        pinned = {name for name in selected if matches(name, self.pinned)}
         # While one broker is filled, no other receives replicas, and `node undrain` lifts its cordon in the same plan.
         closed = facts.closed_brokers if self.fill is None else frozenset()
         goal = BalanceGoal(
             {one.node_id: one.rack for one in snapshot.brokers.values()},
-            self.by,
+            self.by or ("replicas" if self.to_brokers else None),
             self.tolerance_percent,
-            frozenset(self.drain),
+            frozenset(drained),
             self.replace,
             closed.union(self.excluded) - leaving,
-            self.repair_racks,
-            self.leaders,
+            self.repair_racks or bool(self.to_brokers),
+            self.leaders or bool(self.to_brokers),
             room_bytes(facts.log_dirs),
             self.fill,
             then_by=self.then_by,
             fenced_racks=facts.fenced_racks,
         )
-        found = balance((self._placed(one, facts, one.place[0] in pinned) for one in partitions), goal)
+        placed = (_placed(one, facts, factors.get(one.place[0], 0), one.place[0] in pinned) for one in partitions)
+        found = balance(placed, goal)
         wanted = {one.place: one.target for one in affected if one.is_moving} | found.moved
         return [TargetReplicas(place, replicas) for place, replicas in sorted(wanted.items())], found
 
-    def _placed(self, one: HeldPartition, facts: MoveFacts, is_pinned: bool) -> PlacedPartition:
-        return PlacedPartition(
-            one.place,
-            one.target,
-            facts.sizes.get(one.place, 0),
-            is_pinned or one.partition.leader is None,
-            facts.write_rates.get(one.place, 0),
-            self.factors.get(one.place[0], 0),
-            one.lagging,
-        )
+    def _refuse_unfit_brokers(
+        self, snapshot: Snapshot, partitions: list[HeldPartition], factors: Mapping[str, int]
+    ) -> None:
+        for broker in self.to_brokers:
+            refuse_unknown(broker, snapshot)
+        if closed := sorted(facts_of(snapshot).closed_brokers.intersection(self.to_brokers)):
+            raise Declined(
+                f"broker {closed[0]} accepts no new replicas: its log directories are cordoned or offline",
+                f"leave the broker out of --to-brokers, or lift a cordon with `logctl node undrain {closed[0]}`",
+            )
+        count = len(self.to_brokers)
+        factor, topic = max((factors.get(one.place[0], len(one.target)), one.place[0]) for one in partitions)
+        if factor > count:
+            raise Declined(
+                f"topic {topic} needs {factor} brokers for its replication factor, but --to-brokers names {count}",
+                f"name at least {factor} brokers, or lower the replication factor with --replication-factor {count}",
+            )
 
     def _refuse_unknown(self, snapshot: Snapshot, partitions: list[HeldPartition]) -> None:
         """A typing mistake in a pin or an exclusion would move what was to stay."""
@@ -133,12 +195,23 @@ class MoveGoal(NamedTuple):
         if unknown := [broker for broker in self._brokers if broker not in known]:
             hint = f"known brokers: {', '.join(map(str, sorted(known)))}"
             raise OperationFailed(f"broker {unknown[0]} is not running and holds no replica: check the id", hint)
-        named = [*self.factors, *(name for name in self.pinned if not {*"*?["} & {*name})]
+        named = [name for name in (*self.factors, *self.pinned, *self.topics) if not is_pattern(name)]
         if missing := [name for name in named if name not in snapshot.topics]:
             raise unknown_topics(missing, tuple(snapshot.topics))
+        for pattern in filter(is_pattern, self.topics):
+            if not any(fnmatchcase(name, pattern) for name in snapshot.topics):
+                raise OperationFailed(f"no topic matches --topic {pattern}", "list the topics with `logctl topic list`")
+        if self.topics and not self.selected(snapshot):
+            raise UsageError("--pin keeps every topic that --topic selects where it is")
         if (factor := max(self.factors.values(), default=0)) > len(snapshot.brokers):
             raise Declined(
                 f"cannot place {counted(factor, 'replica')} per partition: the number of running brokers is "
                 f"{len(snapshot.brokers)}",
                 "start more brokers first; run `logctl node list` to list the brokers",
             )
+
+
+def _placed(one: HeldPartition, facts: MoveFacts, factor: int, is_pinned: bool) -> PlacedPartition:
+    size_bytes, bytes_per_s = facts.sizes.get(one.place, 0), facts.write_rates.get(one.place, 0)
+    is_fixed = is_pinned or one.partition.leader is None
+    return PlacedPartition(one.place, one.target, size_bytes, is_fixed, bytes_per_s, factor, one.lagging)

@@ -7,9 +7,10 @@ from typing import NamedTuple
 
 from logctl.admin.changes.history import History, JournalledPlan
 from logctl.admin.changes.operation import Plan
+from logctl.admin.moves.grid import GridMove
 from logctl.admin.moves.leftovers import plans_of
 from logctl.admin.moves.reassignment_files import read_reassignment
-from logctl.admin.moves.reassignments import TargetReplicas, targets_in
+from logctl.admin.moves.reassignments import TargetReplicas, held, targets_in
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import UsageError
@@ -42,6 +43,17 @@ def targets_of_plan(plan: Plan) -> tuple[TargetReplicas, ...]:
             origins = targets_in(back.arguments) if back is not None and back.action == step.action else {}
             found += [TargetReplicas(one, ids, origins.get(one, ())) for one, ids in targets_in(step.arguments).items()]
     return tuple(found)
+
+
+def grid_moves(plan: Plan) -> list[GridMove]:
+    """Return the moves of a plan. The plan's states tell the brokers before, and its undo steps their order. `before`
+    is empty where the plan has neither."""
+    states = {change.resource: change.before for change in plan.changes}
+    moves = []
+    for place, after, origin, _ in targets_of_plan(plan):
+        brokers = (states.get(held(place)) or {}).get("brokers", origin)
+        moves.append(GridMove(place, origin if {*origin} == {*brokers} else tuple(brokers), after))
+    return moves
 
 
 def find_reassignment(source: str, cluster: Cluster, deadline: Deadline) -> NamedReassignment:

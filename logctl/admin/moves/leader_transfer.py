@@ -35,7 +35,7 @@ class TransferLeader(NamedTuple):
         if unfit := [
             place_text(one.place) for one in chosen if self.broker not in {*one.partition.isr} & {*one.target}
         ]:
-            hint = "run `logctl partition move` to place a replica on the broker"
+            hint = "run `logctl reassign move` to place a replica on the broker"
             partitions = f"partition{'s' * (len(unfit) > 1)} {listed(unfit)}"
             raise Declined(f"broker {self.broker} has no in-sync replica of {partitions}", hint)
         targets = [TargetReplicas(one.place, tuple(sorted(one.target, key=self.broker.__ne__))) for one in chosen]

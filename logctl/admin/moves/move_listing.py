@@ -20,6 +20,8 @@ class ListedMove(TypedDict):
     partition: int
     adding: Annotated[list[int], "ids of the brokers that get a new replica of the partition"]
     removing: Annotated[list[int], "ids of the brokers whose replica of the partition will be removed"]
+    replicas_before: Annotated[list[int], "broker ids of the replicas before the move"]
+    replicas_after: Annotated[list[int], "broker ids of the replicas after the move, the preferred leader first"]
     copied_bytes: Annotated[int | None, "bytes copied to the new replicas so far; null: not reported"]
     total_bytes: Annotated[int | None, "total bytes to copy to the new replicas; null: not reported"]
     bytes_per_second: Annotated[float | None, "the partition's copy rate in bytes/s; null until --watch measures it"]
@@ -56,6 +58,8 @@ def listed(one: RunningMove) -> ListedMove:
         "partition": number,
         "adding": one.rest.adding,
         "removing": one.rest.removing,
+        "replicas_before": list(one.rest.before),
+        "replicas_after": list(one.rest.after),
         "copied_bytes": one.copied_bytes,
         "total_bytes": one.total_bytes,
         "bytes_per_second": one.bytes_per_s,

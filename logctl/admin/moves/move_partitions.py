@@ -5,13 +5,15 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.operation import Operation, Plan, Unresolved
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
+from logctl.admin.moves.continuation import ContinuableMoves
 from logctl.admin.moves.held import chosen_partitions, listed
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.moves.reassignments import TargetReplicas
 from logctl.admin.moves.schedule import resources_for, schedule
-from logctl.admin.topics.partitions import place_text
+from logctl.admin.topics.dashed_names import for_partitions
+from logctl.admin.topics.partitions import parse_places, place_text
 from logctl.admin.wording import counted
 from logctl.client.positions import by_topic
 from logctl.common.errors import UsageError
@@ -43,9 +45,25 @@ class MovePartitions(NamedTuple):
         snapshot.raise_any_failure()
         chosen = chosen_partitions(snapshot, self.places or by_topic(one.place for one in self.listed))
         targets = self.listed or [TargetReplicas(one.place, _turned(self.brokers, at)) for at, one in enumerate(chosen)]
-        plan = schedule(targets, snapshot, self.pace).plan(f"move {counted(len(targets), 'partition')}")
+        title = f"move {counted(len(targets), 'partition')}"
+        if not self.listed:
+            brokers = f"broker{'s' * (len(self.brokers) > 1)} {listed(map(str, self.brokers))}"
+            title += f" of {listed(self.places)} to {brokers}"
+        plan = schedule(targets, snapshot, self.pace).plan(title)
         note = f"{listed(place_text(one.place) for one in chosen)}: the replicas are already on the target brokers"
         return plan if plan.steps else plan._replace(notes=(note,))
+
+
+def move_to_brokers(partitions: tuple[str, ...], to: str | None, pace: MoveLimits) -> Operation | Unresolved:
+    """Return the operation for the arguments of a command. Raises UsageError."""
+    if not partitions:
+        raise UsageError("no partition was named", "name the partitions to move, such as orders:0")
+    if to is None:
+        raise UsageError("no target brokers were named for the partition move: add --to, such as --to 2,3,1")
+    brokers = parse_brokers(to)
+    return for_partitions(
+        partitions, lambda words: ContinuableMoves(MovePartitions(parse_places(words), brokers, pace=pace))
+    )
 
 
 def _turned(brokers: tuple[int, ...], by: int) -> tuple[int, ...]:

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from typing import Annotated, Any, TypedDict
+from typing import Annotated, Any, Final, TypedDict
 
 from logctl.admin.listings.columns import Column, count, duration, plain, rate, size
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import count_text, duration_text, rate_text, size_text
+from logctl.admin.moves.grid import GridMove, replica_grid
 from logctl.admin.wording import counted
+
+_GRID_ROWS: Final = 20
 
 
 class BrokerBeforeAfter(TypedDict):
@@ -40,6 +43,13 @@ class ListedUnevenTopic(TypedDict):
     leader_gap: Annotated[int, "largest difference between two brokers in the topic's number of preferred leaders"]
 
 
+class PlannedReplicas(TypedDict):
+    topic: str
+    partition: int
+    replicas_before: Annotated[list[int], "broker ids, the preferred leader first"]
+    replicas_after: list[int]
+
+
 class ListedReassignmentPlan(TypedDict):
     name: Annotated[str, "the reassignment's title: a phrase that describes its purpose"]
     partitions: Annotated[int, "number of partitions whose replicas change"]
@@ -60,6 +70,8 @@ class ListedReassignmentPlan(TypedDict):
     worst_topic_after: Annotated[
         ListedUnevenTopic | None, "the least evenly spread topic after the moves; null: every topic is spread evenly"
     ]
+    consequences: Annotated[list[dict[str, Any]], "what the moves mean for replication factors, racks and disks"]
+    moves: list[PlannedReplicas]
 
 
 def _worst_topic(plan: Mapping[str, Any], when: str) -> str:
@@ -80,23 +92,43 @@ def _write_rates(plan: Mapping[str, Any]) -> list[str]:
     return [f"highest write rate of a broker: {rates}"] if before else []
 
 
-def _totals(plan: Mapping[str, Any]) -> list[str]:
-    risks = [f"risk: {risk}" for risk in plan["risks"]]
-    if not plan["partitions"]:
-        return [f"no replica has to move in order to {plan['name']}", *risks]
+def _balance_lines(plan: Mapping[str, Any]) -> list[str]:
+    risks = (f"risk: {risk}" for risk in plan["risks"])
+    return [_worst_topic(plan, "before"), _worst_topic(plan, "after"), *_write_rates(plan), *risks]
+
+
+def _least(plan: Mapping[str, Any]) -> list[str]:
     least_bytes = plan["least_bytes"]
-    least = "" if least_bytes is None else f"; no equally balanced plan copies less than {size_text(least_bytes)}"
+    return [] if least_bytes is None else [f"no equally balanced plan copies less than {size_text(least_bytes)}"]
+
+
+def _totals(plan: Mapping[str, Any]) -> list[str]:
+    if not plan["partitions"]:
+        return [f"no replica has to move in order to {plan['name']}", *(f"risk: {risk}" for risk in plan["risks"])]
     work = f"{counted(plan['waves'], 'wave')}, {counted(plan['leader_changes'], 'leader change')}"
     if plan["duration_ms"]:
         work += f", about {duration_text(plan['duration_ms'])} at {rate_text(plan['throttle_bytes_per_second'])}"
-    copied = f"the reassignment copies {size_text(plan['copied_bytes'])}{least}"
-    spread = _worst_topic(plan, "before"), _worst_topic(plan, "after"), *_write_rates(plan)
-    return [f"{plan['name']}: {counted(plan['partitions'], 'partition')} in {work}", copied, *spread, *risks]
+    return [
+        f"{plan['name']}: {counted(plan['partitions'], 'partition')} in {work}",
+        "; ".join([f"the reassignment copies {size_text(plan['copied_bytes'])}", *_least(plan)]),
+        *(
+            "warning: " * (entry["severity"] == "warning")
+            + "; ".join(filter(None, (entry["message"], entry["advice"])))
+            for entry in plan["consequences"]
+            if entry["kind"] != "racks-lost"  # the failed safety check says so
+        ),
+        *_balance_lines(plan),
+    ]
 
 
 def _headline(plan: Mapping[str, Any]) -> str:
     gates = (f"failed safety check {one['gate']}: {one['sentence']}" for one in plan["gates"])
-    return "".join(f"{neutral(line)}\n" for line in (*_totals(plan), *gates))
+    moves = [
+        GridMove((move["topic"], move["partition"]), tuple(move["replicas_before"]), tuple(move["replicas_after"]))
+        for move in plan["moves"]
+    ]
+    grid = ["", *replica_grid(moves).lines(_GRID_ROWS), ""] if moves else []
+    return "".join(f"{neutral(line)}\n" for line in (*_totals(plan), *gates, *grid))
 
 
 def _change(field: str, text: Callable[[int], str]) -> Column:
@@ -146,9 +178,5 @@ PLANNED = Listing(
 
 
 def summary_lines(plan: ListedReassignmentPlan) -> tuple[str, ...]:
-    """The same for the preview of a change."""
-    brokers = (
-        f"  broker {broker['id']}: {', '.join(f'{one.title.lower()} {one.cell(broker)}' for one in _CHANGES)}"
-        for broker in plan["brokers"]
-    )
-    return *_totals(plan), *brokers
+    """Return the lines for the preview of a change, without what its consequences say."""
+    return *(_least(plan) if plan["least_bytes"] else ()), *_balance_lines(plan)

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from typing import NamedTuple
 
-from logctl.admin.changes.operation import Plan, joined_plans
+from logctl.admin.changes.operation import Plan, Step, joined_plans
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.moves.facts import WRITE_RATES, facts_of
@@ -15,8 +16,8 @@ from logctl.admin.moves.leftovers import foreign_throttle_warnings
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.moves.log_dir_moves import moves_in_file
 from logctl.admin.moves.plan_listing import ListedReassignmentPlan, summary_lines
-from logctl.admin.moves.reassignments import TargetReplicas
-from logctl.admin.moves.report import report_of
+from logctl.admin.moves.reassignments import TargetReplicas, targets_in
+from logctl.admin.moves.report import assessed_risks, report_of
 from logctl.admin.moves.schedule import MoveSchedule, resources_for, schedule
 from logctl.client.positions import by_topic
 from logctl.common.errors import OperationFailed, UsageError
@@ -45,10 +46,10 @@ class Reassign(NamedTuple):
         if self.goal is None:
             chosen_partitions(snapshot, by_topic(target.place for target in self.listed))
             found = schedule(self.listed, snapshot, self.limits)
-            return found, report_of(self.title, found, None)
+            return found, report_of(self.title, found, None, MoveGoal())
         targets, planned = self.goal.targets(snapshot)
         found = schedule(targets, snapshot, self.limits)
-        return found, report_of(self.goal.title, found, planned)
+        return found, report_of(self.goal.title, found, planned, self.goal)
 
     def plan(self, snapshot: Snapshot) -> Plan:
         found, report = self.scheduled(snapshot)
@@ -58,8 +59,18 @@ class Reassign(NamedTuple):
         if not plan.steps:
             warnings = tuple(dict.fromkeys((*plan.warnings, *report["risks"])))
             return plan._replace(notes=(f"no replica has to move in order to {plan.title}",), warnings=warnings)
-        report["risks"] = [risk for risk in report["risks"] if risk not in plan.warnings]
-        return plan._replace(summary=summary_lines(report) if found.waves else ())
+        shown = {*plan.warnings, *assessed_risks(found)}
+        report["risks"] = [risk for risk in report["risks"] if risk not in shown]
+        factors = self.goal.factors_of(snapshot) if self.goal else {}
+        steps = tuple(_with_factor_topics(step, factors) for step in plan.steps)
+        return plan._replace(steps=steps, summary=summary_lines(report) if found.waves else ())
+
+
+def _with_factor_topics(step: Step, stated: Collection[str]) -> Step:
+    """Return the step with those of its topics whose replication factor was asked for."""
+    moved = by_topic(targets_in(step.arguments)) if step.action == "replicas.move" else {}
+    topics = [topic for topic in moved if topic in stated]
+    return step._replace(arguments={**step.arguments, "factor_topics": topics}) if topics else step
 
 
 class FillNode(NamedTuple):

@@ -31,6 +31,7 @@ class MoveArguments(WaveOptions):
     partitions: list[list[Any]]  # [topic, partition, brokers]
     later: NotRequired[list[int]]  # the bytes of later waves: in all, and on the busiest brokers
     request: NotRequired[str]  # see continuation.py
+    factor_topics: NotRequired[list[str]]  # the topics whose new replication factor was asked for
 
 
 class TargetReplicas(NamedTuple):
@@ -87,11 +88,15 @@ def observe_moves(session: Session, names: tuple[str, ...]) -> ObservedStates:
 
 
 def observe_replicas(session: Session, names: tuple[str, ...]) -> ObservedStates:
-    """Each partition ('orders:3') as {"brokers": [...]}, sorted: those that hold it, while it moves those of before."""
+    """Each partition ('orders:3') as {"brokers": [...]}, sorted: those that hold it, while it moves those of before.
+    A partition that does not move also has its "replicas" in their order."""
     places = [parse_place(name) for name in names]
     moving = under_way(session.cluster, places, session.deadline)
     found, failures = partitions_now(session.cluster, places, session.deadline)
-    states: dict[str, State] = {place_text(place): {"brokers": sorted(one.replicas)} for place, one in found.items()}
+    states: dict[str, State] = {
+        place_text(place): {"brokers": sorted(one.replicas), "replicas": list(one.replicas)}
+        for place, one in found.items()
+    }
     for place, one in moving.items():
         states[place_text(place)] = {"brokers": sorted(set(one.replicas).difference(one.adding)), IN_PROGRESS: True}
     return ObservedStates(states, failures)

@@ -2,36 +2,43 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Mapping
 from itertools import groupby
 from math import isfinite
 from typing import NamedTuple
 
 from logctl.admin.balance.evenness import TopicGaps, gaps_of
 from logctl.admin.balance.planner import BalancedReplicas
-from logctl.admin.balance.waves import ReplicaMove, duration_s
+from logctl.admin.balance.waves import duration_s
 from logctl.admin.changes.operation import Plan
-from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, observe
+from logctl.admin.changes.snapshot import SnapshotRequest, observe
+from logctl.admin.consequences.moves import of_disks, of_placement
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
-from logctl.admin.moves.facts import DISKS, MIN_ISR, facts_of, racks_of
-from logctl.admin.moves.gates import write_warnings
-from logctl.admin.moves.goals import unevenness_warnings
-from logctl.admin.moves.held import HeldPartition, every_partition, listed
+from logctl.admin.moves.broker_loads import brokers_before_after
+from logctl.admin.moves.facts import DISKS, facts_of, racks_of
+from logctl.admin.moves.gates import blocked_writes
+from logctl.admin.moves.goals import MoveGoal, unevenness_warnings
+from logctl.admin.moves.held import every_partition, listed
 from logctl.admin.moves.journalled import targets_of_plan
-from logctl.admin.moves.plan_listing import BrokerBeforeAfter, ListedReassignmentPlan, ListedUnevenTopic
+from logctl.admin.moves.plan_listing import ListedReassignmentPlan, ListedUnevenTopic
 from logctl.admin.moves.reassignments import MOVES
 from logctl.admin.moves.schedule import MoveSchedule
 from logctl.admin.topics.partitions import place_text
 from logctl.client.positions import TopicPartition, by_topic
 
 
-def report_of(title: str, schedule: MoveSchedule, planned: BalancedReplicas | None) -> ListedReassignmentPlan:
-    """`planned`: where the planner has chosen the moves."""
+def report_of(
+    title: str, schedule: MoveSchedule, planned: BalancedReplicas | None, goal: MoveGoal
+) -> ListedReassignmentPlan:
+    """Return the report. `planned`: where the planner has chosen the moves, for the `goal`."""
     moves, rate = schedule.moves, schedule.limits.bytes_per_s
     takes_s = sum(duration_s(wave, rate) for wave in schedule.waves) if rate else None
-    before, after = _topic_gaps(schedule, planned)
+    before, after = _topic_gaps(schedule, planned, goal.selected(schedule.snapshot))
+    consequences = (
+        *of_placement(moves, schedule.snapshot, goal.factors_of(schedule.snapshot)),
+        *of_disks(moves, schedule.facts),
+    )
     return {
         "name": title,
         "partitions": len(moves),
@@ -42,17 +49,26 @@ def report_of(title: str, schedule: MoveSchedule, planned: BalancedReplicas | No
         "throttle_bytes_per_second": rate,
         "duration_ms": round(takes_s * 1000) if takes_s is not None and isfinite(takes_s) else None,
         "gates": [{"gate": one.gate, "sentence": one.sentence} for one in schedule.closed],
-        "risks": [*_risks(schedule, planned), *_uneven_topics(before, after, planned)],
-        "brokers": _brokers(schedule.snapshot, schedule.partitions, {move.place: move.after for move in moves}),
+        "risks": [*assessed_risks(schedule), *_risks(schedule, planned), *_uneven_topics(before, after, planned)],
+        "brokers": brokers_before_after(
+            schedule.snapshot, schedule.partitions, {move.place: move.after for move in moves}
+        ),
         "worst_topic_before": _worst(before),
         "worst_topic_after": _worst(after),
+        "consequences": [consequence.document() for consequence in consequences],
+        "moves": [
+            {"topic": topic, "partition": number, "replicas_before": [*before], "replicas_after": [*after]}
+            for (topic, number), before, after, *_ in sorted(moves)
+        ],
     }
 
 
 _GapsByTopic = Mapping[str, TopicGaps]
 
 
-def _topic_gaps(schedule: MoveSchedule, planned: BalancedReplicas | None) -> tuple[_GapsByTopic, _GapsByTopic]:
+def _topic_gaps(
+    schedule: MoveSchedule, planned: BalancedReplicas | None, topics: Collection[str]
+) -> tuple[_GapsByTopic, _GapsByTopic]:
     """Before and after the moves. Brokers that the moves empty count only before, and excluded brokers not at all."""
     targets, running = {move.place: move.after for move in schedule.moves}, schedule.snapshot.brokers
     emptied = {broker for move in schedule.moves for broker in move.removing}
@@ -61,7 +77,9 @@ def _topic_gaps(schedule: MoveSchedule, planned: BalancedReplicas | None) -> tup
     racks_after = {broker: running[broker].rack for broker in staying}
     racks_before = racks_after | {broker: running[broker].rack for broker in emptied & running.keys()}
     before, after, racks = {}, {}, racks_of(schedule.snapshot)
-    for topic, group in groupby(schedule.partitions, lambda held: held.place[0]):
+    for topic, group in groupby(
+        (held for held in schedule.partitions if held.place[0] in topics), lambda held: held.place[0]
+    ):
         partitions = list(group)
         before[topic] = gaps_of([held.settled for held in partitions], racks_before, racks)
         after[topic] = gaps_of([targets.get(held.place, held.target) for held in partitions], racks_after, racks)
@@ -88,17 +106,16 @@ class MovesOfPlan(NamedTuple):
     earlier run of the plan has moved, which are not in `copied_bytes`."""
 
     copied_bytes: Mapping[TopicPartition, int]
-    brokers: Sequence[BrokerBeforeAfter]
     arrived_bytes: Mapping[TopicPartition, int]
 
 
 def moves_of_plan(plan: Plan, session: Session, *, is_resumed: bool = False) -> MovesOfPlan | None:
-    """What any plan does to the brokers as they are now; None for a plan that moves no replicas."""
+    """Return the bytes that the plan copies, for its progress; None for a plan that moves no replicas."""
     planned = {target.place: target for target in targets_of_plan(plan)}
     if not planned:
         return None
     targets = {place: target.replicas for place, target in planned.items()}
-    snapshot = observe(session, SnapshotRequest(None, resources=(MOVES, DISKS)))
+    snapshot = observe(session, SnapshotRequest(tuple(by_topic(targets)), resources=(MOVES, DISKS)))
     partitions, sizes = every_partition(snapshot, snapshot.states.get(MOVES) or {}), facts_of(snapshot).sizes
     copied, arrived = dict.fromkeys(targets, 0), {}
     for held in partitions:
@@ -110,63 +127,30 @@ def moves_of_plan(plan: Plan, session: Session, *, is_resumed: bool = False) -> 
             arrived[held.place] = size * len({*target.replicas} - {*(target.origin or held.settled)})
         else:
             copied[held.place] = size * len({*target.replicas} - {*held.settled})
-    return MovesOfPlan(copied, _brokers(snapshot, partitions, targets), arrived)
+    return MovesOfPlan(copied, arrived)
 
 
-def write_warnings_of(plan: Plan, session: Session) -> tuple[str, ...]:
-    """For moves that were not scheduled against the present cluster, such as those of an undo."""
-    targets = {target.place: target.replicas for target in targets_of_plan(plan)}
-    snapshot = observe(session, SnapshotRequest(tuple(by_topic(targets)), resources=(MOVES, MIN_ISR)))
-    partitions = every_partition(snapshot, snapshot.states.get(MOVES) or {})
-    moves = [ReplicaMove(held.place, held.settled, targets.get(held.place, ()), -1) for held in partitions]
-    return tuple(write_warnings(moves, facts_of(snapshot).min_isr))
-
-
-def _risks(schedule: MoveSchedule, planned: BalancedReplicas | None) -> list[str]:
-    risks, copying = list(schedule.write_warnings), {move.place: move for move in schedule.moves if move.adding}
-    if planned is not None and not planned.reached:
-        risks.append(
-            "no replica assignment was found that balances every broker within --tolerance, given the partition sizes, "
-            "racks, free disk space and topics that must stay evenly spread or must not move"
-        )
+def assessed_risks(schedule: MoveSchedule) -> list[str]:
+    """Return the risks that the preview of a change shows as consequences."""
+    risks = [consequence.sentence for consequence in blocked_writes(schedule.moves, schedule.facts.min_isr)]
+    copying = {move.place: move for move in schedule.moves if move.adding}
     if unsized := [place_text(place) for place in copying if place not in schedule.facts.sizes]:
         risks.append(f"the reassignment plan counts partitions without a reported size as empty: {listed(unsized)}")
-    alone = [
-        place_text(one.place) for one in schedule.partitions if one.place in copying and len(one.partition.isr) < 2
-    ]
-    if alone:
-        risks.append(f"partitions with only one in-sync replica to copy from: {listed(alone)}")
     if schedule.limits.bytes_per_s is None and (copied := sum(move.copied_bytes for move in copying.values())):
         risks.append(f"{size_text(copied)} of replicas will be copied without a replication throttle")
     return risks
 
 
-def _brokers(
-    snapshot: Snapshot, partitions: Iterable[HeldPartition], after: Mapping[TopicPartition, Sequence[int]]
-) -> list[BrokerBeforeAfter]:
-    facts = facts_of(snapshot)
-    replicas, leaders, sizes, rates = (Counter[tuple[int, str]]() for _ in range(4))
-    for one in partitions:
-        size, rate = facts.sizes.get(one.place, 0), facts.write_rates.get(one.place, 0)
-        for when, brokers in (("before", one.settled), ("after", after.get(one.place, one.target))):
-            leaders[brokers[0], when] += 1
-            for broker in brokers:
-                replicas[broker, when] += 1
-                sizes[broker, when] += size
-                rates[broker, when] += rate
-    running, racks = snapshot.brokers, racks_of(snapshot)
-    return [
-        {
-            "id": broker,
-            "rack": racks.get(broker),
-            "replicas_before": replicas[broker, "before"],
-            "replicas_after": replicas[broker, "after"],
-            "leaders_before": leaders[broker, "before"],
-            "leaders_after": leaders[broker, "after"],
-            "bytes_before": sizes[broker, "before"],
-            "bytes_after": sizes[broker, "after"],
-            "bytes_per_second_before": rates[broker, "before"] if facts.write_rates else None,
-            "bytes_per_second_after": rates[broker, "after"] if facts.write_rates else None,
-        }
-        for broker in sorted({*running, *(broker for broker, _ in replicas)})
+def _risks(schedule: MoveSchedule, planned: BalancedReplicas | None) -> list[str]:
+    risks, copying = [], {move.place: move for move in schedule.moves if move.adding}
+    if planned is not None and not planned.reached:
+        risks.append(
+            "no replica assignment was found that balances every broker within --tolerance, given the partition sizes, "
+            "racks, free disk space and topics that must stay evenly spread or must not move"
+        )
+    alone = [
+        place_text(one.place) for one in schedule.partitions if one.place in copying and len(one.partition.isr) < 2
     ]
+    if alone:
+        risks.append(f"partitions with only one in-sync replica to copy from: {listed(alone)}")
+    return risks

@@ -59,13 +59,9 @@ class MoveSchedule(NamedTuple):
     def moves(self) -> Wave:
         return [move for wave in self.waves for move in wave]
 
-    @property
-    def write_warnings(self) -> tuple[str, ...]:
-        return tuple(gates.write_warnings(self.moves, self.facts.min_isr))
-
     def plan(self, title: str, sentence: Callable[[Wave], str] = wave_sentence, *, elects: bool = False) -> Plan:
         """Throttles that earlier runs have left go first. Raises Declined for a gate that is closed."""
-        warnings = (*self.write_warnings, *gates.pass_gates(self.closed, self.limits.allowed), *self.throttle_warnings)
+        warnings = (*gates.pass_gates(self.closed, self.limits.allowed), *self.throttle_warnings)
         changes = tuple(
             Change(held(move.place), {"brokers": sorted(move.before)}, {"brokers": sorted(move.after)})
             for move in sorted(self.moves)

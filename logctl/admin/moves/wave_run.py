@@ -29,6 +29,7 @@ from logctl.admin.moves.auto_throttle import ADJUST_EVERY_S, ClusterStrain, meas
 from logctl.admin.moves.estimate import STUCK_AFTER_S
 from logctl.admin.moves.facts import present_room_bytes
 from logctl.admin.moves.gates import disk_gate
+from logctl.admin.moves.grid import copied_share
 from logctl.admin.moves.monitor import MoveMonitor, RunningMoves
 from logctl.admin.moves.owned_throttles import WaveThrottle
 from logctl.admin.moves.reassignments import MoveArguments, MoveCancelled, held, partitions_now, targets_in
@@ -177,16 +178,21 @@ class _WaveRun:
             left_range_s=(left.least_s, left.most_s) if left else None,
             throttle_bytes_per_s=seen.throttle_bytes_per_s,
             stuck=seen.stuck,
+            copied=(
+                *((place, 1.0) for place, error in self._outcomes.items() if not error and place not in self._open),
+                *((move.rest.place, copied_share(move.copied_bytes, move.total_bytes)) for move in seen.moves),
+            ),
         )
 
     def _settle(self, ended: set[TopicPartition]) -> None:
         """These do not move any more: they have arrived, were deleted, or were cancelled by another client."""
         found = partitions_now(self._cluster, ended, self._deadline)[0] if ended else {}
         for place in ended:
-            if place not in found or set(found[place].replicas) == set(self._targets[place]):
+            if place not in found or found[place].replicas == self._targets[place]:
                 self._open.remove(place)
             elif time.monotonic() - self._ended_s.setdefault(place, time.monotonic()) >= _METADATA_LAG_S:
-                self._outcomes[place] = MoveCancelled(f"the reassignment of {place_text(place)} was cancelled")
+                if set(found[place].replicas) != set(self._targets[place]):
+                    self._outcomes[place] = MoveCancelled(f"the reassignment of {place_text(place)} was cancelled")
                 self._open.remove(place)
 
     def _adjust(self, seen: RunningMoves) -> None:

@@ -263,7 +263,7 @@ class AddPartitions(NamedTuple):
             raise OperationFailed(
                 f"the partition count of {self.name} cannot be changed: coordinators find the state of a group or a "
                 "transactional id by that count",
-                "to spread the coordinators over more brokers, move partitions with `logctl partition move`",
+                "to spread the coordinators over more brokers, move partitions with `logctl reassign move`",
             )
         there = Resource("topic", self.name)
         change = Change(there, {"partitions": have}, {"partitions": self.total})

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
+from logctl.admin.wording import counted
 from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -12,6 +13,15 @@ from logctl.common.errors import AccessDenied, DeadlineExceeded, Unreachable
 
 UNREADABLE: Final = -1
 """Stands for the value of a topic whose settings the user may not describe."""
+
+
+def tolerance_text(factor: int, minimum: int) -> str:
+    """Return how many brokers may fail, for a min.insync.replicas of at most the replication factor."""
+    if factor == 1:
+        return "a partition is offline while its broker is down"
+    if factor == minimum:
+        return "one stopped broker blocks writes with acks=all"
+    return f"{counted(factor - minimum, 'broker')} may fail before writes with acks=all stop"
 
 
 def min_isr_for_checks(cluster: Cluster, topics: Iterable[str], deadline: Deadline) -> dict[str, int]:

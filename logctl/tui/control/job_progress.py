@@ -26,6 +26,8 @@ class JobProgress:
         self.share: float | None = None
         self.left_ms: int | None = None
         self.is_stuck = False
+        self.copied: Mapping[TopicPartition, float] = dict.fromkeys(arrived_bytes or (), 1.0)
+        """The copied share of each partition that has begun. It is replaced as a whole: another thread draws it."""
         self._later = dict(copied_bytes or {})
         self._moves_replicas = bool(copied_bytes or arrived_bytes)
         self._arrived = set(arrived_bytes or ())
@@ -66,6 +68,8 @@ class JobProgress:
             self.share = (event.number - 1) / event.total
 
     def _advance(self, event: Progressed) -> None:
+        if event.copied:
+            self.copied = {**self.copied, **dict(event.copied)}
         if self._wave:
             earlier_bytes, later_bytes = sum(self._earlier) + self._arrived_bytes, sum(self._later.values())
             earlier = len(self._earlier) + len(self._arrived)

@@ -12,7 +12,7 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, suppress
 from enum import Enum
 from itertools import count
 from typing import TYPE_CHECKING, Final, Protocol
@@ -33,6 +33,7 @@ from logctl.admin.changes.preview import Preview, preview
 from logctl.admin.changes.state_check import ended_sentence
 from logctl.admin.changes.undo import has_undo
 from logctl.admin.contexts.session import FrontEnd, Session
+from logctl.admin.listings.units import size_text
 from logctl.admin.runner import Answer, ChangeRun
 from logctl.admin.wording import counted
 from logctl.common.errors import (
@@ -44,7 +45,6 @@ from logctl.common.errors import (
     unexpected,
 )
 from logctl.tui.control.checklist import Checklist, ChecklistRun
-from logctl.tui.control.effects import MoveEffect, effect_of
 from logctl.tui.control.error_hints import hint_of
 from logctl.tui.control.job_progress import JobProgress
 from logctl.tui.control.stopped_moves import cancelled_moves, moves_left
@@ -54,9 +54,12 @@ from logctl.tui.widgets.styled import Span
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Plan
+    from logctl.admin.moves.grid import GridMove
+    from logctl.admin.moves.report import MovesOfPlan
     from logctl.tui.data.cluster import ShownCluster
 
 _TIMEOUT_S: Final = 60.0
+_LOOKUP_TIMEOUT_S: Final = 5.0
 _STOP_TIMEOUT_S: Final = 10.0
 _RESULTS_EVERY_S: Final = 0.1
 """A plan can verify thousands of resources at once, and each notification repaints the screen."""
@@ -113,7 +116,8 @@ class Job:
         """From the confirmation to the end."""
         self.ended_s: float | None = None
         self.plan: Plan | None = None
-        self.effect: MoveEffect | None = None
+        self.moves: MovesOfPlan | None = None
+        self.grid_moves: Sequence[GridMove] = ()
         self.checklist: Checklist | None = None
         self.preview: Preview | None = None
         self.ruling: Ruling | None = None
@@ -178,7 +182,7 @@ class Job:
 
     @property
     def moves_replicas(self) -> bool:
-        return isinstance(self.effect, MoveEffect)
+        return self.moves is not None
 
     @property
     def is_interrupted(self) -> bool:
@@ -202,8 +206,9 @@ class Job:
             return ": ".join(filter(None, (self.checklist.position if self.checklist else "", self.progress.text)))
         if self.state is not JobState.DONE:
             return self.question if self.state in (JobState.ASKING, JobState.APPROVING) else ""
-        if self.effect is not None:
-            return self.effect.sentence(is_done=True)
+        if self.moves is not None and self.checklist is None:
+            sizes = self.moves.copied_bytes
+            return f"moved {counted(len(sizes), 'partition')}, copied {size_text(sum(sizes.values()))}"
         if self.checklist is not None:
             return self.checklist.result
         results = [text for text, role in self.lines if role != WARNING] or [text for text, _ in self.lines]
@@ -240,11 +245,11 @@ class Job:
         self._end(JobState.CANCELLED if isinstance(error, Cancelled) else JobState.FAILED, error)
 
     def _interruption(self) -> Cancelled:
-        if not isinstance(self.effect, MoveEffect):
+        if self.moves is None:
             return Cancelled("the dashboard job was interrupted; changes already sent to the cluster stay in effect")
         try:
             with self.cluster.connect(FrontEnd(), _STOP_TIMEOUT_S / 2) as session:
-                self.still_moving, sentence = moves_left(session, self.effect.moves.copied_bytes, self.progress.waiting)
+                self.still_moving, sentence = moves_left(session, self.moves.copied_bytes, self.progress.waiting)
         except LogctlError:
             hint = "type :reassignments to see the progress of the partition moves"
             return Cancelled("the dashboard stopped tracking the reassignment; started moves continue", hint)
@@ -263,10 +268,8 @@ class Job:
         elif not run.plan.steps:
             self._end(JobState.DONE, None)
             return
-        resumed = run.whole_plan if isinstance(run, ChangeRun) and run.origin.resumes else None
-        self.effect = effect_of(session, run.plan, resumed)
-        if self.checklist is None and isinstance(self.effect, MoveEffect):
-            self.progress = JobProgress(self.effect.moves.copied_bytes, self.effect.moves.arrived_bytes)
+        if any(step.action == "replicas.move" for step in run.plan.steps):
+            self._follow_moves(run, session)
         answer = Answer() if isinstance(run, ChecklistRun) and run.only_reads else self._confirmation(run)
         session.deadline.renew()
         self.confirmed_s = time.monotonic()
@@ -274,6 +277,19 @@ class Job:
         for event in run.events(answer):
             self._note(event)
         self._end(JobState.DONE, None)
+
+    def _follow_moves(self, run: JobRun, session: Session) -> None:
+        """Read the sizes for the progress of the whole plan. Without them each wave reports its own progress."""
+        from logctl.admin.moves.journalled import grid_moves
+        from logctl.admin.moves.report import moves_of_plan
+
+        resumed = run.whole_plan if isinstance(run, ChangeRun) and run.origin.resumes else None
+        session = session._replace(deadline=session.deadline.at_most(_LOOKUP_TIMEOUT_S))
+        with suppress(LogctlError):
+            self.moves = moves_of_plan(resumed or run.plan, session, is_resumed=resumed is not None)
+        if self.checklist is None:
+            self.grid_moves = grid_moves(resumed or run.plan)
+            self.progress = JobProgress(*self.moves or ())
 
     def _confirmation(self, run: JobRun) -> Answer:
         self.ruling = run.ruling(Answer(can_ask=True))

@@ -154,7 +154,14 @@ class JobScreen(PanelScreen):
 
     def _show_body(self, width: int, *, has_new_state: bool) -> None:
         job = self.job
-        made_from = job.state, len(job.lines), job.checklist and job.checklist.steps, width, self._is_verbose
+        made_from = (
+            job.state,
+            len(job.lines),
+            job.checklist and job.checklist.steps,
+            job.progress.copied,
+            width,
+            self._is_verbose,
+        )
         if made_from == self._body_of:
             return
         self._body_of = made_from

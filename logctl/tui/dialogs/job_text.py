@@ -6,15 +6,17 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from logctl.admin.changes.guard import GuardVerdict
+from logctl.admin.changes.preview import LineRole
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.units import duration_text
 from logctl.tui.control.checklist import Checklist, StepState
 from logctl.tui.control.error_hints import hint_of
 from logctl.tui.control.jobs import Job, JobState
-from logctl.tui.dialogs.preview_text import RISK_ROLES, detail_blocks, styled_lines
+from logctl.tui.dialogs.preview_text import RISK_ROLES, detail_blocks, grid_lines, styled_lines
 from logctl.tui.widgets.columns import ACCENT, ALERT, GOOD, MUTED, STRONG, WARNING
 from logctl.tui.widgets.styled import Line, Span, bar
 
+_GRID_ROWS: Final = 200
 _STEP_ROLES: Final = {
     StepState.PENDING: "",
     StepState.RUNNING: f"{ACCENT} {STRONG}",
@@ -58,10 +60,9 @@ def _risk_line(job: Job) -> Line:
 
 def body_lines(job: Job, width: int, *, verbose: bool = False) -> list[Line]:
     """Blocks with a blank line between them, the most urgent first."""
-    is_done = job.state is JobState.DONE
+    is_moving = job.state is JobState.RUNNING and bool(job.grid_moves)
     has_results = job.confirmed_s is not None and job.state.over
-    shows_effect = job.effect is not None and (is_done or not job.state.over)
-    shown = job.verbose_preview if verbose else job.preview
+    shown = None if is_moving else job.verbose_preview if verbose else job.preview
     results = [line for line in job.lines[:] if not _repeats_error(job, line)]
     consequences = [
         line._replace(text=job.cluster.advice(line.text))
@@ -70,7 +71,7 @@ def body_lines(job: Job, width: int, *, verbose: bool = False) -> list[Line]:
     blocks: list[Sequence[Line]] = [
         list(_error_lines(job)),
         styled_lines(consequences, width),
-        job.effect.lines(width, is_done=is_done) if job.effect is not None and shows_effect else (),
+        _progress_grid(job, width) if is_moving else (),
         list(checklist_lines(job.checklist)) if job.checklist is not None else (),
         [[("✓ ", GOOD), (text, "")] if role == GOOD else [(text, role)] for text, role in results],
     ]
@@ -79,6 +80,13 @@ def body_lines(job: Job, width: int, *, verbose: bool = False) -> list[Line]:
     elif job.plan is not None:
         blocks.append([[(note, WARNING)] for note in job.plan.notes])
     return [line for block in blocks if block for line in ((), *block)][1:]
+
+
+def _progress_grid(job: Job, width: int) -> list[Line]:
+    """Return the plan's warnings, and the grid with the progress of each partition."""
+    assert job.preview is not None
+    warnings = (line for line in job.preview.consequences if line.role is LineRole.WARNING)
+    return [*styled_lines(warnings, width), *grid_lines(job.grid_moves, width, _GRID_ROWS, job.progress.copied)]
 
 
 def _repeats_error(job: Job, result: Span) -> bool:

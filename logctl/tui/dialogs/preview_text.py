@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
@@ -9,10 +10,12 @@ from logctl.admin.changes.preview import LineRole, Preview, PreviewLine
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.columns import Column
 from logctl.admin.listings.text import neutral
-from logctl.tui.widgets.columns import ALERT, GOOD, MUTED, WARNING, aligned
+from logctl.admin.moves.grid import GridMove, replica_grid
+from logctl.tui.widgets.columns import ACCENT, ALERT, GOOD, MUTED, WARNING, aligned
 from logctl.tui.widgets.styled import Line, wrapped
 
 RISK_ROLES: Final = {Risk.SAFE: GOOD, Risk.DISRUPTIVE: WARNING, Risk.DESTRUCTIVE: ALERT}
+_GRID_ROLES: Final = {"+": GOOD, "-": ALERT}
 _ROLES: Final = {
     LineRole.PLAIN: "",
     LineRole.WARNING: WARNING,
@@ -38,9 +41,24 @@ def detail_blocks(preview: Preview, width: int) -> list[list[Line]]:
     tables = []
     for table, below in preview.tables:
         titles, *rows = text_table(table.columns, table.rows).splitlines()
-        lines: list[Line] = [[(titles, MUTED)], *([(row, "")] for row in rows)]
+        lines: list[Line] = [[(titles, MUTED)], *(_grid_row(row) if table.legend else [(row, "")] for row in rows)]
         tables.append(lines + styled_lines(below, width))
     return [styled_lines(preview.steps, width), *tables, styled_lines(preview.differences, width)]
+
+
+def grid_lines(
+    moves: Sequence[GridMove], width: int, most_rows: int, copied: Mapping[tuple[str, int], float] = {}
+) -> list[Line]:
+    """Return the grid of partitions by brokers, with colours for what is added, copied and removed."""
+    grid = replica_grid(moves, width, copied)
+    titles, *lines = grid.lines(most_rows)
+    count = len(grid.rows) if len(grid.rows) <= most_rows else max(1, most_rows - 1)
+    return [[(titles, MUTED)], *map(_grid_row, lines[:count]), *([(line, MUTED)] for line in lines[count:])]
+
+
+def _grid_row(row: str) -> Line:
+    name, *cells = re.findall(r" *[^ ]+", row)
+    return [(name, ""), *((cell, ACCENT if "%" in cell else _GRID_ROLES.get(cell.lstrip()[0], "")) for cell in cells)]
 
 
 def text_table(columns: Sequence[Column], rows: Sequence[Mapping[str, Any]]) -> str:

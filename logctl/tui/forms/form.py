@@ -51,6 +51,8 @@ class HandMadeForm(FormModel):
 
     effect_height: ClassVar[int] = 3
     """Lines that are kept free at first, for the effect and for fields that appear."""
+    left_out: ClassVar[tuple[str, ...]] = ()
+    """The kinds of notes that only the preview shows, because the form has few lines."""
     effect_interval_s: ClassVar[float | None] = None
     """How often the effect of unchanged values is planned again; None: never."""
 
@@ -70,7 +72,8 @@ class HandMadeForm(FormModel):
         assert isinstance(request.task, ChangeTask)
         run = plan_change(session, request.task.operation(request.arguments))
         run.rehearse()
-        lines = consequence_rows(run.plan.consequences or (), run.plan.warnings, width)
+        shown = (entry for entry in run.plan.consequences or () if entry.severity or entry.kind not in self.left_out)
+        lines = consequence_rows(shown, run.plan.warnings, width)
         if not run.plan.steps:
             return [*lines, *([(f"{note}; nothing to do", MUTED)] for note in run.plan.notes)]
         return [*lines, *self.plan_lines(session, run.plan, width)]
@@ -78,11 +81,8 @@ class HandMadeForm(FormModel):
     def plan_lines(self, session: Session, plan: Plan, width: int) -> list[Line]:
         """Return the preview's tables, or the steps of a plan that has neither tables nor consequences."""
         from logctl.admin.changes.preview import preview
-        from logctl.tui.control.effects import effect_of
         from logctl.tui.dialogs.preview_text import detail_blocks
 
-        if effect := effect_of(session, plan):
-            return effect.lines(width)
         steps, *tables, _ = detail_blocks(preview(plan, hint=_MORE), width)
         return [line for table in tables for line in table] or ([] if plan.consequences else steps)
 

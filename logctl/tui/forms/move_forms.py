@@ -1,4 +1,4 @@
-"""The forms that move replicas: to chosen brokers, for a goal, and off a node that is drained, removed or restarted."""
+"""The forms that move replicas: of topics or partitions to chosen brokers, for a goal, and off a node."""
 
 from __future__ import annotations
 
@@ -6,7 +6,16 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.tui.forms.fields import COMMA_BEFORE_TOPIC, FieldKind, FieldValues, FormField, text_or_none, texts_of
+from logctl.common.errors import UsageError
+from logctl.tui.forms.fields import (
+    ANY_COMMA,
+    COMMA_BEFORE_TOPIC,
+    FieldKind,
+    FieldValues,
+    FormField,
+    text_or_none,
+    texts_of,
+)
 from logctl.tui.forms.form import HandMadeForm, first_empty, require
 from logctl.tui.forms.names import list_names
 from logctl.tui.forms.tasks import Arguments, FormRequest, change_request
@@ -23,6 +32,7 @@ _THROTTLE: Final = FormField(
     placeholder="auto",
     names="throttle",
 )
+_GRID_ROWS: Final = 8
 _GOALS: Final = {
     "bytes": "size",
     "replicas": "replicas",
@@ -46,9 +56,60 @@ def _broker_options(known: Sequence[str], given: Sequence[str]) -> dict[str, str
     return {broker: broker for broker in sorted({*known, *given}, key=lambda broker: (len(broker), broker))}
 
 
-class MoveForm(HandMadeForm):
-    effect_height = 6
+class _GridForm(HandMadeForm):
+    """A form whose effect ends with the grid of partitions by brokers."""
 
+    effect_height = 6
+    left_out = ("racks", "fullest-disk", "broker-load")
+
+    def plan_lines(self, session: Session, plan: Plan, width: int) -> list[Line]:
+        from logctl.admin.moves.journalled import grid_moves
+        from logctl.tui.dialogs.preview_text import grid_lines
+
+        moves = grid_moves(plan)
+        return grid_lines(moves, width, _GRID_ROWS) if moves else super().plan_lines(session, plan, width)
+
+
+class TopicMoveForm(_GridForm):
+    def values_of(self, name: str, given: Arguments) -> dict[str, Any]:
+        if "topic" not in given:
+            raise UsageError("this form moves topics, and none was named")
+        self._given_brokers = _broker_ids(given.get("to_brokers"))
+        factor = given.get("replication_factor")
+        values = {"topic": texts_of(given.get("topic")), "to_brokers": self._given_brokers}
+        self.title, self.first_field = "Move topics", first_empty(values, "topic", "to_brokers")
+        return {
+            **values,
+            "replication_factor": text_or_none(factor.get("*") if isinstance(factor, Mapping) else factor),
+            "throttle": text_or_none(given.get("throttle")),
+        }
+
+    def lookups(self) -> Mapping[str, Callable[[Session], Any]]:
+        return {"broker": partial(list_names, "broker")}
+
+    def fields(self, values: FieldValues) -> Sequence[FormField]:
+        topics = "The topics to move: names, or shell patterns such as order*."
+        brokers = "Replicas and leaders are spread evenly over these brokers and their racks."
+        factor = "The number of replicas of each partition. Without brokers, any broker may get a replica."
+        options = _broker_options(self.facts.get("broker", ()), self._given_brokers)
+        return [
+            FormField("topic", "Topics", FieldKind.LIST, topics, names="topic", comma=ANY_COMMA),
+            FormField("to_brokers", "To brokers", FieldKind.TOGGLES, brokers, options=options),
+            FormField("replication_factor", "Replication", help=factor, placeholder="unchanged"),
+            _THROTTLE,
+        ]
+
+    def request(self, values: FieldValues) -> FormRequest:
+        brokers = (",".join(values["to_brokers"]),) if values["to_brokers"] else None
+        return change_request("reassign execute", **{**values, "to_brokers": brokers})
+
+    def check(self, values: FieldValues) -> None:
+        require(values, "topic", "name the topics to move")
+        if values["replication_factor"] is None:
+            require(values, "to_brokers", "choose the brokers, or another replication factor")
+
+
+class MoveForm(_GridForm):
     def values_of(self, name: str, given: Arguments) -> dict[str, Any]:
         self._given_brokers = _broker_ids(given.get("to"))
         values = {"partitions": texts_of(given.get("partitions")), "to": self._given_brokers}
@@ -61,7 +122,7 @@ class MoveForm(HandMadeForm):
     def fields(self, values: FieldValues) -> Sequence[FormField]:
         partitions = "The topics or partitions to move, such as orders or orders:0,1."
         brokers = (
-            "The brokers that hold the replicas after the move. The broker you pick first is the preferred leader."
+            "Each partition gets a replica on every chosen broker. The broker you pick first is the preferred leader."
         )
         options = _broker_options(self.facts.get("broker", ()), self._given_brokers)
         return [
@@ -71,16 +132,14 @@ class MoveForm(HandMadeForm):
         ]
 
     def request(self, values: FieldValues) -> FormRequest:
-        return change_request("partition move", **{**values, "to": ",".join(values["to"]) or None})
+        return change_request("reassign move", **{**values, "to": ",".join(values["to"]) or None})
 
     def check(self, values: FieldValues) -> None:
         require(values, "partitions", "name the partitions to move")
         require(values, "to", "choose the brokers to move the partitions to")
 
 
-class RebalanceForm(HandMadeForm):
-    effect_height = 6
-
+class RebalanceForm(_GridForm):
     def values_of(self, name: str, given: Arguments) -> dict[str, Any]:
         self._given_brokers = _broker_ids(given.get("drain"))
         self.title, self.first_field = "Balance or drain brokers", "goal"
@@ -123,9 +182,7 @@ class RebalanceForm(HandMadeForm):
             require(values, "drain", "choose the brokers to drain")
 
 
-class NodeForm(HandMadeForm):
-    effect_height = 6
-
+class NodeForm(_GridForm):
     def values_of(self, name: str, given: Arguments) -> dict[str, Any]:
         nodes = texts_of(given.get("nodes", given.get("node")))
         values: dict[str, Any] = {"node": nodes[0] if nodes else None, "action": name}
@@ -170,10 +227,8 @@ class NodeForm(HandMadeForm):
         require(values, "node", "name the node")
 
     def plan_lines(self, session: Session, plan: Plan, width: int) -> list[Line]:
-        """The moves, then the steps that follow them."""
-        lines = super().plan_lines(session, plan, width)
-        if any(step.action == "replicas.move" for step in plan.steps):
-            lines += [
-                [(step.sentence, "")] for step in plan.steps if step.action.startswith(("voter", "broker", "node"))
-            ]
-        return lines
+        """Return the steps that remove or restart the node, then the grid."""
+        if not any(step.action == "replicas.move" for step in plan.steps):
+            return super().plan_lines(session, plan, width)
+        steps = (step for step in plan.steps if step.action.startswith(("voter", "broker", "node")))
+        return [*([(step.sentence, "")] for step in steps), *super().plan_lines(session, plan, width)]

@@ -20,14 +20,14 @@ HAND_MADE: Final = {
     "topic create": "topic_forms:CreateTopicForm",
     "topic alter": "topic_edit_form:EditTopicForm",
     "compact trigger": "topic_forms:CompactForm",
-    "partition move": "move_forms:MoveForm",
-    "reassign execute": "move_forms:RebalanceForm",
+    "reassign move": "move_forms:MoveForm",
+    "reassign execute": "move_forms:TopicMoveForm move_forms:RebalanceForm",
     **dict.fromkeys(("node drain", "node decommission", "node restart"), "move_forms:NodeForm"),
     "config set": "setting_form:SettingForm",
     "quota set": "quota_form:QuotaForm",
     **dict.fromkeys(("acl grant", "acl preset consumer", "acl preset producer"), "acl_form:AclForm"),
 }
-"""The name of a change -> module and class of its form."""
+"""The name of a change -> module and class of its form, or of its forms in the order in which they are tried."""
 
 
 def open_form(app: DashboardApp, change: RegisteredChange, arguments: Arguments) -> None:
@@ -56,8 +56,8 @@ def _open(app: DashboardApp, task: FormTask, form: FormModel) -> None:
 
 def form_of(change: RegisteredChange, arguments: Arguments) -> FormModel:
     """The hand-made form where there is one and it can show all the arguments, and else the generic form."""
-    if change.name in HAND_MADE:
-        module, _, name = HAND_MADE[change.name].partition(":")
+    for candidate in HAND_MADE.get(change.name, "").split():
+        module, _, name = candidate.partition(":")
         form_class: type[HandMadeForm] = getattr(import_module(f"{__package__}.{module}"), name)
         try:
             form = form_class(change.name, arguments)

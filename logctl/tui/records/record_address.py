@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Final, NamedTuple
 
 from logctl.client.names import check_name
@@ -20,6 +21,8 @@ def parse_address(text: str) -> RecordAddress:
     """Raises UsageError."""
     rest, at, offset = text.strip().partition("@")
     topic, colon, partition = rest.partition(":")
+    if at and not colon and re.fullmatch(r".+-[0-9]+", rest):
+        topic, colon, partition = rest.rpartition("-")
     check_name(topic)
     if at and not colon:
         raise UsageError("an offset can be given only together with a partition", _FORMS)

@@ -227,7 +227,7 @@ class Partitions(TopicPage):
             lambda items: {"partitions": [item["name"] for item in items], "preferred": True},
             "E",
         ),
-        changes("partitions.move", "Move replicas", ("partition", "move"), _to_move, "M"),
+        changes("partitions.move", "Move replicas", ("reassign", "move"), _to_move, "M"),
         changes(
             "partitions.trim",
             "Delete old records",

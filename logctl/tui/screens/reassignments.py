@@ -8,17 +8,20 @@ from typing import Final
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.columns import DETAIL
 from logctl.admin.listings.units import duration_text, rate_text, size_text
+from logctl.admin.moves.grid import GridMove, copied_share
 from logctl.admin.moves.move_listing import LISTED
 from logctl.admin.wording import counted
 from logctl.tui.control.actions import NOTHING, changes, names, opens
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import kept
+from logctl.tui.dialogs.preview_text import grid_lines
 from logctl.tui.screens.jobs import JOB_PAGES
-from logctl.tui.view import Page, ResourceView
+from logctl.tui.view import Detail, Page, ResourceView
 from logctl.tui.widgets.columns import ACCENT, ALERT, MUTED, STRONG, WARNING, TableColumn, all_listed
 from logctl.tui.widgets.styled import Line, bar, bar_spans, bar_text
 
 _BAR_CELLS: Final = 10
+_GRID_ROWS: Final = 20
 _TOTAL_BAR_CELLS: Final = 24
 
 
@@ -53,7 +56,8 @@ class Reassignments(ResourceView):
     actions = (
         opens("reassignments.partitions", "Partitions of the topic", "partitions", "enter", "topic"),
         changes("reassignments.cancel", "Cancel", ("reassign", "cancel"), names("partitions"), "ctrl+d"),
-        changes("reassignments.move", "Move partitions", ("partition", "move"), key="n", takes=NOTHING),
+        changes("reassignments.move", "Move topics", ("reassign", "execute"), lambda _: {"topic": None}, "M", NOTHING),
+        changes("reassignments.new", "Move partitions", ("reassign", "move"), key="n", takes=NOTHING),
         changes("reassignments.execute", "Drain or balance", ("reassign", "execute"), key="b", takes=NOTHING),
         changes("reassignments.throttle", "Change the throttle", ("reassign", "throttle set"), key="L", takes=NOTHING),
         changes("reassignments.rollback", "Roll back", ("reassign", "rollback"), key="B", takes=NOTHING),
@@ -100,16 +104,28 @@ class Reassignments(ResourceView):
     def pages(self) -> Sequence[Page]:
         return JOB_PAGES
 
-    def detail(self, item: Item, width: int) -> None:
-        """The summary has all that the row lacks."""
+    def detail(self, item: Item, width: int) -> Detail | None:
+        """Return the grid of the topic's moving partitions. Recordings of earlier releases lack their replicas."""
+        if "replicas_after" not in item:
+            return None
+        rows = {
+            (row["topic"], row["partition"]): row
+            for row in self.store.items(MOVES.name)
+            if row["topic"] == item["topic"]
+        }
+        moves = [
+            GridMove(place, tuple(row["replicas_before"]), tuple(row["replicas_after"])) for place, row in rows.items()
+        ]
+        copied = {place: copied_share(row["copied_bytes"], row["total_bytes"]) for place, row in rows.items()}
+        return Detail(item["topic"], grid_lines(moves, width, _GRID_ROWS, copied))
 
     def faulty(self, item: Item) -> bool:
         return bool(_rate_style(item))
 
     def notice(self) -> str:
         if self.store.items(THROTTLES.name):
-            return "no reassignment is running; a throttle is still set: press ctrl+t to remove it"
-        return "no partition is being moved; press n to move partitions, b to balance or drain"
+            return "nothing is moving; a throttle is still set: press ctrl+t to remove it"
+        return "no partition is being moved; press M to move topics, n for partitions, b to balance or drain"
 
     def command(self) -> str:
         return "logctl reassign status"

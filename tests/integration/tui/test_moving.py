@@ -36,12 +36,13 @@ def test_a_move_is_begun_watched_and_cancelled(nodes):
         dash.type("1,3")
         dash.press("tab")
         dash.type("100KiB")
-        dash.wait_for("logctl partition move orders:0 --to 1,3 --throttle 100KiB")
-        assert "0 → 1" in dash.wait_for("moves 1 partition, copies 2.9 MiB")
+        dash.wait_for("logctl reassign move orders:0 --to 1,3 --throttle 100KiB")
+        assert "+ added" in dash.wait_for("moves 1 partition, copies 2.9 MiB")
         dash.press("enter")
         dash.wait_for("y go ahead")
         dash.press("y")
         dash.wait_for("esc leave this job running")
+        dash.wait_for("% copied")
         dash.press("escape")
         dash.wait_for("+3 -2")
         dash.wait_for("broker 3 being added")
@@ -62,6 +63,28 @@ def test_a_move_is_begun_watched_and_cancelled(nodes):
         # The move that was cancelled removes its throttle.
         dash.wait_for("no partition is being moved")
         dash.wait_until_gone("a throttle is still set")
+
+
+def test_a_topic_is_moved_from_its_row_and_keeps_its_replication_factor(nodes):
+    run(nodes, "topic", "create", "zebra", "--replica-assignment", "1,1")
+    with dashboard(nodes[1].address, "topics", size=(80, 24)) as dash:
+        dash.wait_for("zebra")
+        dash.press("G", "M")
+        dash.wait_for("□ 3")
+        dash.type("2,3")
+        dash.wait_for("logctl reassign execute --topic zebra --to-brokers 2,3")
+        dash.wait_for("zebra:1")
+        dash.press("enter")
+        dash.wait_for("y go ahead")
+        dash.press("y")
+        screen = dash.wait_for("reassign execute: done")
+        assert "is now on broker 2" in screen
+        assert "is now on broker 3" in screen
+    done = run_command("reassign", "move", "zebra-0", "--to", "3,1", "-y", "-b", nodes[1].address)
+    assert "partition zebra:0 is now on brokers 3, 1" in done.out
+    done = run_command("partition", "move", "zebra:0", "--to", "1", "-y", "-b", nodes[1].address)
+    assert "replication factor 2 -> 1" in done.err
+    run(nodes, "topic", "delete", "zebra", "-y")
 
 
 def test_a_goal_is_previewed_and_runs_with_the_time_left(nodes):
@@ -94,7 +117,7 @@ def test_a_stopped_move_goes_on_and_can_be_resumed_and_cancelled(nodes):
     assert run_command("record", "produce", "lone", "-p", "1", "-b", nodes[1].address, stdin=big).code == 0
     arguments = {"partitions": ["lone"], "to": "3", "throttle": "20KiB"}
     with dashboard(nodes[1].address, "jobs", size=(80, 24)) as dash:
-        dash.app.call_later(dash.app.review, find("partition", "move"), arguments)
+        dash.app.call_later(dash.app.review, find("reassign", "move"), arguments)
         dash.wait_for("2 partitions will refuse writes with acks=all")
         dash.wait_for("y go ahead")
         dash.press("y")
@@ -105,7 +128,7 @@ def test_a_stopped_move_goes_on_and_can_be_resumed_and_cancelled(nodes):
         assert "warning" not in screen
         dash.wait_for("Cancel the moves   Resume   Undo")
         dash.press("r")
-        assert "moves 1 partition, copies 2.9 MiB; 1 of 2 partitions moved earlier" in dash.wait_for("y go ahead")
+        assert "moves 1 partition, copies 2.9 MiB" in dash.wait_for("y go ahead")
         dash.press("y")
         dash.wait_for("1 of 2 partitions")
         dash.press("x")

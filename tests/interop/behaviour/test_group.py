@@ -172,7 +172,7 @@ def test_lag_is_told_with_its_age_and_a_verdict(logctl: Logctl, group: Group, re
     found = lag(logctl, group.name)
     assert (found["total_lag"], found["state"], found["verdict"]) == (10, "Empty", "stopped")
     assert found["reason"] == (
-        f"{group.topic}-0: no member owns the partition, and 5 records are unread (and 1 more partition)"
+        f"{group.topic}:0: no member owns the partition, and 5 records are unread (and 1 more partition)"
     )
     assert column(found, "start") == [0, 0]
     assert column(found, "end") == column(found, "log_end") == [COUNT, COUNT]
@@ -350,14 +350,14 @@ def test_a_group_is_moved(logctl: Logctl, group: Group, words: tuple[str, ...], 
     done = logctl("group", "reset", group.name, "--topic", group.topic, *words, "-y")
     assert group.committed.look() == {0: new, 1: new}
     if words == ("--shift-by", "100"):
-        assert f"{group.topic}-0 ends at offset 10: resetting the group to 10, not the requested 105" in done.err
+        assert f"{group.topic}:0 ends at offset 10: resetting the group to 10, not the requested 105" in done.err
 
 
 @ONE_NODE
 def test_a_reset_is_previewed_planned_and_can_be_narrowed(logctl: Logctl, group: Group, tmp_path: Path) -> None:
     only_one = "group", "reset", "--group", group.name, "--topic", f"{group.topic}:1", "--to-earliest"
     preview = logctl(*only_one, "--dry-run")
-    assert f"reset the offsets of group {group.name}: {group.topic}-1 5 -> 0 (-5)" in preview.out
+    assert f"reset the offsets of group {group.name}: {group.topic}:1 5 -> 0 (-5)" in preview.out
     assert group.committed.look() == {0: 5, 1: 5}
     plan = tmp_path / "plan.json"
     plan.write_text(logctl(*only_one, "--dry-run", "-o", "json").out)
@@ -403,7 +403,7 @@ def test_a_group_with_members_is_left_alone_and_they_are_named(logctl: Logctl, g
             refused = logctl("group", *change, "-y", code=1)
             assert f"group {group.name} is Stable, and must be empty; its members: desk on " in refused.err
         refused = logctl("group", "delete-offsets", group.name, "--topic", group.topic, "-y", code=1)
-        assert f"group {group.name} reads partition {group.topic}-0 (desk on " in refused.err
+        assert f"group {group.name} reads partition {group.topic}:0 (desk on " in refused.err
         every = logctl("group", "reset", "--all-groups", "--topic", group.topic, "--to-current", "--dry-run")
         assert f"group {group.name} is Stable, and must be empty; its members: desk on " in every.err
     assert group.committed.look() == {0: 5, 1: 5}

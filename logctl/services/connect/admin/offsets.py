@@ -94,7 +94,7 @@ def parse_offsets(
 
 
 def _sink_entry(name: str, text: str) -> tuple[Any, Any]:
-    topic, _, number = name.rpartition(":")
+    topic, _, number = name.rpartition(":" if ":" in name else "-")
     if not (topic and number.isdecimal() and (text.isdecimal() or text == "null")):
         hint = "write a sink connector's offset like orders:0=1500"
         raise UsageError(f"{name}={text} is not of the form TOPIC:PARTITION=OFFSET", hint)

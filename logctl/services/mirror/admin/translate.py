@@ -16,7 +16,7 @@ from logctl.services.mirror.admin.listing import TRANSLATED_OFFSETS, TranslatedO
 from logctl.services.mirror.model.offset_map import Accuracy, OffsetTranslator
 from logctl.services.mirror.model.progress import CopyPosition
 
-_OFFSET: Final = re.compile(r"([a-zA-Z0-9._-]+):([0-9]{1,9})=([0-9]{1,19})")
+_OFFSET: Final = re.compile(r"([a-zA-Z0-9._-]+)[:-]([0-9]{1,9})=([0-9]{1,19})")
 
 
 def translate_offsets(session: Session, name: str | None, words: Sequence[str]) -> View:

@@ -36,14 +36,14 @@ def test_a_move_reports_only_replicas_and_runs_unthrottled_for_a_user_who_may_no
         settles(lambda: exit_codes(addresses, "topic", "describe", "t"), {0})
         moved = move("2")
         assert (moved["changes"], moved["warnings"]) == (
-            [{"kind": "replicas", "name": "t:0", "now": {"brokers": [2]}}],
+            [{"kind": "replicas", "name": "t:0", "now": {"brokers": [2], "replicas": [2]}}],
             [],
         )
 
         grant("--topic", "t", "--operation", "DescribeConfigs", "--operation", "Describe")
         settles(lambda: exit_codes(addresses, "config", "set", "--topic", "t", "retention.ms=1d", "--dry-run"), {8})
         moved = move("1")
-        assert moved["changes"][0]["now"] == {"brokers": [1]}
+        assert moved["changes"][0]["now"] == {"brokers": [1], "replicas": [1]}
         assert "may not change the settings of topic t;" in moved["warnings"][0]
 
         grant("--cluster", "--operation", "Alter", "--operation", "DescribeConfigs")
@@ -52,5 +52,5 @@ def test_a_move_reports_only_replicas_and_runs_unthrottled_for_a_user_who_may_no
             settles(partial(exit_codes, addresses, *setting), {8})
         assert "CLUSTER_AUTHORIZATION_FAILED" in move("2", "--throttle", "auto", code=1).err
         moved = move("2")
-        assert moved["changes"] == [{"kind": "replicas", "name": "t:0", "now": {"brokers": [2]}}]
+        assert moved["changes"] == [{"kind": "replicas", "name": "t:0", "now": {"brokers": [2], "replicas": [2]}}]
         assert "may not change the settings of brokers;" in moved["warnings"][0]

@@ -156,7 +156,9 @@ def test_a_gate_refuses_with_its_override(gate, seen, goal, sentence):
     with pytest.raises(Declined, match=sentence) as refusal:
         execute(seen, **goal)
     assert refusal.value.hint.endswith(f"add --allow {gate}")
-    assert execute(seen, **goal, allow=[gate]).warnings == (refusal.value.message,)
+    allowed = execute(seen, **goal, allow=[gate])
+    assert allowed.steps
+    assert allowed.warnings == (() if sentence == "min.insync.replicas" else (refusal.value.message,))  # a consequence
 
 
 def test_replacing_a_dead_broker_needs_no_override():
@@ -196,17 +198,13 @@ def test_an_automatic_throttle_begins_above_what_is_written():
     assert plan.steps[0].arguments["claim"]["bytes_per_s"] == 51 << 20
 
 
-def test_the_plan_shows_what_is_copied_and_what_brokers_hold():
+def test_the_summary_shows_the_least_copy_and_the_spread():
     seen = with_state(DISKS, sizes={("a", 0): 2 << 20, ("a", 1): 1 << 20})
     assert execute(seen, **DRAIN, throttle="1MiB", per_broker=1).summary == (
-        "drain broker 2: 2 partitions in 2 waves, 1 leader change, about 3.0 s at 1.0 MiB/s",
-        "the reassignment copies 3.0 MiB; no equally balanced plan copies less than 3.0 MiB",
+        "no equally balanced plan copies less than 3.0 MiB",
         "before the reassignment: the least evenly spread topic is a, "
         "for which brokers differ by up to 2 replicas and 1 leader",
         "after the reassignment: every topic is spread evenly over the brokers",
-        "  broker 1: replicas 2 -> 2, leaders 1 -> 1, bytes 3.0 MiB -> 3.0 MiB",
-        "  broker 2: replicas 2 -> 0, leaders 1 -> 0, bytes 3.0 MiB -> 0 B",
-        "  broker 3: replicas 0 -> 2, leaders 0 -> 1, bytes 0 B -> 3.0 MiB",
     )
 
 

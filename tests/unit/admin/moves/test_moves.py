@@ -127,7 +127,9 @@ def test_a_partition_is_where_it_was_until_the_move_is_over(cluster: tuple[Clust
     seen = observe_moves(session_of(client, Deadline(5)), ("all",)).states["all"]
     assert seen == {"a:0": {"adding": [2], "removing": [1]}}
     moving.over = True
-    assert observe_replicas(session_of(client, Deadline(5)), ("a:0", "a:7")).states == {"a:0": {"brokers": [2]}}
+    assert observe_replicas(session_of(client, Deadline(5)), ("a:0", "a:7")).states == {
+        "a:0": {"brokers": [2], "replicas": [2]}
+    }
 
 
 def test_the_step_waits_for_the_replica_and_reports_progress(cluster: tuple[Cluster, Moving]) -> None:
