@@ -28,7 +28,7 @@ def of_features(plan: Plan, session: Session) -> Iterator[Consequence]:
         protocol = _GROUP_TYPES[feature]
         if groups := sorted(group.name for group in served.groups if group.kind.lower() == protocol):
             message = (
-                f"without {feature}, the brokers refuse the {protocol} group protocol, which is used by "
+                f"without {feature}, Apache Kafka refuses the {protocol} group protocol, which is used by "
                 f"{'group' if len(groups) == 1 else 'groups'} {listed(groups, 5)}"
             )
             advice = "first restart their consumers with group.protocol=classic" if protocol == "consumer" else ""

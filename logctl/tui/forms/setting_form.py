@@ -13,11 +13,9 @@ from logctl.security.secrets import looks_secret
 from logctl.tui.forms.fields import FieldValues, FormField, pairs_of, texts_of
 from logctl.tui.forms.form import HandMadeForm
 from logctl.tui.forms.tasks import Arguments, FormRequest, change_request
-from logctl.tui.widgets.columns import ACCENT, MUTED
-from logctl.tui.widgets.styled import Line
+from logctl.tui.widgets.columns import MUTED
 
 if TYPE_CHECKING:
-    from logctl.admin.changes.operation import Plan
     from logctl.admin.contexts.session import Session
     from logctl.tui.data.collect import Item
 
@@ -67,13 +65,6 @@ class SettingForm(HandMadeForm):
     def request(self, values: FieldValues) -> FormRequest:
         value = self._given if values["value"] == self.initial["value"] else values["value"] or ""
         return change_request("config set", settings={self._name: value}, **self._entity)
-
-    def plan_lines(self, session: Session, plan: Plan, width: int) -> list[Line]:
-        setting = self.facts.get("setting") or self._read(session)
-        new = (plan.changes[0].after or {}).get("configs", {}).get(self._name)
-        if setting is None or not isinstance(new, str):
-            return super().plan_lines(session, plan, width)
-        return [[(f"{self._text(setting['value'])} → ", ""), (self._text(new), ACCENT)]]
 
 
 def _with_unit(name: str, value: str) -> str:

@@ -74,7 +74,7 @@ def test_three_grow_to_four_and_shrink_back(folder: Path) -> None:
     refused = logctl_in(folder, "node", "decommission", "4", *place, "-y", code=5)
     assert "node 4 holds 2 replicas of 1 topic: orders (2)" in refused.err
     preview = logctl_in(folder, "node", "decommission", "4", "--drain", *place, "--dry-run")
-    assert preview.out.splitlines()[:6] == [
+    assert preview.out.split("\n\n")[2].splitlines() == [
         "throttle replica moves to 10.0 MiB/s at first on brokers 1, 2, 3, 4",
         "move 2 replicas of 1 topic from node 4 to other brokers (1, 2, 3) [disruptive]",
         "restore the previous replication throttles",
@@ -82,6 +82,7 @@ def test_three_grow_to_four_and_shrink_back(folder: Path) -> None:
         "unregister broker 4 [disruptive, cannot be undone]",
         f"rename log directory {folder}/node-4 to take it out of use, keeping its files",
     ]
+    assert "the cluster is left with 3 running brokers (1, 2, 3)" in preview.out
     slowly = ("--throttle", "50MiB", "--batch", "1")
     logctl_in(folder, "node", "decommission", "4", "--drain", *slowly, *place, "-y")
     rates = json.loads(logctl_in(folder, "config", "list", "--broker", "1", "-o", "json").out)["settings"]

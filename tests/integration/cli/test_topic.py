@@ -51,6 +51,7 @@ def test_a_dry_run_shows_the_plan_and_creates_nothing(logctl: Logctl, name: str)
     assert done == (
         3,
         f"create topic {name}    can be undone\n\n"
+        f"    new topic {name}: 2 partitions, 1 replica, keeps records for 5 ms\n\n"
         f"create topic {name} with 2 partitions and the default replication factor\n\n"
         "SETTING       NEW\nretention.ms  5\n",
         "nothing was changed: this was a dry run\n",

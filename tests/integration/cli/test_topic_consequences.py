@@ -113,3 +113,36 @@ def test_a_saved_trim_does_not_restore_settings_that_were_changed_since(logctl, 
     logctl("config", "unset", "--topic", name, "retention.ms", "-y")
     assert logctl("topic", "trim", "--plan", str(plan), "-y").code == 0
     assert own_settings(logctl, name) == {"cleanup.policy": "compact"}
+
+
+def test_a_change_without_a_question_prints_its_warnings_first_and_reports_them(logctl, topic):
+    logctl("record", "produce", topic, stdin=lines(range(4)))
+    commit(logctl, f"{topic}-behind", topic, 1)
+    done = logctl("topic", "trim", topic, "--before-offset", "3", "-y", "-o", "json")
+    [deleted] = json.loads(done.out)["consequences"]
+    assert deleted["fields"]["unread"] == {f"{topic}-behind": 2}
+    assert done.err.startswith(f"warning: {deleted['message']}\n")
+    assert "consequences" not in json.loads(logctl("topic", "create", f"{topic}-new", "-o", "json").out)
+
+
+def test_a_setting_of_all_brokers_has_the_consequences_of_the_topics_that_inherit_it(logctl, topic):
+    make_topic(logctl, f"{topic}-own", "--config", "retention.ms=1d", "--config", "min.insync.replicas=1")
+    for setting in ("log.retention.ms=1d", "min.insync.replicas=2"):
+        found = consequences(logctl, "config", "set", "--broker-defaults", setting)
+        heirs = found["setting-inherited"]["fields"]["topics"]
+        assert (topic in heirs, f"{topic}-own" in heirs) == (True, False)
+        assert ("records-deleted" if "retention" in setting else "write-tolerance") in found
+
+
+def test_a_playbook_step_on_a_topic_that_an_earlier_step_creates_has_consequences(logctl, name, tmp_path):
+    steps = [
+        {"change": "topic create", "with": {"topics": [name]}},
+        {"change": "config set", "with": {"topic": [name], "settings": {"min.insync.replicas": "2"}}},
+        {"change": "config set", "with": {"topic": [name], "settings": {"retention.ms": "1h"}}},
+    ]
+    (path := tmp_path / "new.yaml").write_text(json.dumps({"name": "new", "description": "A topic.", "steps": steps}))
+    done = logctl("playbook", "plan", str(path), "-o", "json")
+    assert done.code == 0, done.err
+    kinds = [[entry["kind"] for entry in step["consequences"]] for step in json.loads(done.out)["steps"]]
+    assert kinds == [["topic-created"], ["write-tolerance"], ["topic-created"]]
+    assert "! Step 2" in done.err

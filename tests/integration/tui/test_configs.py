@@ -29,8 +29,11 @@ def test_a_setting_is_edited_and_put_back(node):
         dash.wait_for("max.message.bytes=1048588")
         dash.wait_for("now 1.0 MiB, default 1.0 MiB")
         dash.type("2MiB")
-        dash.wait_for("1.0 MiB → 2.0 MiB")
+        effect = "max.message.bytes  (default)  2.0 MiB"
+        assert "the default of max.message.bytes is 1.0 MiB" in dash.wait_for(effect)
         dash.press("enter")
+        assert effect in dash.wait_for("y go ahead")
+        dash.press("v")
         dash.wait_for("+ configs.max.message.bytes: 2097152")
         dash.press("y")
         dash.wait_for("config set: done")

@@ -97,7 +97,8 @@ def test_the_preferred_replica_is_made_leader(logctl: Logctl, led_by_another: st
     [mine] = [row for row in listed if row["name"] == led_by_another]
     assert mine["faults"] == ["no-preferred-leader"]
     preview = logctl("partition", "elect", "--preferred", led_by_another, "--dry-run")
-    assert f"  ~ leader: {mine['leader']} -> {mine['replicas'][0]}\n" in preview.out
+    assert f"broker {mine['leader']} gives up 1 partition" in preview.out
+    assert f"broker {mine['replicas'][0]} takes over 1 partition" in preview.out
     logctl("partition", "elect", "--preferred", led_by_another)
     topic, _, number = led_by_another.partition(":")
     [seen] = reference.admin.describe_topics([topic])

@@ -54,6 +54,7 @@ def test_a_vote_is_given_taken_away_and_given_back(
     assert "no controller listener was given for node 2" in logctl("cluster", "quorum-add", "2", code=2).err
     preview = logctl("cluster", "quorum-add", "--config", config, "--dry-run")
     assert "add node 2 to the quorum's voters, at CONTROLLER://127.0.0.1:" in preview.out
+    assert "the metadata quorum then has 2 voters (1, 2)" in preview.out
     assert roles(logctl)[2] == "observer"
     added = logctl("cluster", "quorum-add", "--config", config)
     assert "the metadata quorum needs 2 of 2 voters" in added.err

@@ -316,6 +316,7 @@ def test_a_transaction_that_hangs_is_found_and_aborted(
     assert cause["remedies"][0]["arguments"] == {"topic": topic, "partition": 0, "start_offset": began}
     dry = logctl("txn", "abort", topic, "-p", "0", "--start-offset", str(began), "--dry-run")
     assert "424242, epoch 0" in dry.out
+    assert f"read_committed consumers of {topic}:0 can move past" in dry.out
     assert (
         "no terminal for the prompt"
         in logctl("txn", "abort", topic, "-p", "0", "--start-offset", str(began), code=5).err

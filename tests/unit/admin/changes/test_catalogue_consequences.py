@@ -1,0 +1,49 @@
+"""Every change of the catalogue has consequences, or is listed here with the reason why it has none."""
+
+from __future__ import annotations
+
+from logctl.admin.changes.registry import RegisteredChange, changes
+from logctl.admin.changes.resource_kinds import resource_kind, resource_kinds
+from logctl.admin.plugins import load
+
+THROTTLE = "it changes only the speed of moves; a rate that would stop them is a warning of the plan"
+BOTH_CLUSTERS = "its losses are read from both clusters while it is planned, and are in the plan's steps and warnings"
+QUERY_STATE = (
+    "the planner reads the definitions, and its steps and warnings name the state and the records that are lost"
+)
+WITHOUT_CONSEQUENCES = {
+    "partition unthrottle": THROTTLE,
+    "reassign throttle set": THROTTLE,
+    "reassign throttle clear": THROTTLE,
+    "compact restore": "it puts back the cleaner's settings that an interrupted trigger left",
+    "node start": "it interrupts no client, and no broker may be running to be asked",
+    "node install": "it adds a node; what formatting a disk loses is read from the machine while it is planned",
+    "connector resume": "the connector continues from its offsets",
+    "connector log-level": "it changes only what workers log",
+    "schema register": "it adds a version, and the planner refuses an incompatible one",
+    "mirror failover": BOTH_CLUSTERS,
+    "mirror resume": BOTH_CLUSTERS,
+    "mirror delete": BOTH_CLUSTERS,
+    "query apply": QUERY_STATE,
+    "query terminate": QUERY_STATE,
+    "query restart": QUERY_STATE,
+    "query pause": "the query keeps its offsets and its state",
+    "query resume": "the query continues from its offsets",
+    "tier repair": "it uploads segments that remote storage lacks, and deletes nothing",
+}
+
+
+def assessors_of(change: RegisteredChange) -> set[str]:
+    kinds = {action.partition(".")[0] for action in change.actions.split()}
+    return {name for kind in kinds for name in resource_kind(kind).consequences}
+
+
+def test_every_change_has_consequences_or_a_reason() -> None:
+    assert [
+        change.name for change in changes() if not (assessors_of(change) or change.name in WITHOUT_CONSEQUENCES)
+    ] == []
+    assert WITHOUT_CONSEQUENCES.keys() <= {change.name for change in changes()}
+
+
+def test_every_declared_assessor_exists() -> None:
+    assert all(callable(load(name)) for kind in resource_kinds().values() for name in kind.consequences)
