@@ -121,8 +121,7 @@ def dash_command(
     \b
     Examples (observe records without a screen; --replay shows a recording):
       logctl dash -b localhost:9092
-      logctl dash observe --record monday.rec
-      logctl dash --replay monday.rec
+      logctl dash observe --record monday.rec --for 1h && logctl dash --replay monday.rec
       logctl dash --demo --incident broker
       logctl dash messages orders --mask 'value:$.card'
     """
