@@ -16,7 +16,7 @@ from logctl.security.quotas import IP, USER, user_of
 from logctl.wire.addresses import java_spelling, network_of
 
 
-class Mismatch(NamedTuple):
+class NameMismatch(NamedTuple):
     """Why a name misses what it seems to name, and what to write instead. `is_certain`: no cluster matches the name."""
 
     reason: str
@@ -27,60 +27,64 @@ class Mismatch(NamedTuple):
         return f"{self.reason}: {self.hint}" if self.hint else self.reason
 
 
-def refuse_certain(mismatches: Iterable[Mismatch]) -> None:
+def refuse_certain(mismatches: Iterable[NameMismatch]) -> None:
     """Raise UsageError for the first mismatch that is certain."""
     for mismatch in mismatches:
         if mismatch.is_certain:
             raise UsageError(mismatch.reason, mismatch.hint)
 
 
-def acl_mismatches(rule: Rule) -> Iterator[Mismatch]:
+def acl_mismatches(rule: Rule) -> Iterator[NameMismatch]:
     """Yield why the ACL would miss the clients or resources that it seems to name."""
     if rule.host != ANYWHERE and network_of(rule.host) is None:
-        yield Mismatch("the ACL's host is not an IP address or range, and ACLs never match host names")
+        yield NameMismatch("the ACL's host is not an IP address or range, and ACLs never match host names")
     elif rule.host != java_spelling(rule.host):
-        yield Mismatch(f"Apache Kafka matches the ACL's host only when written as {java_spelling(rule.host)}")
+        yield NameMismatch(f"Apache Kafka matches the ACL's host only when written as {java_spelling(rule.host)}")
     if any(name != name.strip() for name in (*rule.principal.split(":", 1), rule.resource_name)):
-        yield Mismatch(
+        yield NameMismatch(
             "the principal or resource name begins or ends with white space, which counts as part of the name"
         )
     yield from _principal_mismatches(rule.principal)
     yield from _resource_mismatches(rule)
 
 
-def _principal_mismatches(principal: str) -> Iterator[Mismatch]:
+def _principal_mismatches(principal: str) -> Iterator[NameMismatch]:
     kind, _, name = principal.partition(":")
     if kind != "User" and kind.lower() == "user":
-        yield Mismatch(f"{principal} matches no user, because the type is case-sensitive", f"write User:{name}", True)
+        yield NameMismatch(
+            f"{principal} matches no user, because the type is case-sensitive", f"write User:{name}", True
+        )
     elif kind != "User":
-        yield Mismatch(f"only a custom principal builder or authorizer knows the type {kind}", f"users are User:{name}")
+        yield NameMismatch(
+            f"only a custom principal builder or authorizer knows the type {kind}", f"users are User:{name}"
+        )
     elif name.lower().startswith("user:"):
-        yield Mismatch(f"{principal} names a user called {name}", f"write User:{user_of(name)}")
+        yield NameMismatch(f"{principal} names a user called {name}", f"write User:{user_of(name)}")
     elif ",user:" in name.lower().replace(" ", ""):
-        yield Mismatch(f"{principal} is one principal, not a list", "name each principal separately", True)
+        yield NameMismatch(f"{principal} is one principal, not a list", "name each principal separately", True)
     elif "*" in name and principal != ANYONE:
-        yield Mismatch(f"{principal} is the literal name of one user, not a pattern", f"every user is {ANYONE}")
+        yield NameMismatch(f"{principal} is the literal name of one user, not a pattern", f"every user is {ANYONE}")
 
 
-def _resource_mismatches(rule: Rule) -> Iterator[Mismatch]:
+def _resource_mismatches(rule: Rule) -> Iterator[NameMismatch]:
     kind, name, is_prefix = rule.resource_type, rule.resource_name, rule.pattern_type == "prefixed"
     if name == "*":
         if is_prefix:
             hint = f"to match every {kind}, use the name '*' with the pattern type literal"
-            yield Mismatch("the prefix '*' matches only names that start with an asterisk", hint, True)
+            yield NameMismatch("the prefix '*' matches only names that start with an asterisk", hint, True)
     elif kind == "topic" and "," in name:
         hint = "name each topic separately: " + " ".join(f"--topic {part.strip()}" for part in name.split(",") if part)
-        yield Mismatch(f"{name} is one name, which no topic can have, and not a list", hint, True)
+        yield NameMismatch(f"{name} is one name, which no topic can have, and not a list", hint, True)
     elif kind == "topic" and not legal(name) and not (is_prefix and name in (".", "..")):
         hint = "a topic name has only letters, digits, '.', '_' and '-'"
-        yield Mismatch(f"no topic name can {'start with' if is_prefix else 'be'} {name!r}", hint, True)
+        yield NameMismatch(f"no topic name can {'start with' if is_prefix else 'be'} {name!r}", hint, True)
     elif kind == "user" and ":" not in name and not (is_prefix and "User".startswith(name)):
-        yield Mismatch(f"the resource of a user is named by its principal, not {name}", f"write User:{name}", True)
+        yield NameMismatch(f"the resource of a user is named by its principal, not {name}", f"write User:{name}", True)
     elif kind in ("group", "transactional-id") and "," in name:
-        yield Mismatch(f"{name} is the name of one {kind}, not a list", f"name each {kind} separately")
+        yield NameMismatch(f"{name} is the name of one {kind}, not a list", f"name each {kind} separately")
 
 
-def quota_mismatches(parts: Iterable[tuple[str, str | None]]) -> Iterator[Mismatch]:
+def quota_mismatches(parts: Iterable[tuple[str, str | None]]) -> Iterator[NameMismatch]:
     """Yield why a quota for these (kind, name) pairs would miss the clients that it seems to name."""
     for kind, name in parts:
         if name is None:
@@ -88,15 +92,15 @@ def quota_mismatches(parts: Iterable[tuple[str, str | None]]) -> Iterator[Mismat
         default = f"for a default quota, give --{kind.removesuffix('-id')}-defaults"
         if kind == USER and name.lower().startswith("user:"):
             reason = f"a quota for {name} does not limit the user {user_of(name)}"
-            yield Mismatch(reason, f"write the name without '{name[:5]}'")
+            yield NameMismatch(reason, f"write the name without '{name[:5]}'")
         elif "*" in name:
             reason = f"a quota treats {name} as the literal name of one {kind}, not as a pattern"
-            yield Mismatch(reason, default, name == "*")
+            yield NameMismatch(reason, default, name == "*")
         elif name == "<default>":
-            yield Mismatch(f"this quota is for the {kind} that is literally named <default>", default)
+            yield NameMismatch(f"this quota is for the {kind} that is literally named <default>", default)
         elif "," in name and "=" not in name:  # the subject of a certificate has commas
-            yield Mismatch(f"{name} is the name of one {kind}, not a list", f"set a quota for each {kind}")
+            yield NameMismatch(f"{name} is the name of one {kind}, not a list", f"set a quota for each {kind}")
         elif name != name.strip():
-            yield Mismatch(f"the {kind} {name!r} begins or ends with white space, which counts as part of the name")
+            yield NameMismatch(f"the {kind} {name!r} begins or ends with white space, which counts as part of the name")
         elif kind == IP and "/" in name:
-            yield Mismatch(f"a quota is for one IP address, not for the range {name}", default, True)
+            yield NameMismatch(f"a quota is for one IP address, not for the range {name}", default, True)

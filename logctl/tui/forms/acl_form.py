@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from contextlib import suppress
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.access.acl_rules import OPERATIONS, Rule
+from logctl.admin.access.acl_rules import OPERATIONS
 from logctl.admin.wording import counted
-from logctl.common.errors import LogctlError
 from logctl.tui.forms.fields import (
     ANY_COMMA,
     COMMA_BEFORE_USER,
@@ -19,12 +17,12 @@ from logctl.tui.forms.fields import (
     texts_of,
 )
 from logctl.tui.forms.form import HandMadeForm, require
-from logctl.tui.forms.names import list_names
-from logctl.tui.forms.tasks import Arguments, ChangeTask, FormRequest, change_request
-from logctl.tui.widgets.columns import ALERT, GOOD, MUTED, WARNING
+from logctl.tui.forms.tasks import Arguments, FormRequest, change_request
+from logctl.tui.widgets.columns import MUTED
 from logctl.tui.widgets.styled import Line
 
 if TYPE_CHECKING:
+    from logctl.admin.changes.operation import Plan
     from logctl.admin.contexts.session import Session
 
 _CONSUMER: Final = "acl preset consumer"
@@ -129,39 +127,10 @@ class AclForm(HandMadeForm):
         elif values["role"] != _PRODUCER:
             require(values, "operation", "choose at least one ACL operation")
 
-    def effect(self, session: Session, request: FormRequest, width: int) -> list[Line]:
-        from logctl.admin.access.acls import Grant
-        from logctl.admin.runner import plan_change
-
-        assert isinstance(request.task, ChangeTask)
-        grant = request.task.operation(request.arguments)
-        assert isinstance(grant, Grant)
-        plan = plan_change(session, grant).plan
-        granted: dict[tuple[str, str, str], list[str]] = {}
-        for rule in grant.rules:
-            granted.setdefault((rule.permission, rule.principal, rule.resource), []).append(rule.operation)
-        lines: list[Line] = [
-            [
-                (f"{principal} ", ""),
-                ("may", GOOD) if permission == "allow" else ("may not", ALERT),
-                (f" {_verbs(operations)} {resource}", ""),
-            ]
-            for (permission, principal, resource), operations in granted.items()
-        ]
-        existing = len(grant.rules) - len(plan.changes)
-        remark = f"the cluster already has {existing} of {counted(len(grant.rules), 'requested ACL')}"
-        remarks: list[Line] = [[(remark, MUTED)]] if existing else []
-        warnings = [*_unknown_names(session, grant.rules), *plan.warnings]
-        return [*lines, *([(warning, WARNING)] for warning in warnings), *remarks]
-
-
-def _unknown_names(session: Session, rules: Sequence[Rule]) -> Iterator[str]:
-    """An ACL may precede its topic or group, but the name may also be incomplete or misspelt."""
-    for kind in ("topic", "group"):
-        literal = [rule for rule in rules if rule.resource_type == kind and rule.pattern_type == "literal"]
-        if named := {rule.resource_name for rule in literal} - {"*"}:
-            with suppress(LogctlError):  # a user may grant access without the right to list the names
-                yield from (f"no {kind} {name} exists yet" for name in sorted(named - {*list_names(kind, session)}))
+    def plan_lines(self, session: Session, plan: Plan, width: int) -> list[Line]:
+        """The consequences say what the ACLs do; only the ACLs that already exist are added here."""
+        remark = f"the cluster already has {counted(len(plan.notes), 'requested ACL')}"
+        return [[(remark, MUTED)]] if plan.notes else []
 
 
 def _resource(values: FieldValues) -> str:
@@ -170,7 +139,3 @@ def _resource(values: FieldValues) -> str:
 
 def _operations(resource: str) -> tuple[str, ...]:
     return (*OPERATIONS[resource.replace("_", "-")], "all")
-
-
-def _verbs(operations: Sequence[str]) -> str:
-    return "do anything with" if "all" in operations else ", ".join(operations)

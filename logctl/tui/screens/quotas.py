@@ -105,10 +105,8 @@ class QuotasView(OptionalView):
         return QUOTAS, _USE
 
     def columns(self) -> Sequence[TableColumn]:
-        """Limits that no quota has are left out, which makes room for the use beside the others."""
-        name, *columns = super().columns()
-        limits = [column for column in columns if any(column.value(item) is not None for item in self.items())]
-        return [name, *(self._with_use(column) for column in limits or columns)]
+        name, *limits = super().columns()
+        return [name, *map(self._with_use, limits)]
 
     def _with_use(self, column: TableColumn) -> TableColumn:
         key = LIMIT_OF_COLUMN[column.title]
@@ -131,12 +129,11 @@ class QuotasView(OptionalView):
     def detail(self, item: Item, width: int) -> Detail:
         from logctl.admin.access.quotas import limit_text
 
-        limits, shares = limits_of(item), self._shares(item)
-        for key, line in limits:
-            if key in shares:
-                rate = limit_text(key, float(f"{shares[key] * item['limits'][key]:.3g}"))
-                line += [(f"; now {rate}", ""), (" on the busiest broker", MUTED)]
-        return Detail(item["name"], [*labelled(limits, width), *wrapped([(_scope(item), MUTED)], width)])
+        limits, shares = dict(limits_of(item)), self._shares(item)
+        for key, share in shares.items():
+            rate = limit_text(key, float(f"{share * item['limits'][key]:.3g}"))
+            limits[key] = [*limits[key], (f"; now {rate}", ""), (" on the busiest broker", MUTED)]
+        return Detail(item["name"], [*labelled(list(limits.items()), width), *wrapped([(_scope(item), MUTED)], width)])
 
     def notice(self) -> str:
         return self.store.fact(QUOTAS.name, "lacking") or "there are no quotas; press n to set a quota"

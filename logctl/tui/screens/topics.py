@@ -106,6 +106,7 @@ class Topics(ResourceView):
         changes("topics.retention", "Retention", ("topic", "alter"), _to_alter("config"), takes=ONE),
         changes("topics.trigger", "Compact now", ("compact", "trigger"), to_compact, "X", hint=False, review=True),
         changes("topics.grant", "Grant access", ("acl", "grant"), _to_grant, "A", hint=False),
+        changes("topics.quota", "Limit its consumers", ("quota", "set"), names("topic"), "L", ONE, hint=False),
         changes("topics.add-partitions", "Add partitions", ("topic", "alter"), _to_alter("partitions"), takes=ONE),
         changes("topics.alter", "Edit", ("topic", "alter"), _to_alter("partitions"), "e", ONE),
         changes("topics.empty", "Empty", ("topic", "trim"), _to_empty, review=True),

@@ -77,7 +77,7 @@ def assert_inert(screen: str) -> None:
     ("opening", "typed", "effect", "listed"),
     [
         ("6n", "al\t\t10MiB", "produce: no limit → 10 MiB/s", ("quota", "10 MiB/s")),
-        ("5n", "al\t\t\tor\tr", "User:alice may read topic orders", ("acl", "read")),
+        ("5n", "al\t\t\tor\tr", "User:alice: read, describe on topic orders", ("acl", "read")),
     ],
     ids=["quota", "ACL"],
 )
@@ -243,7 +243,7 @@ def test_a_change_is_made_with_the_mouse_alone(node, run):
         open_form(dash, "acl grant", principal=["User:mouse"])
         for text in ("○ cluster", "□ alter ", "□ describe "):
             click_on(dash, text)
-        dash.wait_for("User:mouse may alter, describe the cluster")
+        dash.wait_for("User:mouse: alter, describe on the cluster")
         for text in ("Review", "Go ahead", "Undo", "Cancel"):
             click_on(dash, f" {text} ")
         dash.wait_until_gone("esc cancel")
@@ -348,7 +348,7 @@ def test_a_field_shows_only_the_name_that_is_submitted(node, run):
         dash.wait_for("no group bi exists yet")
         dash.press("tab")
         dash.wait_for("--group billing")
-        assert "exists yet" not in dash.wait_for("read group billing")
+        assert "exists yet" not in dash.wait_for("on group billing")
 
 
 @pytest.mark.parametrize("turns", [0, 1, 2, 4, 8, 16])
