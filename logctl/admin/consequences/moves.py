@@ -34,8 +34,9 @@ _FIGURES: Final = (("replicas", count_text), ("leaders", count_text), ("bytes", 
 def of_moved_replicas(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield the consequences of the steps that move replicas between brokers."""
     planned = grid_moves(plan)
-    if not any({*move.before} != {*move.after} for move in planned):
-        yield from [_copies([[ReplicaMove(*move, -1) for move in planned]], None, {})] if planned else ()
+    if all({*move.before} == {*move.after} for move in planned):
+        if planned:
+            yield _copies([[ReplicaMove(*move, leader=-1) for move in planned]], None, ())
         return
     topics = tuple(by_topic(move.place for move in planned))
     lists_brokers = len(topics) > 1 or len(planned) > _FEW_PARTITIONS

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import accumulate
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from logctl.admin.balance.waves import ReplicaMove, Wave, busiest_bytes, ingress_bytes_per_s, stages, waves
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, joined_plans
@@ -29,7 +29,11 @@ from logctl.admin.moves.reassignments import MOVES, MoveArguments, TargetReplica
 from logctl.admin.moves.throttle_access import THROTTLE_ACCESS, denied_throttle_warnings
 from logctl.admin.moves.throttles import RATES
 from logctl.admin.topics.partitions import place_text
+from logctl.admin.wording import counted
+from logctl.client.positions import by_topic
 from logctl.common.errors import OperationFailed, StalePlan
+
+_NAMES_CELLS_MAX: Final = 100
 
 
 def resources_for(limits: MoveLimits) -> tuple[Resource, ...]:
@@ -40,6 +44,8 @@ def resources_for(limits: MoveLimits) -> tuple[Resource, ...]:
 
 def wave_sentence(wave: Wave) -> str:
     names = listed(place_text(move.place) for move in wave)
+    if len(wave) > 1 and len(names) > _NAMES_CELLS_MAX:
+        names = f"{counted(len(wave), 'partition')} of {listed(by_topic(move.place for move in wave))}"
     brokers = sorted({broker for move in wave for broker in move.after})
     return f"move {names} to broker{'s' * (len(brokers) > 1)} {listed(map(str, brokers))}"
 

@@ -81,7 +81,7 @@ def test_a_topic_is_moved_from_its_row_and_keeps_its_replication_factor(nodes):
         assert "is now on broker 2" in screen
         assert "is now on broker 3" in screen
     done = run_command("reassign", "move", "zebra-0", "--to", "3,1", "-y", "-b", nodes[1].address)
-    assert "partition zebra:0 is now on brokers 3, 1" in done.out
+    assert "partition zebra:0 is now on brokers 3, 1" in done.err
     done = run_command("partition", "move", "zebra:0", "--to", "1", "-y", "-b", nodes[1].address)
     assert "replication factor 2 -> 1" in done.err
     run(nodes, "topic", "delete", "zebra", "-y")

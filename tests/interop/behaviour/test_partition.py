@@ -148,6 +148,19 @@ def test_a_partition_moves_and_nothing_is_left_of_it(logctl: Logctl, fresh: Fres
     assert "nothing to do" in logctl("partition", "unthrottle", "-y").err
 
 
+@only("ours3", "apache3")
+def test_a_topic_moves_to_other_brokers_with_its_replication_factor(logctl: Logctl, fresh: Fresh) -> None:
+    topic = fresh("moved")
+    logctl("topic", "create", topic, "--replica-assignment", "1:2,2:1", "--config", "min.insync.replicas=2")
+    pace = "--throttle", "none", *BESIDE_OTHER_TESTS
+    logctl("reassign", "execute", "--topic", topic, "--to-brokers", "2,3", *pace, "-y")
+    rows = logctl("partition", "list", topic, "-o", "json").json["partitions"]
+    assert sorted(row["replicas"] for row in rows) == [[2, 3], [3, 2]]
+    lowering = "reassign", "move", f"{topic}-0", "--to", "3", *pace, "--allow", "min-isr"
+    factor, *_ = logctl(*lowering, "--dry-run", "-o", "json").json["consequences"]
+    assert (factor["severity"], factor["fields"]["before"], factor["fields"]["after"]) == ("warning", 2, 1)
+
+
 @pytest.mark.smoke
 @only("ours3", "apache3")
 def test_replicas_move_from_the_broker_that_holds_too_many(logctl: Logctl, fresh: Fresh) -> None:
@@ -155,7 +168,7 @@ def test_replicas_move_from_the_broker_that_holds_too_many(logctl: Logctl, fresh
     logctl("topic", "create", topic, "--replica-assignment", ",".join(["1"] * 60))
     of_this_topic = "partition", "balance", "--by", "replicas", "--exclude", "[!P]*"
     planned = logctl(*of_this_topic, "--dry-run", "-o", "json").json
-    assert "no equally balanced plan copies less than" in planned["summary"][1]
+    assert "replicas-copied" in [consequence["kind"] for consequence in planned["consequences"]]
     logctl(*of_this_topic, "-y")
     rows = logctl("partition", "list", topic, "-o", "json").json["partitions"]
     waves = [step["arguments"]["partitions"] for step in planned["steps"] if step["action"] == "replicas.move"]
