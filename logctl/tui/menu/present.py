@@ -132,8 +132,9 @@ def _topic_access(acls: Sequence[Item]) -> PresentValue:
 
 def _group(name: str, store: ReadingStore) -> SubjectState:
     group = store.item(LAG.name, name)
+    grant = {"groups.grant": _lacking(store, ACLS) or PresentValue()}
     if group is None:
-        return SubjectState((LAG,), {"name": name}, {"groups.lag": _unread(store, LAG) or PresentValue()})
+        return SubjectState((LAG, ACLS), {"name": name}, {"groups.lag": _unread(store, LAG) or PresentValue(), **grant})
     members, partitions = counted(group["member_count"], "member"), group["partitions"]
     no_offsets = PresentValue("no committed offset is known", applies=False)
     offsets = _joined(counted(group["partition_count"], "partition"))
@@ -150,7 +151,7 @@ def _group(name: str, store: ReadingStore) -> SubjectState:
         "groups.delete-offsets": offsets,
         "groups.clone-offsets": offsets,
     }
-    return SubjectState((LAG,), group, values)
+    return SubjectState((LAG, ACLS), group, values | grant)
 
 
 def _broker(name: str, store: ReadingStore) -> SubjectState:

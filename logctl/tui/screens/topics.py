@@ -89,7 +89,8 @@ def to_compact(items: Sequence[Item]) -> Mapping[str, Any]:
 
 
 def _to_grant(items: Sequence[Item]) -> Mapping[str, Any]:
-    return {"principal": None, "operation": None, **names("topic")(items)}
+    """The form begins with the right to read."""
+    return {"principal": None, "operation": ["read"], **names("topic")(items)}
 
 
 def _to_empty(items: Sequence[Item]) -> Mapping[str, Any]:

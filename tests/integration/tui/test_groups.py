@@ -66,7 +66,7 @@ def test_partitions_and_members_of_a_group_are_opened(node):
 
 
 def test_a_view_about_a_group_needs_its_name(node):
-    with dashboard(node.address, "groups") as dash:
+    with dashboard(node.address, "topics") as dash:
         dash.press(":")
         dash.type("lag")
         dash.press("enter")

@@ -5,13 +5,17 @@ from __future__ import annotations
 import re
 
 import pytest
-from support.clusters.node import running_node
+from support.clusters.real_cluster import running_nodes
 from support.command_runner import run_command
 from support.dashboard import dashboard
+
+from logctl.engine.config.authorizer_settings import STANDARD
 
 KEYS_MAX = 4
 DUTIES = {
     "Readers": ("", r"billing .* 3 "),
+    "Move": ("2", "--to-brokers 2"),
+    "Grant access": ("bob", "User:bob --operation read"),
     "Retention": ("2d", r"--config retention\.ms=2d"),
     "Compact now": ("", "compact trigger prices"),
     "Add partitions": ("5", "--partitions 5"),
@@ -23,10 +27,12 @@ DUTIES = {
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
-    with running_node(tmp_path_factory.mktemp("node")) as running:
+    settings = {"authorizer.class.name": STANDARD, "super.users": "User:ANONYMOUS"}
+    with running_nodes(tmp_path_factory.mktemp("nodes"), 2, settings) as nodes:
+        running = nodes[1]
         for words, stdin in (
             ("topic create orders --config retention.ms=3d", b""),
-            ("topic create prices --config cleanup.policy=compact,delete", b""),
+            ("topic create prices --replica-assignment 1 --config cleanup.policy=compact,delete", b""),
             ("record produce prices -K :", b"a:1\na:2\nb:1\n"),
             ("group reset billing --topic prices --to-earliest -y", b""),
         ):

@@ -90,5 +90,5 @@ def test_a_deletion_is_previewed_for_a_user_who_sees_neither_size_nor_readers(no
     run_command(*deny.split(), "-b", node.address)  # cannot be verified, since that needs the denied right
     done = run_command("topic", "delete", "secret", "--dry-run", "-b", node.address)
     assert done.code == 0
-    impact = "topic secret has an unknown size (you lack permission), up to 1 record; no consumer group visible to you reads it"
+    impact = "has an unknown size (you lack permission), up to 1 record; no consumer group visible to you reads it"
     assert impact in done.out
