@@ -271,8 +271,12 @@ def lag(
                 found = monitor.look(now.cluster, now.deadline, time)
         if not now.watched and (limits.needs_samples or patience is not None):
             found = sample_until_judged(now, monitor, found, limits, time)
-        if monitor.looks == 1 and not now.watched and any(lag.group.members and lag.total for lag in found.groups):
-            now.front_end.note("one sample cannot tell a slow consumer from a stalled one: add --for 30s, or --watch")
+        if (
+            monitor.looks == 1
+            and not now.watched
+            and any(row.member and row.lag for lag in found.groups for row in lag.partitions)
+        ):
+            now.front_end.note("one sample cannot tell a slow consumer from a stalled one: add --for 90s, or --watch")
         view = _lag_view(found, monitor, limits, summary, now.watched)
         return view._replace(empty=f"no listed group reads {' or '.join(topic)}") if topic else view
 

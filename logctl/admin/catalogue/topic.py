@@ -293,6 +293,8 @@ def _descriptions(
                     yield {**item, "usage": by_topic[topic.name]} if by_topic else item
 
     view = DESCRIBED.view(items(), failures, cluster_id=first.cluster_id)
+    if usage and view.nested:
+        view = view._replace(nested=view.nested._replace(columns=(*view.nested.columns, *USAGE_COLUMNS)))
     return view._replace(columns=with_moves(view.columns)) if first.moving else view
 
 

@@ -28,7 +28,7 @@ class BacklogReader:
 
     def read(self, cluster: Cluster, deadline: Deadline) -> list[Backlog]:
         """Share groups are left out: they acknowledge single records, and have no committed offset."""
-        groups: list[GroupLag] = self._monitor.look(cluster, deadline, False).groups
+        groups: list[GroupLag] = self._monitor.look(cluster, deadline, False, commit_times=True).groups
         lagging = [group for group in groups if group.group.kind != SHARE and group.total]
         backlogs = [backlog for backlog in map(self._backlog, lagging) if backlog.partitions]
         return self._with_ages(cluster, backlogs, {group.group.name: group for group in lagging}, deadline)

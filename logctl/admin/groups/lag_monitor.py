@@ -36,12 +36,15 @@ class LagMonitor:
         self._topics = topics
         self._commit_times: CommitTimes | None = None
 
-    def look(self, cluster: Cluster, deadline: Deadline, times: bool | None = None) -> FoundGroups:
-        """The groups as they are now. `times`: as `lag_of_groups` has it."""
+    def look(
+        self, cluster: Cluster, deadline: Deadline, times: bool | None = None, *, commit_times: bool = False
+    ) -> FoundGroups:
+        """The groups as they are now. `times`: as `lag_of_groups` has it. `commit_times`: learn the commit intervals
+        in the first look too."""
         found = lag_of_groups(cluster, self._wanted, deadline, times=times, markers=self._markers, topics=self._topics)
         self._window.add(self._clock(), found.groups)
         self.looks += 1
-        if self.looks > 1:
+        if self.looks > 1 or commit_times:
             self._learn_intervals(cluster, found.groups, deadline)
         return found
 

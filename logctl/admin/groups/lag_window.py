@@ -138,7 +138,8 @@ class Window:
             looks = _looks(known, number) or [LagSample(0.0, entry.committed, entry.end, entry.held_back)]
             return judge(looks, circumstances, self._patience_s)
         if not known:
-            return judge_once(entry.committed, entry.end, circumstances)
+            verdict, interval_s = judge_once(entry.committed, entry.end, circumstances), circumstances.commit_interval_s
+            return verdict if interval_s is None else verdict._replace(patience_s=patience_for(interval_s))
         looks = _looks(recent, number) if entry.lag == 0 else []
         is_known = looks and looks[0].committed is not None and looks[0].end is not None
         if is_known and (circumstances.read or looks[0].committed == entry.committed):
