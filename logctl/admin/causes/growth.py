@@ -16,6 +16,8 @@ _SAME_RATE: Final = 1.5
 """Rates that differ by less than this factor are averaged; a larger difference is a change of the rate."""
 _BURST: Final = 50
 """Growth that is this many times faster than in the interval before may be a single burst."""
+_PAUSE: Final = 20
+"""Growth that is this many times slower than just before is a pause."""
 _PAUSE_S: Final = 60.0
 """Steady growth has ended only after a pause of this length: producers under a quota write in bursts."""
 _BURST_INTERVALS: Final = 3
@@ -79,7 +81,7 @@ class _History:
         self._shrinks: deque[Shrink] = deque(maxlen=_SHRINKS)
         self._steady_s = 0.0
         self._burst_rate = 0.0
-        """Of the last interval that was no pause."""
+        """The highest rate of the last intervals before a pause."""
         self._pause_s = 0.0
         self._since_pause = _BURST_INTERVALS
 
@@ -106,12 +108,13 @@ class _History:
     def _across_pause(self, newest: _Interval) -> list[_Interval]:
         """The pause or burst with the minute before it, if the logs grew steadily until then; else no intervals."""
         steady_s = self.growth.steady_s if self.growth and self.growth.topic_rates else 0.0
-        if steady_s and newest.rate * _BURST <= self._burst_rate and self._pause_s + newest.span_s <= _PAUSE_S:
+        if steady_s and newest.rate * _PAUSE <= self._burst_rate and self._pause_s + newest.span_s <= _PAUSE_S:
             self._pause_s, self._since_pause = self._pause_s + newest.span_s, 0
         else:
-            is_burst = steady_s and newest.rate * _BURST > self._burst_rate
+            is_burst = steady_s and newest.rate * _PAUSE > self._burst_rate
             self._since_pause = self._since_pause + 1 if is_burst else _BURST_INTERVALS
-            self._burst_rate, self._pause_s = newest.rate, 0.0
+            self._burst_rate = max(interval.rate for interval in list(self._intervals)[-_BURST_INTERVALS:])
+            self._pause_s = 0.0
         if self._since_pause >= _BURST_INTERVALS:
             return []
         recent: list[_Interval] = []

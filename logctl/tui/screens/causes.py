@@ -37,7 +37,7 @@ def cause_columns(store: ReadingStore) -> list[TableColumn]:
     def title(incident: Item) -> str:
         text, since_ms = incident["title"], incident["since_ms"]
         if incident.get("ended_ms"):
-            text = f"{_clock_text(incident['began_ms'])} to {_clock_text(incident['ended_ms'])} {text}"
+            text = f"{_clock_text(incident['began_ms'])}-{_clock_text(incident['ended_ms'])} {text}"
         elif since_ms is not None and state_of(incident) == ACTIVE:
             text += f" for {seconds_text(max(0, store.now_s() - since_ms / 1000))}"
         return neutral(f"{_mark(incident)[0]} {text}")
@@ -54,9 +54,9 @@ def cause_columns(store: ReadingStore) -> list[TableColumn]:
         return neutral(_checklist(incident, store.is_read_only) or incident.get("progress", ""))
 
     return [
-        TableColumn("CAUSE", title, title, style=_role, field="title", least=38, spans=_title_spans),
+        TableColumn("CAUSE", title, title, style=_role, field="title", least=42, spans=_title_spans),
         TableColumn("DETAIL", detail, lambda incident: incident["detail"], spare=2, least=30),
-        TableColumn("REMEDY", remedy, remedy, spare=1, least=30, style=lambda incident: MUTED),
+        TableColumn("REMEDY", remedy, remedy, spare=1, least=28, style=lambda incident: MUTED),
     ]
 
 

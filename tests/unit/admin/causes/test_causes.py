@@ -324,6 +324,19 @@ def test_a_quota_comes_first_where_retention_is_too_late_unless_one_is_set(quota
     assert labels(cause)[-2].endswith("(deletes nothing now)")
 
 
+@pytest.mark.parametrize("pause", [0, 4 * KIB], ids=["silence", "a trickle"])
+def test_a_forecast_lasts_between_irregular_bursts(pause):
+    steps = [GIB] * 3 + [pause] * 5 + [GIB] + [pause] * 2 + [GIB] + [pause] * 9
+    for count in range(3, len(steps) + 1):
+        assert titles(**sampled(*stepping(*steps[:count])), retention=RULES), count
+    assert not titles(**sampled(*stepping(*steps, *[pause] * 4)), retention=RULES)
+
+
+def test_the_quota_cannot_be_removed_while_a_disk_fills():
+    _, note = causes(**sampled(*growing(GIB)), retention=RULES, producer_quota=ProducerQuota(20 * KIB, set_ms=77))
+    assert (note["kind"], note["remedies"]) == ("throttle-left", [])
+
+
 def test_a_quota_that_this_machine_set_can_be_removed():
     [cause] = causes(producer_quota=ProducerQuota(20 * KIB, set_ms=77))
     assert (cause["kind"], commands(cause)) == ("throttle-left", ["quota unset producer_byte_rate --client-defaults"])
@@ -367,7 +380,7 @@ def test_deleted_segments_are_awaited_and_nothing_more_is_deleted(rounds, detail
         ),
         (stepping(4 * KIB, 4 * KIB, 9 * GIB), RULES),
         (stepping(4 * KIB, 9 * GIB, 4 * KIB, 4 * KIB, 4 * KIB), RULES),
-        (stepping(*[0, GIB] * 3, 0, 0, 0), RULES),
+        (stepping(*[0, GIB] * 3, *[0] * 13), RULES),
     ],
     ids=["slow", "two samples", "bounded", "a burst of other files", "freeing", "a burst", "after a burst", "ended"],
 )
