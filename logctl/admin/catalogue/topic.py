@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from functools import partial
 from itertools import chain
 from typing import TYPE_CHECKING, Annotated, Final, TypedDict
 
@@ -14,7 +15,7 @@ from logctl.admin.catalogue.move_arguments import (
     Throttle,
     ThrottleOrDefault,
 )
-from logctl.admin.catalogue.read_registry import Repeat, RowsFact, SnapshotFact, read
+from logctl.admin.catalogue.read_registry import Poll, Repeat, RowsFact, SnapshotFact, read
 from logctl.admin.catalogue.topic_arguments import ExcludeInternal, TopicPatterns, TopicRegex
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
@@ -22,6 +23,7 @@ from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import Nested, View
 from logctl.admin.topics.listing import (
     BY_BROKER,
+    BYTES_IN,
     DESCRIBED,
     LISTED,
     OF_TOPIC,
@@ -231,20 +233,30 @@ def size(
     regex: TopicRegex = None,
     exclude_internal: ExcludeInternal = False,
     by_broker: Annotated[bool, Argument("Show the size of each topic on each broker.")] = False,
-) -> View:
+) -> Poll:
     """Show the size of topics, and the disk space that all their replicas use.
 
     A total that lacks the replicas of an unreachable broker is marked with `+`. For tiered topics, SIZE and ON-DISK
     are the local part, REMOTE is in remote storage, and TOTAL counts each record once. Replaces adding up the output of
-    kafka-log-dirs --describe.
+    kafka-log-dirs --describe. With --watch, IN has the bytes written a second, from the second round on.
     """
+    from logctl.admin.topics.byte_rates import WriteMeter, local_starts
     from logctl.admin.topics.sizes import topic_sizes
 
-    found = topic_sizes(session.cluster, _selection(topics, regex, exclude_internal), session.deadline)
-    view = SIZED.view([sized(topic) for topic in found.topics], found.failures, cluster_id=found.cluster_id)
-    if not by_broker:
-        return view._replace(columns=(*SIZED.columns, *REMOTE_SIZES)) if any(one.tier for one in found.topics) else view
-    return view._replace(columns=BY_BROKER, nested=Nested("brokers", "TOPIC", size_headline, OF_TOPIC))
+    selection, meter = _selection(topics, regex, exclude_internal), WriteMeter()
+
+    def look(now: Session) -> View:
+        found = topic_sizes(now.cluster, selection, now.deadline)
+        has_tiers = any(topic.tier for topic in found.topics)
+        rates = meter.add(found.sample, partial(local_starts, now.cluster, now.deadline, has_tiers)).by_topic
+        items = [sized(topic, rates.get(topic.name)) for topic in found.topics]
+        view = SIZED.view(items, found.failures, cluster_id=found.cluster_id)
+        if by_broker:
+            return view._replace(columns=BY_BROKER, nested=Nested("brokers", "TOPIC", size_headline, OF_TOPIC))
+        added = (*(REMOTE_SIZES if has_tiers else ()), *((BYTES_IN,) if rates else ()))
+        return view._replace(columns=(*SIZED.columns, *added)) if added else view
+
+    return look
 
 
 def _selection(

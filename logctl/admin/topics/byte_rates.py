@@ -73,7 +73,7 @@ class WriteMeter:
                 del growth[partition]
         self._measured = {key: entry for key, entry in self._measured.items() if sample.taken_s - entry[0] <= _KEPT_S}
         self._measured.update((key, (sample.taken_s, grown / span_s)) for key, grown in growth.items() if grown >= 0)
-        self.rates = self._sums(sample)
+        self.rates = self._sums(sample) if self._measured else ByteRates({}, {})
         return self.rates
 
     def _sums(self, sample: LogSample) -> ByteRates:
@@ -93,7 +93,7 @@ class WriteMeter:
                     by_broker[partition.leader] = by_broker.get(partition.leader, 0.0) + entry[1]
             if is_known:
                 by_topic[name] = total
-        return ByteRates(by_topic, by_broker if self._measured else {})
+        return ByteRates(by_topic, by_broker)
 
 
 def _leader_sizes(sample: LogSample) -> dict[TopicPartition, tuple[tuple[int, str], int]]:
