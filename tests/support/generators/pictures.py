@@ -70,7 +70,7 @@ def main() -> None:
             dash.wait_for("is down")
             dash.wait_for("is stalled")
             _save(dash, "overview", "Needs attention  2")  # the mirror has a finding until it reconnects
-            dash.press("j", "enter")
+            dash.press("g", "j", "enter")
             _save(dash, "record", "headers  ")
             dash.press("3")
             dash.wait_for("falling behind")
