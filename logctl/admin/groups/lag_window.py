@@ -114,7 +114,7 @@ class Window:
         past = self._groups[name]
         known = _known(past, past[-1].places) if len(past) > 1 else []
         recent = [look for look in known if look[0].at_s <= past[-1].at_s - RECENT_S][-1:] or known[:1]
-        facts = GroupEvidence(group.group, self._interval_s(name))
+        facts = LagEvidence(group.group, self._interval_s(name))
         verdicts = tuple(
             self._judge_one(known, recent, number, entry, facts.of(entry))
             for number, entry in enumerate(group.partitions)
@@ -147,7 +147,7 @@ class Window:
         return judge(_looks(known, number), circumstances, self._patience_s)
 
 
-class GroupEvidence:
+class LagEvidence:
     """What a group's members and commits say about each of its partitions."""
 
     def __init__(self, group: Group, commit_interval_s: float | None) -> None:

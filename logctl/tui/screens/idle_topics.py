@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from logctl.tui.data.store import ReadingStore
 
 
-class IdleTopics(ReadView):
+class IdleView(ReadView):
     name = "idle"
     title = "Idle topics"
     read = "topic list"
@@ -58,4 +58,4 @@ class IdleTopics(ReadView):
         return f"no topic is known to have been idle for {self._span}"
 
 
-VIEW = IdleTopics
+VIEW = IdleView

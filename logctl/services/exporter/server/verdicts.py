@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.groups.lag import PartitionLag
 from logctl.admin.groups.lag_verdict import MAX_PATIENCE_S, SEVERITY, LagSample, judge
-from logctl.admin.groups.lag_window import GroupEvidence
+from logctl.admin.groups.lag_window import LagEvidence
 from logctl.admin.groups.lag_words import Word
 from logctl.client.admin.group_kinds import Group
 from logctl.services.exporter.server.group_families import without_markers
@@ -52,7 +52,7 @@ class VerdictTracker:
         earlier, self._past, verdicts = self._past, {}, {}
         for name, topics in lags.by_group.items():
             group, words = groups[name], list[Word | None]()
-            evidence = GroupEvidence(group, None)
+            evidence = LagEvidence(group, None)
             for topic, lag in topics.items():
                 values = without_markers(lag, unread)
                 if None in values:
@@ -86,7 +86,7 @@ def _thinned(window: list[_Columns]) -> list[_Columns]:
 
 
 def _words(
-    group: Group, evidence: GroupEvidence, topic: str, lag: TopicLag, window: list[_Columns]
+    group: Group, evidence: LagEvidence, topic: str, lag: TopicLag, window: list[_Columns]
 ) -> Iterator[Word | None]:
     """Judge the partition with the largest lag, one that has stood still longest, one without an owner, one whose
     unread records were deleted, and the one with the most records behind an open transaction."""
