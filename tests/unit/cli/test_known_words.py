@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from typing import Any
 
@@ -12,7 +13,7 @@ from typer.core import TyperCommand
 from logctl import __version__
 from logctl.admin.command_nesting import unnested
 from logctl.cli.completion.complete import answer
-from logctl.cli.known_words import KNOWN_WORDS
+from logctl.cli.known_words import KNOWN_WORDS, Advice
 from logctl.cli.main import main
 
 Parse = Callable[[str], tuple[list[str], dict[str, Any]]]
@@ -100,6 +101,7 @@ def test_a_word_with_the_same_meaning_works(parse: Parse, given: str, meant: str
         ("sql query show q", "`logctl sql query describe`"),
         ("-b a:1 topic list", "options follow the command"),
         ("topic list --sync", "`logctl topic list --help`"),
+        ("topic create t -p", "`logctl topic create --help`"),
         ("topic create t -dy", "--dry-run"),
     ],
 )
@@ -130,6 +132,23 @@ def command_of(words: list[str]) -> tuple[Any, list[str]]:
     while words and words[0] in getattr(command, "commands", {}):
         command = command.commands[words.pop(0)]
     return command, words
+
+
+def test_every_row_names_commands_and_options_that_exist() -> None:
+    lines = set()
+    for words, meaning in KNOWN_WORDS.items():
+        if isinstance(meaning, Advice):
+            lines.update(re.findall(r"`logctl (.*?)`", meaning.hint))
+        elif isinstance(meaning, str) and not words[0].startswith("-"):
+            lines.add(" ".join([*words[:-1], meaning]) if words[-1].startswith("-") else meaning)
+    wrong = []
+    for line in sorted(lines):
+        command, rest = command_of(line.split())
+        options = {"--help", *(name for parameter in command.params for name in parameter.opts)}
+        has_unknown_verb = hasattr(command, "commands") and rest and not rest[0].startswith("-")
+        if has_unknown_verb or {word for word in rest if word.startswith("-")} - options:
+            wrong.append(line)
+    assert wrong == []
 
 
 def test_no_row_is_hidden_by_a_word_of_logctl() -> None:
