@@ -253,7 +253,7 @@ def test_every_command_with_a_plan_option_has_the_steps_actions() -> None:
         if any("--plan" in option.opts for option in command.click.params)
     }
     assert [words for words in with_plan if not actions_of(words)] == []
-    assert {change.name for change in changes()} <= with_plan
+    assert {change.command.removeprefix("logctl ") for change in changes()} <= with_plan
     assert all(action_named(action) for words in with_plan for action in actions_of(words))
 
 
