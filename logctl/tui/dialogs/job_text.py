@@ -76,7 +76,8 @@ def body_lines(job: Job, width: int, *, verbose: bool = False) -> list[Line]:
         [[("✓ ", GOOD), (text, "")] if role == GOOD else [(text, role)] for text, role in results],
     ]
     if shown is not None and job.checklist is None and not has_results:
-        blocks += detail_blocks(shown, width)
+        steps, *tables, differences = detail_blocks(shown, width)
+        blocks += [*tables, steps, differences] if job.grid_moves else [steps, *tables, differences]
     elif job.plan is not None:
         blocks.append([[(note, WARNING)] for note in job.plan.notes])
     return [line for block in blocks if block for line in ((), *block)][1:]
