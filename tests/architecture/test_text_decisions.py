@@ -14,7 +14,7 @@ from support.syntax_trees import nodes_of, syntax_trees
 FOREIGN_TEXT = {
     "admin/moves/wave_run.py:_is_cordon_refusal": "a controller",
     "admin/playbooks/expressions.py:_syntax": "the CEL library",
-    "admin/records/decoding.py:_is_text": "Python's UTF-8 decoder",
+    "admin/records/decoding.py:is_text": "Python's UTF-8 decoder",
     "admin/remote/connection.py:_unreachable": "paramiko",
     "cli/misuse.py:corrected": "Click",
     "cli/service/background.py:_wait_until_ready": "a JVM's log",

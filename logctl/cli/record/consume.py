@@ -21,7 +21,6 @@ from logctl.common.errors import OperationFailed, UsageError
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.admin.records.text import Forms
-    from logctl.cli.record.decoded import RecordDecoding
     from logctl.cli.record.output import Printed
     from logctl.client.consumer import ConsumeOptions
 
@@ -214,26 +213,22 @@ def consume_command(
     Examples (--group commits offsets):
       logctl record consume orders --from -10 -o json
       logctl record consume orders --group billing
-      logctl record consume __consumer_offsets --decode -o json
     """
     from logctl.admin.records.filters import Filters
-    from logctl.cli.record.output import masked, read_records, searched
+    from logctl.cli.record.output import read_records, searched
 
     idle = idle if timeout_ms is None else f"{timeout_ms}ms"
-    follow = follow or idle is not None
     _check_group(group, count, partitions)
-    terms = searched(session, search)
-    filters = Filters(key, key_regex, grep, tuple(headers or ()), tombstones, invert, terms)
+    terms, words = searched(session, search, invert)
+    keep = Filters(key, key_regex, grep, tuple(headers or ()), tombstones, invert, terms).keep()
     flags = {part: flag.value for part, flag in (("key", key_form), ("value", value_form)) if flag}
-    printed = _printed(form, shape, formatter, flags, null_value)
+    printed = _printed(form, shape, formatter, flags, null_value)._replace(searched=words)
     decoded = _decoded_parts(form, flags, {"key": decode_key, "value": decode})
     span = "beginning" if from_beginning else start, stop
     options = _with_offsets(_options(session, span, partitions, at_most, isolation, follow, idle), offsets, group)
-    options = options._replace(keep=filters.keep(), prepare=masked(session))
     chosen, matches = _topics(session, topics, named, include)
-    decoding = _decoding(session, chosen, decoded, None if form is RecordForm.RAW else flags)
-    printed = printed._replace(decoding=decoding, searched=terms.description if terms and not invert else "")
-    return read_records(session, group, chosen, options._replace(wants_topic=matches), printed, count)
+    printed = _with_decoding(session, printed, chosen, decoded, None if form is RecordForm.RAW else flags)
+    return read_records(session, group, chosen, options._replace(keep=keep, wants_topic=matches), printed, count)
 
 
 def _decoded_parts(form: RecordForm, flags: dict[str, str], wanted: dict[str, bool]) -> list[str]:
@@ -250,25 +245,25 @@ def _decoded_parts(form: RecordForm, flags: dict[str, str], wanted: dict[str, bo
     return [part for part, is_wanted in wanted.items() if is_wanted]
 
 
-def _decoding(
-    session: Session, topics: list[str], decoded: list[str], flags: dict[str, str] | None
-) -> RecordDecoding | None:
-    """Return what turns keys and values into text; None if nothing does. `flags` is None for stored bytes."""
+def _with_decoding(
+    session: Session, printed: Printed, topics: list[str], decoded: list[str], flags: dict[str, str] | None
+) -> Printed:
+    """Add what turns keys and values into text, if any need that. `flags` is None for stored bytes."""
     from logctl.admin.records.numbers import NUMBER_FORMATS
     from logctl.cli.record.output import topic_forms
 
     if flags is None:
-        return None
+        return printed
     usual, chosen = topic_forms(session), dict.fromkeys(decoded, "string") | flags
 
     def forms_of(topic: str) -> Forms:
         return usual(topic)._replace(**chosen)
 
     if not decoded and not any(form in NUMBER_FORMATS for topic in topics for form in forms_of(topic)):
-        return None
+        return printed
     from logctl.cli.record.decoded import RecordDecoding
 
-    return RecordDecoding(session, topics, decoded, forms_of)
+    return printed._replace(decoding=RecordDecoding(session, topics, decoded, forms_of))
 
 
 def _check_group(group: str | None, count: bool, partitions: list[int] | None) -> None:
@@ -313,12 +308,14 @@ def _options(
     follow: bool,
     idle: str | None,
 ) -> ConsumeOptions:
+    from logctl.cli.record.output import masked
     from logctl.client.consumer import ConsumeOptions
     from logctl.client.positions import END, parse_position
 
     if at_most is not None and at_most < 0:
         raise UsageError(f"-n {at_most}: the number of records must be 0 or more")
     start, stop = span
+    follow = follow or idle is not None
     if follow and stop is not None:
         raise UsageError("--follow cannot be combined with --to")
     return ConsumeOptions(
@@ -329,6 +326,7 @@ def _options(
         isolation is Isolation.COMMITTED,
         session.timeout_s,
         idle_s=None if idle is None else parse_duration_s(idle),
+        prepare=masked(session),
         rewinds=True,
     )
 

@@ -58,16 +58,18 @@ def topic_forms(session: Session) -> Callable[[str], Forms]:
     return lambda topic: formats_of(topic, rules)
 
 
-def searched(session: Session, text: str | None) -> RecordSearch | None:
-    """The test for a search, which decodes with the schemas of the context and the flags. Raises UsageError."""
+def searched(session: Session, text: str | None, is_inverted: bool) -> tuple[RecordSearch | None, str]:
+    """Return the test for a search, which decodes with the schemas of the context and the flags, and the search in
+    words. Raises UsageError."""
     if text is None:
-        return None
+        return None, ""
     from logctl.admin.contexts.record_settings import record_settings
     from logctl.admin.records.record_view import record_view
     from logctl.admin.records.search import parse_search
 
     decoder = record_view(*record_settings(session.target, session.connection_settings)).connect(session).decoder
-    return parse_search(text, decoder)
+    search = parse_search(text, decoder)
+    return search, "" if search is None else f"{'anything but ' * is_inverted}{search.description}"
 
 
 class Search:

@@ -85,7 +85,8 @@ Partitioner = Annotated[
         "--partitioner",
         metavar="NAME",
         help="Hash that places keys: murmur2 (Java), crc32 (librdkafka, kcat), fnv1a (Sarama), fnv1a-reference, "
-        "kafkajs-legacy or random; librdkafka's names work too. Default: the property partitioner, or murmur2.",
+        "kafkajs-legacy or random; librdkafka's names work too. Default: the property partitioner, or murmur2. "
+        "A warning says if the topic's keys lie otherwise.",
     ),
 ]
 FindKeys = Annotated[
@@ -157,34 +158,33 @@ def produce_command(
 ) -> int:
     """Write records: each line of the input is a value.
 
-    A line ends with LF, CRLF or a lone CR; for values with these characters, use --json or --raw.
-    Every record is acknowledged by all in-sync replicas and none is duplicated, unless --acks or --no-idempotent say
-    otherwise. Keys are partitioned as in the Java client, with a warning if the topic's keys lie otherwise. Tombstones
-    go to every partition that holds their key. Replaces kafka-console-producer.
+    A line ends with LF, CRLF or a lone CR; for values with these characters, use --json or --raw. By default all
+    in-sync replicas acknowledge each record, and none is duplicated. Replaces kafka-console-producer.
 
-    With --transactional-id, read_committed consumers get the whole input or none of it: an invalid line, a refused
-    record, Ctrl-C or SIGTERM abort the transaction. After SIGKILL, these consumers wait until the transaction times
-    out or a producer starts with the same transactional id. The transaction is committed when the input ends, even if
-    the command that writes to the pipe failed.
+    With --transactional-id, read_committed consumers get all of the input or none: an invalid line, a refused record,
+    Ctrl-C or SIGTERM abort the transaction. After SIGKILL, these consumers wait for its timeout or a new producer with
+    the same id. The transaction is committed when the input ends, even if the command that writes to the pipe failed.
 
     \b
     Examples:
       printf 'k1:one\\nk2:two\\n' | logctl record produce orders --key-separator :
       logctl record produce orders orders.txt --transactional-id import-orders
-      echo 42 | logctl record produce customers --tombstones --key-format long
       echo '{"id": 7}' | logctl record produce orders --encode
     """
     of_keys = schema.SchemaFlags("key", encode_key, key_subject, key_version, key_schema_id, key_message)
     schemas = of_keys, schema.SchemaFlags("value", encode, subject, version, schema_id, message)
-    plain = _PlainOptions(key_separator, key, headers, timestamp, null_value, tombstones)
-    first = [topic] if named and topic else []  # with --topic the first argument is a file
-    source = _source((*first, *(files or ())), partition, plain, _Shape(json_lines, as_new, raw_input, reader), schemas)
+    plain = _PlainOptions(key_separator, key, headers, timestamp, null_value, tombstones, find_keys)
+    topic, inputs = _topic_and_files(topic, named, files or [])
+    source = _source(inputs, partition, plain, _Shape(json_lines, as_new, raw_input, reader), schemas)
     options = _options(session, acks, compression, idempotent, _partitioner(session, partitioner, partition, find_keys))
     timeout_ms = _transaction_timeout_ms(transactional_id, transaction_timeout, acks, idempotent)
-    topic = one_topic(None if named else topic, named)
-    source = source._replace(finds_keys=True if tombstones and find_keys is None else find_keys)
     source = _with_encoders(session, topic, source, json_lines, schemas, (key_form, value_form))
     return _write(session, topic, options, source, transactional_id, timeout_ms)
+
+
+def _topic_and_files(first: str | None, named: str | None, files: list[str]) -> tuple[str, tuple[str, ...]]:
+    """Return the topic and the input files; with --topic the first argument is a file. Raises UsageError."""
+    return one_topic(None if named else first, named), (*([first] if named and first else ()), *files)
 
 
 def _partitioner(session: Session, name: str | None, partition: int | None, find_keys: bool | None) -> str:
@@ -251,6 +251,7 @@ class _PlainOptions(NamedTuple):
     timestamp: str | None
     null_value: str | None
     tombstones: bool
+    find_keys: bool | None
 
 
 class _Shape(NamedTuple):
@@ -284,10 +285,11 @@ def _source(
     if "key" in encoded and not has_keys:
         hint = "set a record key with --key, or read keys from the input with --key-separator, --json or --tombstones"
         raise UsageError("a schema for keys was requested, but the input records have no keys", hint)
-    lines = _line_format(*plain)
+    lines = _line_format(*plain[:-1])
     # Lines without keys that a schema encodes are JSON text, and may begin with a byte order mark.
     is_document = shape.json_lines or plain.tombstones or ("value" in encoded and plain.separator is None)
     source = Source(files or ("-",), _parser(shape, encoded), partition, shape.raw, lines, is_document)
+    source = source._replace(finds_keys=True if plain.tombstones and plain.find_keys is None else plain.find_keys)
     check(source.files)
     return source
 

@@ -135,3 +135,17 @@ def test_keys_and_tombstones_are_written_without_the_right_to_read(tmp_path: Pat
         assert (done.code, "warning" in done.err) == (0, False), done.err
         done = run_command("record", "produce", "t", str(tmp_path / "keys"), "--tombstones", *at)
         assert (done.code, "needs the read permission" in done.err, "1 record" in done.err) == (0, True, True), done.err
+
+
+def test_the_console_consumer_takes_the_formatter_of_offsets(logctl: Logctl, topic: str, bootstrap: str) -> None:
+    logctl("record", "produce", topic, stdin="a\n")
+    logctl("record", "consume", topic, "--group", f"of-{topic}")
+    count = logctl("record", "consume", "__consumer_offsets", "--count").out.strip()
+    done = run_command(
+        *("apache", "kafka-console-consumer", "--topic", "__consumer_offsets", "--from-beginning"),
+        *("--formatter", "org.apache.kafka.tools.consumer.OffsetsMessageFormatter", "--max-messages", count),
+        *("--command-property", "logctl.mask=key:$.group", "--bootstrap-server", bootstrap),
+    )
+    assert f'{{"key":{{"type":1,"data":{{"group":"***","topic":"{topic}","partition":0}}}},"value":' in done.out, (
+        done.err
+    )

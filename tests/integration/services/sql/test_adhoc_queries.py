@@ -218,7 +218,8 @@ def test_unreadable_records_are_counted_or_fail(session, address):
 def test_latest_has_the_last_value_of_each_key(session, address):
     written = [(b"a", b'{"n": 1}'), (b"b", b'{"n": 2}'), (b"a", b'{"n": 3}'), (b"b", None), (b"c", b'{"n": 4}')]
     fill(address, "state", [*written, (b"c", b'{"n": 5}'), (None, b'{"n": 6}')], partitions=2)
-    found, [notice] = answered(session, "SELECT _key, n FROM latest(state) ORDER BY 1")
+    found, [notice, split] = answered(session, "SELECT _key, n FROM latest(state) ORDER BY 1")
+    assert "1 key in several partitions" in split
     assert found == [("a", 3), ("c", 5)]
     assert "left out 1 record without a key" in notice
     assert answered(session, "SELECT n FROM latest('state') s WHERE s._offset = 0")[0] == []
