@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter, deque
 from collections.abc import Mapping, Sequence
 from itertools import groupby
+from statistics import median_low
 from typing import Final, NamedTuple
 
 from logctl.client.admin.log_dirs import BrokerLogDir
@@ -81,7 +82,7 @@ class _History:
         self._shrinks: deque[Shrink] = deque(maxlen=_SHRINKS)
         self._steady_s = 0.0
         self._burst_rate = 0.0
-        """The highest rate of the last intervals before a pause."""
+        """The rate before a pause, without the slow tail of a burst."""
         self._pause_s = 0.0
         self._since_pause = _BURST_INTERVALS
 
@@ -113,7 +114,8 @@ class _History:
         else:
             is_burst = steady_s and newest.rate * _PAUSE > self._burst_rate
             self._since_pause = self._since_pause + 1 if is_burst else _BURST_INTERVALS
-            self._burst_rate = max(interval.rate for interval in list(self._intervals)[-_BURST_INTERVALS:])
+            usual_rate = median_low(interval.rate for interval in list(self._intervals)[-_BURST_INTERVALS:])
+            self._burst_rate = max(newest.rate, usual_rate)
             self._pause_s = 0.0
         if self._since_pause >= _BURST_INTERVALS:
             return []

@@ -76,20 +76,26 @@ class IncidentLog:
         since_ms = min(incident.seen_ms for incident in ongoing)
         changes = []
         for plan in read_history(journal).records:
-            with suppress(LookupError, TypeError, ValueError):
-                if plan.state in (DONE, HANDED_OVER) and plan.cluster_id in (cluster_id, None) and not plan.undoes:
+            is_made = plan.state in (DONE, HANDED_OVER) and plan.cluster_id in (cluster_id, None) and not plan.undoes
+            with suppress(LogctlError, ValueError):
+                if is_made and _ended_ms(plan) >= since_ms:
                     changes.append(_made_change(plan, actions))
-        self._changes = [change for change in changes if change.at_ms >= since_ms]
+        self._changes = changes
+
+
+def _ended_ms(plan: JournalledPlan) -> int:
+    return int(datetime.fromisoformat(plan.changed_at).timestamp() * 1000) + 999  # the journal may lack milliseconds
 
 
 def _made_change(plan: JournalledPlan, actions: dict[str, set[str]]) -> MadeChange:
-    steps = plan.document["steps"]
-    planned = {step["action"] for step in steps}
+    content = plan.plan()
+    planned = {step.action for step in content.steps}
+    resources = {change.resource for change in content.changes}.union(*(step.about for step in content.steps))
     return MadeChange(
-        int(datetime.fromisoformat(plan.changed_at).timestamp() * 1000) + 999,  # the journal may lack milliseconds
+        _ended_ms(plan),
         plan.title,
         frozenset(command for command, of_command in actions.items() if planned & of_command),
-        tuple(resource["name"] for step in steps for resource in step["about"]),
+        tuple(sorted(resource.name for resource in resources)),
     )
 
 

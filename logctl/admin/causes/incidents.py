@@ -57,7 +57,7 @@ class RemedyStep(NamedTuple):
     done_by: MadeChange | None = None
 
 
-class Recovery(NamedTuple):
+class MeasuredRecovery(NamedTuple):
     """The measured effects of a cause that is gone. `remaining`: a count that falls to 0, for the time left.
     `needs_steps`: the open steps are still needed."""
 
@@ -90,7 +90,7 @@ class HealthRound(NamedTuple):
 
     now_ms: int
     causes: Sequence[Cause]
-    measure: Callable[[Incident], Recovery | None]
+    measure: Callable[[Incident], MeasuredRecovery | None]
     changes: Sequence[MadeChange] = ()
 
 
@@ -138,7 +138,7 @@ def _reported(incident: Incident, cause: Cause) -> Incident:
 
 def _absent(incident: Incident, health: HealthRound) -> Incident:
     gone = incident._replace(gone_ms=health.now_ms if incident.gone_ms is None else incident.gone_ms)
-    recovery = Recovery(False) if incident.is_note else health.measure(gone)
+    recovery = MeasuredRecovery(False) if incident.is_note else health.measure(gone)
     needs_steps = recovery is not None and recovery.needs_steps and not recovery.is_complete
     steps = tuple(step._replace(is_offered=step.is_offered and needs_steps and not step.done_by) for step in gone.steps)
     if recovery is None:

@@ -6,7 +6,7 @@ from typing import Final
 
 from logctl.admin.causes.brokers import down_brokers
 from logctl.admin.causes.evidence import Evidence
-from logctl.admin.causes.incidents import Incident, Recovery
+from logctl.admin.causes.incidents import Incident, MeasuredRecovery
 from logctl.admin.causes.services import is_service_silent
 from logctl.admin.listings.units import rate_text
 from logctl.admin.wording import counted
@@ -20,12 +20,12 @@ _CATCH_UP_MS: Final = 5 * 60_000
 """A group that reads again for this long has recovered, even if it is still behind."""
 
 
-def measure_recovery(evidence: Evidence, incident: Incident) -> Recovery | None:
+def measure_recovery(evidence: Evidence, incident: Incident) -> MeasuredRecovery | None:
     """Return the recovery, or None if the evidence lacks the data that would show the cause."""
     kind, (noun, _, name) = incident.cause["kind"], incident.cause["subject"].partition(" ")
     gone_for_ms = evidence.now_ms - (incident.gone_ms or evidence.now_ms)
     if kind == "broker-down":
-        return _of_broker(evidence, int(name)) if noun == "broker" else Recovery(True)
+        return _of_broker(evidence, int(name)) if noun == "broker" else MeasuredRecovery(True)
     if kind == "disk-filling":
         return _of_disk(evidence, incident, int(name), gone_for_ms)
     if kind.startswith("group-"):
@@ -34,10 +34,10 @@ def measure_recovery(evidence: Evidence, incident: Incident) -> Recovery | None:
         return None
     if is_service_silent(evidence.findings, kind):
         return None
-    return Recovery(gone_for_ms >= _CALM_MS, "the health checks pass again")
+    return MeasuredRecovery(gone_for_ms >= _CALM_MS, "the health checks pass again")
 
 
-def _of_broker(evidence: Evidence, broker: int) -> Recovery:
+def _of_broker(evidence: Evidence, broker: int) -> MeasuredRecovery:
     view = evidence.view
     held = in_sync = 0
     for name, topic in view.topics.items():
@@ -46,20 +46,20 @@ def _of_broker(evidence: Evidence, broker: int) -> Recovery:
             if broker in partition.replicas and not (move and broker in move.adding):
                 held += 1
                 in_sync += broker in partition.isr
-    return Recovery(in_sync == held, f"{in_sync:,} of {counted(held, 'partition')} in sync", held - in_sync)
+    return MeasuredRecovery(in_sync == held, f"{in_sync:,} of {counted(held, 'partition')} in sync", held - in_sync)
 
 
-def _of_disk(evidence: Evidence, incident: Incident, broker: int, gone_for_ms: int) -> Recovery | None:
+def _of_disk(evidence: Evidence, incident: Incident, broker: int, gone_for_ms: int) -> MeasuredRecovery | None:
     view = evidence.view
     if broker not in view.brokers and broker not in down_brokers(view):
-        return Recovery(True, f"broker {broker} has left the cluster")
-    path = incident.cause["name"].removeprefix(f"disk-filling broker {broker} ")
-    directory = next((entry for entry in view.log_dirs.get(broker, ()) if entry.path == path), None)
+        return MeasuredRecovery(True, f"broker {broker} has left the cluster")
+    directories = view.log_dirs.get(broker, ())
+    directory = next((entry for entry in directories if incident.cause["name"].endswith(f" {entry.path}")), None)
     if directory is None and broker in view.log_dirs:
-        return Recovery(True, f"broker {broker} no longer uses {path}")
+        return MeasuredRecovery(True, f"broker {broker} no longer uses the log directory")
     if directory is None or directory.used_share is None:
         return None
-    growth = evidence.growth.get((broker, path))
+    growth = evidence.growth.get((broker, directory.path))
     progress = f"{directory.used_share:.0%} full"
     if growth is not None:
         is_growing = growth.steady_s and growth.volume_rate > 0
@@ -67,14 +67,14 @@ def _of_disk(evidence: Evidence, incident: Incident, broker: int, gone_for_ms: i
     limits = [step for step in incident.steps if step.remedy["change"] == "config set"]
     lacks_limit = any(step.is_offered for step in limits) and not any(step.done_by for step in limits)
     if lacks_limit and evidence.producer_quota is not None and gone_for_ms < _OPEN_LIMIT_MS:
-        return Recovery(False, f"{progress}; only the producer quota protects the disk", needs_steps=True)
-    return Recovery(gone_for_ms >= _DISK_CALM_MS, progress, needs_steps=lacks_limit)
+        return MeasuredRecovery(False, f"{progress}; only the producer quota protects the disk", needs_steps=True)
+    return MeasuredRecovery(gone_for_ms >= _DISK_CALM_MS, progress, needs_steps=lacks_limit)
 
 
-def _of_group(evidence: Evidence, group: str, gone_for_ms: int) -> Recovery:
+def _of_group(evidence: Evidence, group: str, gone_for_ms: int) -> MeasuredRecovery:
     behind = [judged for backlog in evidence.backlogs if backlog.group == group for judged in backlog.partitions]
     if not behind:
-        return Recovery(gone_for_ms >= _CALM_MS, "no partition falls behind")
+        return MeasuredRecovery(gone_for_ms >= _CALM_MS, "no partition falls behind")
     unread = sum(entry.lag or 0 for entry, _ in behind)
     is_reading = all(verdict.commit_rate for _, verdict in behind)
-    return Recovery(is_reading and gone_for_ms >= _CATCH_UP_MS, f"{counted(unread, 'record')} unread", unread)
+    return MeasuredRecovery(is_reading and gone_for_ms >= _CATCH_UP_MS, f"{counted(unread, 'record')} unread", unread)

@@ -66,7 +66,7 @@ def test_a_dead_broker_is_the_first_row_and_starts_with_two_keys(three_nodes):
         assert three_nodes.pid(2) is not None
         dash.press("enter")
         dash.wait_for("Broker 2 was down")
-        assert "resolved by: start" in dash.rows()[0]["REMEDY"]
+        assert "resolved by: start" in dash.rows()[-1]["REMEDY"]
 
         for node_id in (1, 2, 3):
             os.kill(three_nodes.pid(node_id), signal.SIGKILL)

@@ -14,7 +14,7 @@ from logctl.admin.causes.incidents import (
     RESOLVED_MAX,
     HealthRound,
     MadeChange,
-    Recovery,
+    MeasuredRecovery,
     advance,
     meaning,
 )
@@ -51,7 +51,12 @@ def evidence(now_s, in_sync=4, **more):
 @pytest.mark.parametrize("seed", range(25))
 def test_any_rounds_keep_the_promises(seed):
     chance, incidents, now_ms = random.Random(seed), [], 0
-    outcomes = [None, Recovery(True), Recovery(False, remaining=3), Recovery(False, remaining=9, needs_steps=True)]
+    outcomes = [
+        None,
+        MeasuredRecovery(True),
+        MeasuredRecovery(False, remaining=3),
+        MeasuredRecovery(False, remaining=9, needs_steps=True),
+    ]
     for _ in range(150):
         now_ms += chance.choice((0, 5_000, 5_000, 400_000))
         disk = filling(*chance.sample([QUOTA, LIMIT, EMPTY, SHOW], chance.randint(0, 4)))
@@ -72,7 +77,7 @@ def test_any_rounds_keep_the_promises(seed):
             elif old.state == RESOLVED:
                 assert after[name] == old
             else:
-                assert after[name].state != RESOLVED or recovery == Recovery(True)
+                assert after[name].state != RESOLVED or recovery == MeasuredRecovery(True)
                 for step, new in zip(old.steps, after[name].steps[: len(old.steps)], strict=True):
                     assert meaning(step.remedy) == meaning(new.remedy)
                     assert new.done_by or not step.done_by
