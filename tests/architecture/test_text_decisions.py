@@ -26,6 +26,7 @@ FOREIGN_TEXT = {
     "security/sasl/oauth.py:from_endpoint": "OpenSSL's name of an error",
     "security/tls_refusals.py:_alert": "OpenSSL's name of an error",
     "security/tls_refusals.py:explain": "OpenSSL's name of an error",
+    "services/connect/admin/failed_record.py:refusal_test": "a connector's stack trace",
     "services/connect/admin/rest.py:_passing_fault": "a Connect worker",
     "services/connect/admin/rest.py:_refusal": "shortens a Connect worker's message",
     "services/connect/admin/status.py:root_cause": "shortens a connector's stack trace",
