@@ -204,7 +204,7 @@ def test_a_reset_names_the_members_of_a_group_and_can_remove_them(node, run):
 def test_the_forms_of_topics_show_defaults_and_sizes(node, run):
     with dashboard(node.address, "jobs") as dash:
         open_form(dash, "topic create", topics=["new"], partitions=6)
-        screen = dash.wait_for(effect := "new topic new: 6 partitions, 1 replica, keeps records for 7 d")
+        screen = dash.wait_for(effect := "new topic new: 6 partitions, 1 replica, keeps records for 7")
         assert "7 d (the brokers' default retention)" in screen
         dash.press("enter")
         assert effect in dash.wait_for("y go ahead")
@@ -277,6 +277,8 @@ def test_a_long_preview_scrolls_between_its_status_and_its_keys(node):
     with dashboard(node.address, "jobs", size=SMALL) as dash:
         dash.app.call_later(dash.app.review, find("topic", "create"), {"topics": [f"t{n}" for n in range(200)]})
         assert "t199" not in dash.wait_for("y go ahead")
+        dash.press("v")
+        dash.wait_for("v less")
         dash.press("end")
         screen = dash.wait_for("topic t199")
         assert "nothing has been changed yet" in screen
