@@ -58,6 +58,8 @@ class ResourceKind(NamedTuple):
     """The command that shows such a resource."""
     consequences: tuple[str, ...] = ()
     """The functions that compute what follows from a change of such resources (`consequences.assessment.Assessor`)."""
+    preview_table: str = ""
+    """The function that makes a table of a plan with steps of this kind, where the states do not suffice."""
     needs_broker: bool = True
     service: str = ""
     """The HTTP service that holds the resources, which then need no broker."""

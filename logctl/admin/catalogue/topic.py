@@ -510,7 +510,7 @@ def trim(
     offset_json_file: Annotated[
         str | None, Argument("Delete the records before the offsets in this kafka-delete-records JSON file.", "FILE")
     ] = None,
-) -> Unresolved:
+) -> Operation | Unresolved:
     """Delete the oldest records of topics: before an offset, before a time, or all records.
 
     The preview shows the number of records and their approximate size. Deletion cannot be undone, so it needs

@@ -127,6 +127,7 @@ _KAFKA: Final = (
         "logctl.admin.moves.reassignments:observe_replicas",
         shown_by="partition list",
         consequences=_assessors("moves:of_moved_replicas"),
+        preview_table="logctl.admin.moves.journalled:grid_table",
     ),
     ResourceKind("moves", observe="logctl.admin.moves.reassignments:observe_moves"),
     ResourceKind("move-facts", observe="logctl.admin.moves.facts:observe_facts"),

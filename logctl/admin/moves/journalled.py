@@ -7,7 +7,8 @@ from typing import NamedTuple
 
 from logctl.admin.changes.history import History, JournalledPlan
 from logctl.admin.changes.operation import Plan
-from logctl.admin.moves.grid import GridMove
+from logctl.admin.changes.preview_tables import PreviewTable
+from logctl.admin.moves.grid import GridMove, replica_grid
 from logctl.admin.moves.leftovers import plans_of
 from logctl.admin.moves.reassignment_files import read_reassignment
 from logctl.admin.moves.reassignments import TargetReplicas, held, targets_in
@@ -54,6 +55,14 @@ def grid_moves(plan: Plan) -> list[GridMove]:
         brokers = (states.get(held(place)) or {}).get("brokers", origin)
         moves.append(GridMove(place, origin if {*origin} == {*brokers} else tuple(brokers), after))
     return moves
+
+
+def grid_table(plan: Plan) -> PreviewTable:
+    """Return the grid of partitions by brokers for the plan's preview."""
+    columns, rows, legend = replica_grid(grid_moves(plan))
+    return PreviewTable(
+        columns, rows, [change for change in plan.changes if change.resource.kind == "replicas"], legend
+    )
 
 
 def find_reassignment(source: str, cluster: Cluster, deadline: Deadline) -> NamedReassignment:

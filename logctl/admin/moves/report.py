@@ -12,7 +12,6 @@ from logctl.admin.balance.planner import BalancedReplicas
 from logctl.admin.balance.waves import duration_s
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import SnapshotRequest, observe
-from logctl.admin.consequences.moves import of_disks, of_placement
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
 from logctl.admin.moves.broker_loads import brokers_before_after
@@ -21,6 +20,7 @@ from logctl.admin.moves.gates import blocked_writes
 from logctl.admin.moves.goals import MoveGoal, unevenness_warnings
 from logctl.admin.moves.held import every_partition, listed
 from logctl.admin.moves.journalled import targets_of_plan
+from logctl.admin.moves.outlook import of_disks, of_placement
 from logctl.admin.moves.plan_listing import ListedReassignmentPlan, ListedUnevenTopic
 from logctl.admin.moves.reassignments import MOVES
 from logctl.admin.moves.schedule import MoveSchedule

@@ -96,7 +96,7 @@ def test_what_is_there_already_is_left_out() -> None:
 def test_all_topics_are_those_that_the_group_has_positions_in() -> None:
     plan = reset(ResetTo.LATEST, places=None).plan(seen(g=group(t_1=5, u_0=0, gone_3=9)))
     assert moved(plan) == {"g": {"t-1": 50, "u-0": 7}}
-    assert plan.warnings == ("partition gone-3 no longer exists: the committed offset of group g is not changed",)
+    assert plan.warnings == ("partition gone:3 no longer exists: the committed offset of group g is not changed",)
 
 
 def test_where_a_group_has_no_position() -> None:

@@ -281,7 +281,7 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         "critical",
         "partition t-1",
         "producer 9 began at offset 42 hangs (last write at an unknown time); "
-        "read_committed consumers cannot read 3 records in t-1",
+        "read_committed consumers cannot read 3 records in t:1",
     ),
     ("rack-spread", in_racks("aabc"), "warning", "topic orders", "2 partitions in fewer racks than possible: 0, 1"),
     (
