@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.consequence import Consequence, Severity
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
-from logctl.admin.changes.preview_tables import PreviewTable, grid_of, tables_of
+from logctl.admin.changes.preview_tables import PreviewTable, step_tables, tables_of
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.changes.snapshot import BY_STEP, Resource
 from logctl.admin.changes.state_check import flat
@@ -99,7 +99,7 @@ def preview(plan: Plan, *, verbose: bool = False, hint: str = SHELL_HINT) -> Pre
     """Return the preview. `hint`: how the front end gets to the verbose preview."""
     more = None if verbose else hint
     changes = [change for change in plan.changes if _has_visible_states(change)]
-    tables = [*tables_of(changes), *grid_of(plan)]
+    tables = [*tables_of(changes), *step_tables(plan)]
     tabled = {change.resource for table in tables for change in table.covers}
     notes = [PreviewLine(f"{note}; nothing to do") for note in plan.notes]
     unlisted = {change.resource: change for change in changes if not verbose and change.resource not in tabled}

@@ -8,8 +8,10 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.config_values import unset_value_term
 from logctl.admin.changes.operation import Change, Plan
+from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.listings.columns import Column
 from logctl.admin.listings.setting_values import readable_value
+from logctl.admin.plugins import load
 
 
 class PreviewTable(NamedTuple):
@@ -30,17 +32,10 @@ def tables_of(changes: Iterable[Change]) -> list[PreviewTable]:
     return [table for make, members in by_table.items() if (table := make(members)).rows]
 
 
-def grid_of(plan: Plan) -> list[PreviewTable]:
-    """Return the grid of partitions by brokers, if the plan moves replicas. Only the steps have the leaders."""
-    if not any(step.action == "replicas.move" for step in plan.steps):
-        return []
-    from logctl.admin.moves.grid import replica_grid
-    from logctl.admin.moves.journalled import grid_moves
-
-    columns, rows, legend = replica_grid(grid_moves(plan))
-    return [
-        PreviewTable(columns, rows, [change for change in plan.changes if change.resource.kind == "replicas"], legend)
-    ]
+def step_tables(plan: Plan) -> list[PreviewTable]:
+    """Return the tables that the kinds of the plan's steps make of the whole plan."""
+    kinds = dict.fromkeys(step.action.partition(".")[0] for step in plan.steps)
+    return [load(name)(plan) for kind in kinds if (name := resource_kind(kind).preview_table)]
 
 
 def _columns(titles: Iterable[str], numbers: Sequence[str] = ()) -> list[Column]:
