@@ -494,7 +494,7 @@ def clone(
 
 
 @change(
-    actions="log.trim log.allow_trim log.restore_policy",
+    actions="log.trim log.restore_policy",
     risk=Risk.DESTRUCTIVE,
     example={"topics": ["orders"], "before": "2026-01-31T12:00:00Z"},
 )

@@ -82,7 +82,7 @@ def _deleted_topic(
     count = f", up to {counted(records, 'record')}" if records else ""
     return Consequence(
         "topic-deleted",
-        Severity.WARNING if unread or any(members.values()) else Severity.NOTE,
+        Severity.WARNING if unread or any(members.values()) or (records and positions.doubt) else Severity.NOTE,
         f"topic {topic} {size}{count}; {read_by}",
         {"topic": topic, "records": records, "size_bytes": size_bytes, "members": members, "unread": unread},
     )

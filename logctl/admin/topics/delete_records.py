@@ -25,7 +25,15 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.topics.partition_files import read_partition_file, whole_number
 from logctl.admin.topics.partitions import parse_place, place_text, unknown_partition
 from logctl.admin.topics.tier_status import remote_parts
-from logctl.admin.topics.trim_policy import OwnSettings, allow_trim, around, compacted_topics, restore_policy
+from logctl.admin.topics.trim_policy import (
+    CompactedTopic,
+    OwnSettings,
+    check_policy_change,
+    compacted_topics,
+    deletion_allowed,
+    restore_policy,
+    restoring_step,
+)
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.log_dirs import leader_sizes
 from logctl.client.admin.partitions import delete_records, no_leader
@@ -57,7 +65,7 @@ _POLICY_WAIT_S: Final = 5.0
 
 class TrimArguments(TypedDict):
     cuts: list[list[Any]]  # [topic, partition, first offset that stays]
-    follows_policy_change: NotRequired[bool]
+    own_settings: NotRequired[OwnSettings]  # of a compacted topic
 
 
 class OffsetBeyondEnd(OperationFailed):
@@ -69,7 +77,7 @@ class Trim(NamedTuple):
     policy must allow deletion for that time."""
 
     cuts: Mapping[TopicPartition, int]
-    compacted: Mapping[str, OwnSettings] = MappingProxyType({})
+    compacted: Mapping[str, CompactedTopic] = MappingProxyType({})
 
     def check(self) -> None:
         """Check the arguments without a request to the cluster. Raises UsageError."""
@@ -95,24 +103,25 @@ class Trim(NamedTuple):
                 so.append(f"partition {place_text(place)} already starts at offset {state['start']}")
             else:
                 cuts[place] = offset, state
-        topics = list(dict.fromkeys(topic for topic, _ in cuts))
+        trims = {topic: _step(topic, cuts) for topic in dict.fromkeys(topic for topic, _ in cuts)}
+        compacted = {name: topic.own for name, topic in self.compacted.items() if name in trims or topic.is_left_open}
+        steps = [_with_policy(step, compacted[name]) if name in compacted else step for name, step in trims.items()]
         return Plan(
             title,
             tuple(Change(_log(place), {"start": seen["start"]}, {"start": cut}) for place, (cut, seen) in cuts.items()),
-            tuple(step for topic in topics for step in self._steps(topic, _step(topic, cuts))),
+            (*steps, *(restoring_step(name, own) for name, own in compacted.items())),
             tuple(so)
             if len(so) <= _NAMED_AT_MOST
             else (f"the logs of {len(so)} partitions already start at or after the requested offset",),
             _emptied([one for one, (cut, seen) in cuts.items() if cut == seen["end"]]),
             snapshot.cluster_id,
-            SnapshotRequest(tuple(name for name in topics if name in self.compacted), resources=tuple(map(_log, cuts))),
+            SnapshotRequest(tuple(compacted), resources=tuple(map(_log, cuts))),
         ).with_implied_changes()
 
-    def _steps(self, topic: str, step: Step) -> tuple[Step, ...]:
-        if topic not in self.compacted:
-            return (step,)
-        waiting = step._replace(arguments={**step.arguments, "follows_policy_change": True})
-        return around(waiting, topic, self.compacted[topic])
+
+def _with_policy(step: Step, own: OwnSettings) -> Step:
+    sentence = f"{step.sentence}; meanwhile the topic has cleanup.policy=compact,delete and no retention limits"
+    return step._replace(sentence=sentence, arguments={**step.arguments, "own_settings": dict(own)})
 
 
 def _emptied(places: list[TopicPartition]) -> tuple[str, ...]:
@@ -320,19 +329,33 @@ def _sizes(cluster: Cluster, places: list[TopicPartition], deadline: Deadline) -
 
 
 def trim(session: Session, arguments: TrimArguments, dry: bool) -> dict[Any, Any]:
-    """The action of a Trim's step. Kafka cannot rehearse it."""
-    if dry:
-        return {}
+    """The action of a Trim's step. Kafka cannot rehearse the deletion itself."""
     before = {(topic, number): offset for topic, number, offset in arguments["cuts"]}
+    topic, own = arguments["cuts"][0][0], arguments.get("own_settings")
+    if dry:
+        if own is not None:
+            check_policy_change(session, topic, own)
+        return {}
+    if own is None:
+        outcomes = delete_records(session.cluster, before, session.deadline)
+    else:
+        with deletion_allowed(session, topic, own):
+            outcomes = _delete_under_new_policy(session, before)
+    return {_log(partition): error for partition, error in outcomes.items()}
+
+
+def _delete_under_new_policy(
+    session: Session, before: Mapping[TopicPartition, int]
+) -> dict[TopicPartition, LogctlError | None]:
+    """Delete the records, and ask again where a leader has not yet learnt of the new policy."""
     outcomes = delete_records(session.cluster, before, session.deadline)
-    # A leader learns of the new policy a moment after the broker that was asked.
-    wait, backoff = session.deadline.at_most(_POLICY_WAIT_S if arguments.get("follows_policy_change") else 0), Backoff()
+    wait, backoff = session.deadline.at_most(_POLICY_WAIT_S), Backoff()
     while not wait.expired and (
         refused := [place for place, error in outcomes.items() if error and error.kafka_name == "POLICY_VIOLATION"]
     ):
         backoff.pause(wait)
         outcomes |= delete_records(session.cluster, {place: before[place] for place in refused}, session.deadline)
-    return {_log(partition): error for partition, error in outcomes.items()}
+    return outcomes
 
 
-ACTIONS: Final = {"trim": trim, "allow_trim": allow_trim, "restore_policy": restore_policy}
+ACTIONS: Final = {"trim": trim, "restore_policy": restore_policy}

@@ -1,13 +1,16 @@
 """Trimming a compacted topic: brokers refuse DeleteRecords unless cleanup.policy has `delete`.
 
-One step adds `delete` and lifts the retention limits, so that the policy itself deletes nothing. The step after the
-trim restores the topic's own settings. A run that is killed in between leaves a topic that loses no record.
+The trim's step adds `delete`, lifts the retention limits so that the policy itself deletes nothing, and restores the
+topic's own settings, also after a failure or an interruption. A process that is killed meanwhile leaves a topic that
+loses no record. The plan's next step then restores the settings: on `audit resume`, or in the next trim, which finds
+them in the journal. A setting that no longer has its temporary value was changed by an operator, and stays.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
-from typing import Any, Final, TypedDict
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager
+from typing import Any, Final, NamedTuple, TypedDict
 
 from logctl.admin.changes.config_values import entries_of
 from logctl.admin.changes.events import ExplainedOutcomes
@@ -15,12 +18,14 @@ from logctl.admin.changes.operation import IMPLIED, Step
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.configs.changes import alter_settings
 from logctl.admin.contexts.session import Session
-from logctl.client.admin.configs import Entity, describe_each, describe_settings
-from logctl.client.deadline import Backoff
+from logctl.client.admin.configs import Config, Entity, describe_each, describe_settings
+from logctl.client.deadline import Backoff, Deadline
 from logctl.common.errors import DeadlineExceeded, StalePlan
 
 _POLICY: Final = "cleanup.policy"
-_WHILE_TRIMMED: Final = {_POLICY: "compact,delete", "retention.ms": "-1", "retention.bytes": "-1"}
+_TEMPORARY: Final = {_POLICY: "compact,delete", "retention.ms": "-1", "retention.bytes": "-1"}
+_RESTORE: Final = "log.restore_policy"
+_RESTORE_TIMEOUT_S: Final = 30.0
 
 OwnSettings = Mapping[str, str | None]
 """The values that are set on the topic itself; None for an inherited one."""
@@ -32,62 +37,102 @@ class PolicyArguments(TypedDict):
     implied: bool
 
 
-def compacted_topics(session: Session, topics: Iterable[str]) -> dict[str, OwnSettings]:
-    """Return the own settings of the topics whose policy is `compact` alone. Internal topics, and topics whose settings
-    cannot be read, are left to the cluster's refusal."""
+class CompactedTopic(NamedTuple):
+    """`is_left_open`: the topic has the temporary settings of a killed trim in place of `own`."""
+
+    own: OwnSettings
+    is_left_open: bool = False
+
+
+def compacted_topics(session: Session, topics: Iterable[str]) -> dict[str, CompactedTopic]:
+    """Return the topics whose policy is `compact` alone. Internal topics, and topics whose settings cannot be read, are
+    left to the cluster's refusal."""
     entities = [Entity("topic", topic) for topic in topics if not topic.startswith("__")]
-    described = describe_each(session.cluster, entities, session.deadline, _WHILE_TRIMMED)
-    return {
-        entity.name: {config.name: config.value if config.is_set else None for config in configs}
-        for entity, configs in described.answers.items()
-        if any(config.name == _POLICY and entries_of(config.value or "") == ["compact"] for config in configs)
-    }
+    compacted = {}
+    for (_, topic), configs in describe_each(session.cluster, entities, session.deadline, _TEMPORARY).answers.items():
+        if any(config.name == _POLICY and entries_of(config.value or "") == ["compact"] for config in configs):
+            compacted[topic] = CompactedTopic(_own(configs))
+        elif _own(configs) == _TEMPORARY and (own := _unrestored(session, topic)):
+            compacted[topic] = CompactedTopic(own, is_left_open=True)
+    return compacted
 
 
-def around(trim: Step, topic: str, own: OwnSettings) -> tuple[Step, ...]:
-    """Return the steps that trim a compacted topic."""
+def restoring_step(topic: str, own: OwnSettings) -> Step:
+    """Return the step that follows the trim of a compacted topic."""
     arguments: PolicyArguments = {"name": topic, "own": dict(own), IMPLIED: True}
-    about = (Resource("topic", topic),)
-    allow = f"set {_POLICY}=compact,delete without retention limits on topic {topic}, so that records can be deleted"
-    return (
-        Step("log.allow_trim", allow, arguments, about=about),
-        trim,
-        Step(
-            "log.restore_policy",
-            f"restore {_POLICY}=compact and the retention of topic {topic}",
-            arguments,
-            about=about,
-        ),
-    )
+    sentence = f"restore {_POLICY}=compact and the retention of topic {topic}"
+    return Step(_RESTORE, sentence, arguments, about=(Resource("topic", topic),))
 
 
-def allow_trim(session: Session, arguments: PolicyArguments, dry: bool) -> dict[Any, Any]:
-    """Add `delete` to the policy of a topic."""
-    return _replace(session, arguments["name"], arguments["own"], _WHILE_TRIMMED, dry)
+def check_policy_change(session: Session, topic: str, own: OwnSettings) -> None:
+    """Raise StalePlan if the settings are no longer those of the plan, or the refusal to alter them."""
+    if _read_own(session, topic) not in (own, _TEMPORARY):
+        hint = f"check the settings with `logctl config list --topic {topic}`, and repeat the command"
+        raise StalePlan(f"{_POLICY} or the retention of topic {topic} has changed since the plan was made", hint)
+    _alter(session, topic, _TEMPORARY, dry=True)
+
+
+@contextmanager
+def deletion_allowed(session: Session, topic: str, own: OwnSettings) -> Iterator[None]:
+    """Give the topic the temporary settings for the time of the block."""
+    own = _without_temporary(_read_own(session, topic), own)
+    try:
+        _alter(session, topic, _TEMPORARY)
+        yield
+    finally:
+        _restore(session._replace(deadline=Deadline(_RESTORE_TIMEOUT_S)), topic, own)
 
 
 def restore_policy(session: Session, arguments: PolicyArguments, dry: bool) -> dict[Any, Any]:
-    """Restore the settings that `allow_trim` replaced."""
-    topic = arguments["name"]
-    outcomes = ExplainedOutcomes(_replace(session, topic, _WHILE_TRIMMED, arguments["own"], dry))
-    outcomes.sentences[Resource("topic", topic)] = f"topic {topic} has {_POLICY}=compact and its retention again"
+    """Restore the settings that still have their temporary values."""
+    topic, outcomes = arguments["name"], ExplainedOutcomes()
+    if not dry:
+        _restore(session, topic, arguments["own"])
+        outcomes[Resource("topic", topic)] = None
+        outcomes.sentences[Resource("topic", topic)] = f"topic {topic} has its own {_POLICY} and retention"
     return outcomes
 
 
-def _replace(session: Session, topic: str, old: OwnSettings, new: OwnSettings, dry: bool) -> dict[Any, Any]:
-    """Set the new values and wait until they are seen. Raises StalePlan if another client has changed one."""
-    entity, backoff = Entity("topic", topic), Backoff()
+def _unrestored(session: Session, topic: str) -> OwnSettings | None:
+    """Return the topic's own settings from its last trim in the journal, if that trim did not restore them."""
+    from logctl.admin.changes.history import DONE, read_history
+    from logctl.admin.changes.journal import Journal
 
-    def own() -> OwnSettings:
-        configs = describe_settings(session.cluster, entity, session.deadline)
-        return {config.name: config.value if config.is_set else None for config in configs if config.name in new}
+    own = None
+    for record in read_history(Journal()).records:
+        for number, step in enumerate(record.document.get("steps", ())):
+            is_meant = step.get("action") == _RESTORE and step["arguments"]["name"] == topic
+            if is_meant and record.cluster_id == session.cluster.cluster_id:
+                own = None if record.step(number).state == DONE else step["arguments"]["own"]
+    return own
 
-    if own() not in (old, new):
-        hint = f"check the settings with `logctl config list --topic {topic}`, and repeat the command"
-        raise StalePlan(f"{_POLICY} or the retention of topic {topic} has changed since the plan was made", hint)
-    outcomes = alter_settings(session.cluster, {entity: new}, session.deadline, dry)
-    while not dry and not any(outcomes.values()) and own() != new:
+
+def _own(configs: Iterable[Config]) -> OwnSettings:
+    return {config.name: config.value if config.is_set else None for config in configs}
+
+
+def _read_own(session: Session, topic: str) -> OwnSettings:
+    return _own(describe_settings(session.cluster, Entity("topic", topic), session.deadline, tuple(_TEMPORARY)))
+
+
+def _without_temporary(present: OwnSettings, own: OwnSettings) -> OwnSettings:
+    return {name: own.get(name) if value == _TEMPORARY[name] else value for name, value in present.items()}
+
+
+def _restore(session: Session, topic: str, own: OwnSettings) -> None:
+    present = _read_own(session, topic)
+    if (restored := _without_temporary(present, own)) != present:
+        _alter(session, topic, restored)
+
+
+def _alter(session: Session, topic: str, settings: OwnSettings, *, dry: bool = False) -> None:
+    """Set the values and wait until they are seen. Raises the cluster's refusal."""
+    [refusal] = alter_settings(session.cluster, {Entity("topic", topic): settings}, session.deadline, dry).values()
+    if refusal is not None:
+        refusal.hint = f"trimming a compacted topic changes its {_POLICY} for a moment, which needs alter-configs"
+        raise refusal
+    backoff = Backoff()
+    while not dry and _read_own(session, topic) != settings:
         if session.deadline.expired:
             raise DeadlineExceeded(f"the new {_POLICY} of topic {topic} was not visible {session.deadline.limit}")
         backoff.pause(session.deadline)
-    return outcomes

@@ -145,7 +145,7 @@ def _deleted(partition: TopicPartition, code: int) -> LogctlError | None:
     if code == errors.KAFKA_STORAGE_ERROR:
         hint = "a deletion needs a working disk with some free space; `logctl cluster health` shows the disk's state"
     elif code == errors.POLICY_VIOLATION:
-        hint = "a topic with cleanup.policy=compact cannot be trimmed: add 'delete' to its cleanup.policy first"
+        hint = "`logctl topic trim` can trim a compacted topic if you have describe-configs and alter-configs on it"
     return refusal(f"cannot delete records from partition {_text(partition)}", code, hint=hint)
 
 

@@ -9,6 +9,7 @@ import pytest
 from confluent_kafka import Producer
 from support.fixtures.cli import lines, make_topic
 
+from logctl.admin.topics import delete_records, trim_policy
 from logctl.client.partitioner import murmur2
 
 DAY_MS = 86_400_000
@@ -146,3 +147,39 @@ def test_a_playbook_step_on_a_topic_that_an_earlier_step_creates_has_consequence
     kinds = [[entry["kind"] for entry in step["consequences"]] for step in json.loads(done.out)["steps"]]
     assert kinds == [["topic-created"], ["write-tolerance"], ["topic-created"]]
     assert "! Step 2" in done.err
+
+
+def interrupt_trim(logctl, topic, monkeypatch, *, after_deletion, restores):
+    """End a trim before or after its DeleteRecords, with or without the time to restore the settings."""
+    real = delete_records.delete_records
+
+    def interrupted(*arguments):
+        if after_deletion:
+            real(*arguments)
+        raise KeyboardInterrupt
+
+    with monkeypatch.context() as patch:
+        patch.setattr(delete_records, "delete_records", interrupted)
+        if not restores:
+            patch.setattr(trim_policy, "_restore", lambda *arguments: None)
+        assert logctl("topic", "trim", topic, "--to-latest", "-y").code == 130
+
+
+@pytest.mark.parametrize("after_deletion", [False, True])
+@pytest.mark.parametrize("way_on", ["ctrl-c", "again", "resume", "resume after a new retention"])
+def test_an_interrupted_trim_of_a_compacted_topic_ends_with_its_settings(
+    logctl, name, monkeypatch, way_on, after_deletion
+):
+    settings = {"cleanup.policy": "compact", "retention.ms": "1000"}
+    make_topic(logctl, name, "--config", "cleanup.policy=compact", "--config", "retention.ms=1000")
+    logctl("record", "produce", name, "-K", ":", stdin="a:1\n")
+    interrupt_trim(logctl, name, monkeypatch, after_deletion=after_deletion, restores=way_on == "ctrl-c")
+    assert (own_settings(logctl, name) == settings) == (way_on == "ctrl-c")
+    plan_id = logctl("audit", "list", "--state", "interrupted", "-o", "name").out.strip()
+    if way_on.endswith("retention"):
+        settings["retention.ms"] = str(30 * DAY_MS)
+        logctl("config", "set", "--topic", name, "retention.ms=30d", "-y")
+    words = ("topic", "trim", name, "--to-latest") if way_on == "again" else ("audit", "resume", plan_id)
+    done = logctl(*words, "-y")
+    assert done.code == 0, done.err
+    assert (own_settings(logctl, name), logctl("record", "consume", name, "--count").out) == (settings, "0\n")
