@@ -13,6 +13,9 @@ resource names are unlimited, but ACLs tell only few of them apart:
 The tree is walked from the root. A pattern inherits the outcomes of its parent, and decides again only for the
 principals of its own ACLs. An outcome that a pattern shares with its parent is reported once; an outcome that it does
 not share makes the pattern an exception of the parent's change. Super users are in no change.
+
+`create` and `delete` on the cluster let a principal create and delete any topic, whatever the topic's ACLs say.
+Deleting records needs `delete` on the topic itself, so it has a bit of its own, `DELETE_RECORDS`.
 """
 
 from __future__ import annotations
@@ -42,15 +45,22 @@ class NamePattern(NamedTuple):
 _ROOT: Final = NamePattern("", True)
 _BY_CLUSTER: Final = 1 << code_of("operation", "create") | 1 << code_of("operation", "delete")
 """The rights on the cluster that stand in for the same right on any topic."""
+DELETE_RECORDS: Final = "delete-records"
+_DELETE_RECORDS_BIT: Final = 1 << 32
+"""Above the bit of every ACL operation."""
+ACCESS: Final = {**OPERATIONS, "topic": (*OPERATIONS["topic"], DELETE_RECORDS)}
+"""What can be gained and lost on each type of resource. `delete` on a topic is the deletion of the topic."""
 
 
 class Outcome(NamedTuple):
     """The operations, as bits, that one principal gains or loses from one host or range. `if_open`: the value that
-    allow.everyone.if.no.acl.found must have, if the value is unknown and matters."""
+    allow.everyone.if.no.acl.found must have, if the value is unknown and matters. `by_cluster`: only a right on the
+    cluster gives, or gave, these operations on a topic."""
 
     gained: bool
     bits: int
     if_open: bool | None
+    by_cluster: bool
     host: str
     except_hosts: tuple[str, ...]
 
@@ -58,7 +68,7 @@ class Outcome(NamedTuple):
 @dataclass
 class AccessChange:
     """A principal gains or loses operations on resources. `before` and `after`: the ACLs that decide; None stands for
-    a resource without any ACL."""
+    a resource without any ACL, which is the cluster if `outcome.by_cluster`."""
 
     principal: str
     except_principals: tuple[str, ...]
@@ -75,6 +85,13 @@ class AccessChange:
 
     def is_for(self, principal: str) -> bool:
         return self.principal in (principal, ANYONE) and principal not in self.except_principals
+
+
+class ClusterRight(NamedTuple):
+    """The operations on every topic that `rule`, an ACL of the cluster, allows. None: the cluster has no ACL."""
+
+    rule: Rule | None
+    operations: tuple[str, ...]
 
 
 class _Held(NamedTuple):
@@ -153,6 +170,27 @@ class AclTransition:
         deciding = _deciding(applying, bits)
         return deciding[0].rule if deciding and deciding[0].bits & bits == bits else None
 
+    def cluster_rights_after(self, rule: Rule) -> list[ClusterRight]:
+        """Return the rights on the cluster that, after the change, give operations that the topic ACL `rule` names."""
+        host = _matched_host(rule.host, self.settings.parses_hosts is not False)
+        bits = _bits_of(rule.operation, True) & _BY_CLUSTER
+        if host is None or rule.resource_type != "topic" or not bits:
+            return []
+        if not _covered(self._cluster)[1]:
+            return [ClusterRight(None, _operations_in("topic", bits))] if True in self._defaults else []
+        principals = {rule.principal}
+        if (rule.principal, rule.permission) == (ANYONE, "deny"):
+            principals.update(name for acls in self._cluster for name in acls.by_principal)
+        rights: dict[Rule, int] = {}
+        for principal in sorted(principals.difference(self.settings.super_users or ())):
+            acls = _held_for(self._cluster, principal)
+            narrower = (held.host for held in acls if held.host and (host == ANYWHERE or includes(host, held.host)))
+            for client in dict.fromkeys((host, *narrower)):
+                applying, allowed = _applying(acls, client, 1), _allowed(acls, client, 1) & bits
+                for held in _deciding(applying, allowed):
+                    rights[held.rule] = rights.get(held.rule, 0) | held.bits & allowed
+        return [ClusterRight(acl, _operations_in("topic", allowed)) for acl, allowed in rights.items()]
+
     def _chain(self, kind: str, pattern: NamePattern) -> _Chain:
         prefixes = (NamePattern(pattern.name[:length], True) for length in range(len(pattern.name), -1, -1))
         patterns = dict.fromkeys((pattern, *prefixes))
@@ -201,20 +239,13 @@ class AclTransition:
     def _change(self, kind: str, pattern: NamePattern, chain: _Chain, key: _ChangeKey) -> AccessChange:
         principal, excepted, outcome = key
         reasons: list[dict[Rule | None, None]] = [{}, {}]
+        acls = self._cluster if outcome.by_cluster else chain
         for moment in (0, 1):
             is_allowed = outcome.gained == bool(moment)
-            bits = outcome.bits
-            for acls in (chain, self._cluster) if kind == "topic" and is_allowed else (chain,):
-                applying = _applying(_held_for(acls, principal), outcome.host, moment)
-                for held in _deciding(applying, bits):
-                    if held.denies != is_allowed:
-                        reasons[moment][held.rule] = None
-                        bits &= ~held.bits
-                if bits and is_allowed and not _covered(acls)[moment] and True in self._defaults:
-                    reasons[moment][None] = None
-                    break
-                if not (bits := bits & _BY_CLUSTER):
-                    break
+            deciding = _deciding(_applying(_held_for(acls, principal), outcome.host, moment), outcome.bits)
+            reasons[moment] = {held.rule: None for held in deciding if held.denies != is_allowed}
+            if is_allowed and not _covered(acls)[moment]:
+                reasons[moment][None] = None
         return AccessChange(principal, excepted, kind, pattern, outcome, *reasons)
 
     def _outcomes(self, kind: str, chain: _Chain, principal: str) -> tuple[Outcome, ...]:
@@ -226,10 +257,10 @@ class AclTransition:
         if keeps_default and all(held.exists == (True, True) for held in (*own, *wider)):
             return ()
 
-        def allowed(host: str, moment: int, default: bool) -> int:
+        def allowed(host: str, moment: int, default: bool) -> _Allowed:
             bits = _allowed(own, host, moment) if covered[moment] else -default
             by_cluster = (_allowed(wider, host, moment) if wider else 0) if wider_covered[moment] else -default
-            return (bits | by_cluster & _BY_CLUSTER) & _all_bits(kind)
+            return (bits | by_cluster & _BY_CLUSTER) & _all_bits(kind), by_cluster & _BY_CLUSTER & ~bits
 
         hosts = {ANYWHERE, *(held.host for held in (*own, *wider) if held.host)}
         differences = {
@@ -255,18 +286,25 @@ def _keys(outcomes: dict[str, tuple[Outcome, ...]]) -> Iterator[_ChangeKey]:
         yield from ((name, (), outcome) for outcome in outcomes[name] if outcome not in common)
 
 
-_Difference = tuple[bool, int, bool | None]
-"""The first three fields of an `Outcome`."""
+_Difference = tuple[bool, int, bool | None, bool]
+"""The first four fields of an `Outcome`."""
+_Allowed = tuple[int, int]
+"""The allowed operations, and those among them that only a right on the cluster allows."""
 
 
 @lru_cache(maxsize=4096)
-def _differences(*allowed: tuple[int, int]) -> tuple[_Difference, ...]:
+def _differences(*allowed: tuple[_Allowed, _Allowed]) -> tuple[_Difference, ...]:
     """Return the losses and gains, given the bits before and after for each possible default: closed, then open."""
     differences: list[_Difference] = []
     for gained in (False, True):
-        bits = [after & ~before if gained else before & ~after for before, after in allowed]
+        bits = [moments[gained][0] & ~moments[not gained][0] for moments in allowed]
         certain = bits[0] & bits[-1]
-        differences += (gained, certain, None), (gained, bits[0] ^ certain, False), (gained, bits[-1] ^ certain, True)
+        for changed, if_open in ((certain, None), (bits[0] ^ certain, False), (bits[-1] ^ certain, True)):
+            by_cluster = allowed[-1 if if_open else 0][gained][1]
+            differences += (
+                (gained, changed & ~by_cluster, if_open, False),
+                (gained, changed & by_cluster, if_open, True),
+            )
     return tuple(difference for difference in differences if difference[1])
 
 
@@ -348,14 +386,19 @@ def _bits_of(operation: str, denies: bool) -> int:
     if operation == "all":
         return -1
     code = code_of("operation", operation)
-    return 1 << code | sum(1 << implied for implied, codes in IMPLIED_BY.items() if code in codes and not denies)
+    bits = 1 << code | sum(1 << implied for implied, codes in IMPLIED_BY.items() if code in codes and not denies)
+    return bits | _DELETE_RECORDS_BIT if operation == "delete" else bits
+
+
+def _bit_of(access: str) -> int:
+    return _DELETE_RECORDS_BIT if access == DELETE_RECORDS else 1 << code_of("operation", access)
 
 
 @cache
 def _operations_in(kind: str, bits: int) -> tuple[str, ...]:
-    return tuple(operation for operation in OPERATIONS[kind] if bits >> code_of("operation", operation) & 1)
+    return tuple(operation for operation in ACCESS[kind] if bits & _bit_of(operation))
 
 
 @cache
 def _all_bits(kind: str) -> int:
-    return sum(1 << code_of("operation", operation) for operation in OPERATIONS[kind])
+    return sum(map(_bit_of, ACCESS[kind]))

@@ -35,6 +35,7 @@ from logctl.wire.addresses import includes, java_spelling
 _NO_CLIENT: Final = "no client"
 _API_KEYS: Final = {("create", "topic"): 19, ("delete", "topic"): 20}
 """Requests for which a right on the cluster can stand in for the right on the resource."""
+_CLOSED_CLUSTER: Final = Rule(ANYONE, ANYWHERE, "cluster", CLUSTER_NAME, "literal", "all", "deny")
 _ARGUMENTS: Final = {
     "topic": "topic",
     "group": "group",
@@ -100,6 +101,19 @@ def cases_of(
 def explain(rules: Iterable[Rule], case: AccessCase, settings: AuthorizerSettings) -> Explanation:
     """Pure: what the brokers decide, and why."""
     rules = [rule for rule in rules if _concerns(rule, case)]
+    answer = _explain_ranges(rules, case, settings)
+    if (case.operation, case.resource_type) != ("delete", "topic"):
+        return answer
+    # DeleteTopics accepts a right on the cluster; DeleteRecords does not.
+    records = _explain_ranges([*rules, _CLOSED_CLUSTER], case, settings)
+    if records.allowed is answer.allowed:
+        return answer
+    reason = f"deleting its records needs the right on the topic itself, and is {ANSWERS[records.allowed]}"
+    return answer._replace(reason=f"{answer.reason}; this holds only for deleting the topic: {reason}")
+
+
+def _explain_ranges(rules: Sequence[Rule], case: AccessCase, settings: AuthorizerSettings) -> Explanation:
+    """The answer with ranges matched as the brokers match them."""
     parsed = _explain_hosts(rules, case, settings)
     if settings.parses_hosts:
         return parsed

@@ -144,7 +144,18 @@ class Revoke(NamedTuple):
         found = [rule for rule in rules if self.wanted.matches(rule)]
         if found:
             return revoking(found, snapshot.cluster_id)
-        return Plan("remove ACLs", notes=(no_match(self.wanted, rules),), cluster_id=snapshot.cluster_id)
+        note = self._other_permission(rules) or no_match(self.wanted, rules)
+        return Plan("remove ACLs", notes=(note,), cluster_id=snapshot.cluster_id)
+
+    def _other_permission(self, rules: Sequence[Rule]) -> str | None:
+        """Return the message for a filter that would match ACLs of the other permission."""
+        others = [*filter(self.wanted._replace(permission="any").matches, rules)]
+        if not others:
+            return None
+        permission = others[0].permission
+        option = "--deny-principal" if permission == "deny" else "--principal"
+        option = option if self.wanted.principals else f"--permission {permission}"
+        return f"no ACL matches ({option} selects {counted(len(others), f'{permission} ACL')})"
 
 
 def no_match(wanted: Filter, rules: Sequence[Rule]) -> str:

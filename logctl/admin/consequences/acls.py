@@ -8,13 +8,14 @@ from contextlib import suppress
 from functools import lru_cache
 from typing import Any, Final
 
-from logctl.admin.access.access_changes import AccessChange, AclTransition, NamePattern
+from logctl.admin.access.access_changes import ACCESS, DELETE_RECORDS, AccessChange, AclTransition, NamePattern
 from logctl.admin.access.access_settings import ALLOW_WITHOUT_ACL, SUPER_USERS, AuthorizerSettings, read_settings
 from logctl.admin.access.acl_explanations import AccessCase, explain
 from logctl.admin.access.acl_rules import ANYONE, ANYWHERE, CLUSTER_NAME, OPERATIONS, Filter, Rule, code_of, rule_from
 from logctl.admin.access.acls import list_rules
 from logctl.admin.changes.consequence import Consequence, Severity, note, unknown, warning
 from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.registry import find
 from logctl.admin.consequences.principals import unknown_users
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.groups import group_names
@@ -28,6 +29,7 @@ from logctl.security.quotas import user_of
 _ROWS_SHOWN: Final = 8
 _LABELS: Final = {False: "Loses access", True: "Gains access"}
 _KINDS: Final = {False: "access-lost", True: "access-gained"}
+_DELETIONS: Final = {"delete": "topic deletion", DELETE_RECORDS: "record deletion"}
 _text_of: Final = lru_cache(maxsize=1024)(Rule.__str__)
 
 
@@ -50,6 +52,7 @@ def of_acls(plan: Plan, session: Session) -> Iterator[Consequence]:
     yield from _own_losses(changes, operator, settings)
     yield from access_rows(changes, topics)
     yield from _overruled(transition)
+    yield from kept_by_cluster(transition, operator)
     if is_hidden and any(not change.outcome.gained for change in changes):
         yield unknown(f"super users keep all access, and the brokers do not show {SUPER_USERS}", setting=SUPER_USERS)
     yield from _unknown_resources(plan, session, transition.added, topics)
@@ -104,6 +107,7 @@ def _document(change: AccessChange) -> dict[str, Any]:
         "resource": change.pattern._asdict(),
         "except_resources": [pattern._asdict() for pattern in change.except_patterns],
         "if_allow_without_acl": change.outcome.if_open,
+        "by_cluster": change.outcome.by_cluster,
         "decided_before_by": [_text_of(rule) for rule in change.before if rule],
         "decided_after_by": [_text_of(rule) for rule in change.after if rule],
     }
@@ -131,11 +135,19 @@ def _principals_text(group: Sequence[AccessChange]) -> str:
 
 
 def _operations_text(change: AccessChange) -> str:
-    operations, possible = change.operations, OPERATIONS[change.resource_type]
-    lacking = [operation for operation in possible if operation not in operations]
+    kind = change.resource_type
+    operations = _operation_names(kind, change.operations)
+    lacking = _operation_names(kind, [operation for operation in ACCESS[kind] if operation not in change.operations])
     if len(operations) <= max(3, len(lacking)):
         return ", ".join(operations)
     return f"all operations but {', '.join(lacking)}" if lacking else "all operations"
+
+
+def _operation_names(kind: str, operations: Sequence[str]) -> list[str]:
+    """Return the operations for a sentence. On a topic, 'delete' stands for deleting the topic and its records."""
+    if kind != "topic" or {"delete", DELETE_RECORDS}.issubset(operations):
+        return [operation for operation in operations if operation != DELETE_RECORDS]
+    return [_DELETIONS.get(operation, operation) for operation in operations]
 
 
 def _resources_text(group: Sequence[AccessChange], topics: Sequence[str] | None) -> str:
@@ -171,6 +183,10 @@ def _matching(change: AccessChange, names: Sequence[str]) -> set[str]:
 def _reason_text(group: Sequence[AccessChange]) -> str:
     gained = group[0].outcome.gained
     if _is_by_default(group[0]):
+        if group[0].outcome.by_cluster and gained:
+            return " (the cluster's last ACL is removed; without ACLs the cluster allows that to everyone)"
+        if group[0].outcome.by_cluster:
+            return " (the cluster's first ACL is added; without ACLs the cluster allowed that to everyone)"
         if gained:
             return " (the last ACL is removed, and a resource without ACLs is open to everyone)"
         return " (the first ACL is added; without ACLs the resource was open to everyone)"
@@ -202,6 +218,37 @@ def _overruled(transition: AclTransition) -> Iterator[Consequence]:
     if len(defeated) > _ROWS_SHOWN:
         rest = [str(rule) for rules in list(defeated.values())[_ROWS_SHOWN:] for rule in rules]
         yield warning("more-acls-overruled", f"other ACLs overrule {counted(len(rest), 'more change')}", acls=rest)
+
+
+def kept_by_cluster(transition: AclTransition, operator: str | None) -> Iterator[Consequence]:
+    """Yield the denials and revocations on topics that a right on the cluster defeats."""
+    added, settings = set(transition.added), transition.settings
+    defeated: dict[Rule | None, dict[Rule, tuple[str, ...]]] = {}
+    for rule in (*transition.added, *transition.removed):
+        if (rule.permission == "deny") == (rule in added) and rule.principal not in (settings.super_users or ()):
+            for deciding, operations in transition.cluster_rights_after(rule):
+                if rule in added or deciding not in added:
+                    defeated.setdefault(deciding, {})[rule] = operations
+    for deciding, rules in list(defeated.items())[:_ROWS_SHOWN]:
+        access = listed(
+            f"{rule.principal}: {', '.join(_operation_names('topic', operations))} on {rule.resource}"
+            for rule, operations in rules.items()
+        )
+        severity, cause = Severity.WARNING, f"by: {deciding}"
+        advice = "a right on the cluster outweighs a topic's ACLs, so revoke that ACL or replace it with narrower ones"
+        if deciding is None:
+            cause = f"the cluster has no ACL, and {ALLOW_WITHOUT_ACL}=true"
+            if settings.allow_without_acl is None:
+                cause = f"if {ALLOW_WITHOUT_ACL}=true, which the brokers do not show: the cluster has no ACL"
+                severity = Severity.NOTE if added.isdisjoint(rules) else severity
+            keeper = operator if operator and all(rule.principal != operator for rule in rules) else "User:ADMIN"
+            command = find("acl", "grant").command_line({"principal": [keeper], "operation": ["all"], "cluster": True})
+            advice = f"to close the cluster to all other users: {command}"
+        fields = {"acls": [*map(str, rules)], "decided_by": deciding and str(deciding)}
+        yield Consequence("access-kept-by-cluster", severity, f"{access} stays allowed ({cause})", fields, advice)
+    if rest := [str(deciding) for deciding in list(defeated)[_ROWS_SHOWN:]]:
+        message = f"creating or deleting these topics also stays allowed by {counted(len(rest), 'more cluster ACL')}"
+        yield warning("more-access-kept-by-cluster", message, decided_by=rest)
 
 
 # -- the operator ------------------------------------------------------------------------------------------------------
@@ -236,7 +283,10 @@ def _own_losses(
         message = f"you may lose your own access: {_row_text(locking[:1], None)}; your login's principal is unknown"
         yield warning("own-access-lost", message, advice, principal=None, locks_out=True)
     elif operator is not None and losses and operator not in (settings.super_users or ()):
-        is_certain = any(loss.outcome[2:] == (None, ANYWHERE, ()) for loss in locking or losses)
+        conditions = (
+            (loss.outcome.if_open, loss.outcome.host, loss.outcome.except_hosts) for loss in locking or losses
+        )
+        is_certain = (None, ANYWHERE, ()) in conditions
         ordered = [*locking, *(loss for loss in losses if loss not in locking)]
         access = listed((f"{_operations_text(loss)} on {_resources_text([loss], None)}" for loss in ordered), 2)
         message = f"you ({operator}) {'lose' if is_certain else 'may lose'} {access}"

@@ -77,13 +77,14 @@ def _of_user(name: str, belongings: Sequence[_Belonging], *, is_deleted: bool) -
     amounts = " and ".join(counted(len(items), noun) for noun, items in names.items() if items)
     commands = list(dict.fromkeys(belonging.removal for belonging in belongings))
     fields = {"user": name, **{f"{noun.lower()}s": items for noun, items in names.items()}, "commands": commands}
+    advice = f"to remove them: {'; '.join(commands)}"
     if not is_deleted:
-        message = f"user {name} gets what the cluster already has for that name: {amounts}"
-        return Consequence("user-inherits", Severity.NOTE, message, fields)
+        message = f"user {name} inherits {amounts} that the cluster already has for that name"
+        return Consequence("user-inherits", Severity.WARNING, message, fields, advice)
     message = f"user {name} leaves behind {amounts}, which the next user of that name gets"
     if names["token"]:
         message += "; a token logs in without the password"
-    return Consequence("user-leftovers", Severity.WARNING, message, fields, f"to remove them: {'; '.join(commands)}")
+    return Consequence("user-leftovers", Severity.WARNING, message, fields, advice)
 
 
 def _belongings(

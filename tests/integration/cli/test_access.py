@@ -133,6 +133,8 @@ def test_a_deleted_user_names_what_stays_and_the_commands_that_remove_it(node: S
     assert "2 ACLs and 1 quota" in " ".join(node.logctl("user", "delete", "gil", "-y").err.split())
     inherited = consequences(node, "user create gil --password env:P")["user-inherits"]["fields"]
     assert inherited["quotas"] == ["user=gil client-id=<default>"]
+    assert "inherits 2 ACLs" in node.logctl("user", "create", "gil", "--password", "env:P", P="secret").err
+    node.logctl("user", "delete", "gil", "-y")
     for command in commands:
         assert node.logctl(*shlex.split(command)[1:], "-y").code == 0
     assert "user-inherits" not in consequences(node, "user create gil --password env:P")
@@ -144,6 +146,11 @@ def test_a_revocation_names_the_acl_that_still_allows_the_access(node: ScramNode
     revoked = consequences(node, "acl revoke --principal User:hal")
     assert revoked["access-kept"]["fields"]["decided_by"] == "allow User:* read on topic prefix led"
     assert revoked["access-lost"]["fields"]["changes"] == []
+
+
+def test_a_revocation_points_to_the_option_for_deny_acls(node: ScramNode) -> None:
+    node.logctl("acl", "grant", "--deny-principal", "User:kim", "--operation", "read", "--topic", "of-kim", "-y")
+    assert "--deny-principal selects 1 deny ACL" in node.logctl("acl", "revoke", "--principal", "User:kim", "-y").err
 
 
 def test_misspelt_names_in_acls_and_quotas_are_named(node: ScramNode) -> None:

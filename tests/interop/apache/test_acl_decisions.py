@@ -70,7 +70,8 @@ def test_the_cluster_refuses_a_malformed_range(logctl: Logctl) -> None:
 def test_a_right_on_the_cluster_outweighs_a_denial_on_the_topic(logctl: Logctl, operation: str) -> None:
     topic = f"to-{operation}"
     logctl(f"acl grant --principal {ME} --operation describe --operation describe-configs --topic {topic}")
-    logctl(f"acl grant --deny-principal {ME} --operation {operation} --topic {topic} -y")
+    denial = logctl(f"acl grant --deny-principal {ME} --operation {operation} --topic {topic} -y")
+    assert f"stays allowed (by: allow {ME} all on cluster" in denial.err
     assert explained(logctl, f"--operation {operation} --topic {topic}")["allowed"] is True
     logctl(f"topic create {topic}")
     logctl(f"topic delete {topic} -y")

@@ -25,6 +25,7 @@ def _topic_requests(name):
         "describe": ("Metadata", 12, {"topics": [{"name": name}], "allow_auto_topic_creation": False}),
         "alter": ("CreatePartitions", 3, {"topics": [{"name": name, "count": 9, "assignments": None}], **checked}),
         "create": ("CreateTopics", 4, {"topics": [{"name": name, "num_partitions": 1}], **checked}),
+        "delete-records": ("DeleteRecords", 2, {"topics": [{"name": name, "partitions": [{"offset": 0}]}]}),
         "describe-configs": ("DescribeConfigs", 4, {"resources": [config]}),
         "alter-configs": ("IncrementalAlterConfigs", 1, {"resources": [config], "validate_only": True}),
     }

@@ -12,7 +12,7 @@ from logctl.admin.access.access_changes import AclTransition
 from logctl.admin.access.access_settings import AuthorizerSettings
 from logctl.admin.access.acl_rules import CLUSTER_NAME, OPERATIONS, Rule, code_of, entry_of
 from logctl.admin.changes.consequence import Severity
-from logctl.admin.consequences.acls import access_rows
+from logctl.admin.consequences.acls import access_rows, kept_by_cluster
 from logctl.security.acl_index import AclIndex
 
 USERS = ("User:ann", "User:bob")
@@ -26,6 +26,11 @@ def rule(text: str, host: str = "*") -> Rule:
     return Rule(f"User:{user}", host, "topic", name.rstrip("*") or "*", pattern, operation, permission)
 
 
+def on_cluster(text: str, host: str = "*") -> Rule:
+    """'allow ann all'"""
+    return rule(f"{text} {CLUSTER_NAME}", host)._replace(resource_type="cluster")
+
+
 def rows(present, added=(), removed=(), topics=None, **settings):
     transition = AclTransition(present, added, removed, AuthorizerSettings(**settings))
     return list(access_rows(transition.changes(), topics))
@@ -36,6 +41,8 @@ def allowed(index: AclIndex, principal: str, address: str, kind: str, name: str)
         return index.decide(principal, address, code_of("operation", operation), code_of("resource type", kind), name)
 
     operations = {operation for operation in OPERATIONS[kind] if decide(operation, kind, name).allowed}
+    if kind == "topic" and "delete" in operations:
+        operations.add("delete-records")
     by_cluster = ("create", "delete") if kind == "topic" else ()
     return operations | {operation for operation in by_cluster if decide(operation, "cluster", CLUSTER_NAME).allowed}
 
@@ -81,6 +88,51 @@ def test_the_first_and_the_last_acl_of_an_open_cluster_are_warnings():
     for row in (lost, gained):
         assert (row.severity, row.fields["changes"][0]["except_principals"]) == (Severity.WARNING, ["User:ann"])
     assert {row.severity for row in rows([], [only])} == {Severity.NOTE}
+
+
+def test_a_right_on_the_cluster_does_not_delete_records():
+    present, deletion = [on_cluster("allow bob all"), rule("allow bob describe pay")], rule("allow bob delete pay")
+    _, gained = rows(present, [deletion])
+    lost, _ = rows([*present, deletion], removed=[deletion])
+    for row in (gained, lost):
+        assert row.message.startswith("User:bob: record deletion on topic pay")
+
+
+@pytest.mark.parametrize("is_undone", [False, True])
+def test_the_first_and_the_last_acl_of_the_cluster_are_the_reason_only_for_their_operations(is_undone):
+    kept, old, new = rule("allow bob read pay"), [on_cluster("allow bob describe")], [rule("allow ann read pay")]
+    old, new = (new, old) if is_undone else (old, new)
+    reasons = {
+        tuple(change["operations"]): (row.severity, "the cluster's" in row.message, change["by_cluster"])
+        for row in rows([kept, *old], new, old, allow_without_acl=True)
+        for change in row.fields["changes"]
+        if change["resource_type"] == "topic"
+    }
+    assert reasons == {
+        ("read", "describe"): (Severity.NOTE, False, False),
+        ("create", "delete"): (Severity.WARNING, True, True),
+    }
+
+
+@pytest.mark.parametrize(
+    ("present", "denial", "default", "deciding"),
+    [
+        ([], "deny bob delete pay", True, [None]),
+        ([], "deny bob create pay", None, [None]),
+        ([], "deny bob delete pay", False, []),
+        ([], "deny bob read pay", True, []),
+        ([on_cluster("allow ann all")], "deny bob all pay", True, []),
+        ([on_cluster("allow ann all")], "deny * all pay", True, [str(on_cluster("allow ann all"))]),
+        ([on_cluster("allow bob create")], "deny bob delete pay", False, []),
+        ([on_cluster("allow * all"), on_cluster("deny bob all")], "deny bob delete pay", False, []),
+        ([on_cluster("allow * all", "::1")], "deny bob delete pay", False, [str(on_cluster("allow * all", "::1"))]),
+    ],
+)
+def test_a_denial_that_the_cluster_defeats_is_a_warning(present, denial, default, deciding):
+    transition = AclTransition(present, [rule(denial)], [], AuthorizerSettings(allow_without_acl=default))
+    kept = list(kept_by_cluster(transition, "User:root"))
+    assert [(row.severity, row.fields["decided_by"]) for row in kept] == [(Severity.WARNING, acl) for acl in deciding]
+    assert all("User:root --operation all --cluster" in row.advice for row in kept if not present)
 
 
 def test_a_super_user_loses_nothing():

@@ -92,6 +92,13 @@ def test_a_super_user_needs_no_acl() -> None:
     assert (found.allowed, found.rules, found.changes) == (True, (), ())
 
 
+@pytest.mark.parametrize(("operation", "differs"), [("describe", True), ("delete", False)])
+def test_a_right_on_the_cluster_deletes_a_topic_but_not_its_records(operation: str, differs: bool) -> None:
+    rules = [rule("allow all kafka-cluster")._replace(resource_type="cluster"), rule(f"allow {operation} orders")]
+    answer = explain(rules, READ._replace(operation="delete"), AuthorizerSettings())
+    assert (answer.allowed, "records" in answer.reason, answer.reason.endswith("denied")) == (True, differs, differs)
+
+
 def test_a_right_on_the_cluster() -> None:
     case = AccessCase("User:ann", "10.0.0.1", "alter", "cluster", "kafka-cluster")
     [command] = explain([], case, AuthorizerSettings()).changes
