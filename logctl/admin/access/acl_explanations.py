@@ -61,13 +61,15 @@ class AccessCase(NamedTuple):
 
 class Explanation(NamedTuple):
     """`allowed` is None when it depends on a setting or host that is not known. `rules`: the ACLs that apply, the
-    one that decides first. `changes`: commands that turn the answer, all of them together."""
+    one that decides first. `changes`: commands that turn the answer, all of them together. `acl_decides` is False where
+    a cluster without ACLs decides, against all of `rules`."""
 
     case: AccessCase
     allowed: bool | None
     reason: str
     rules: tuple[Rule, ...]
     changes: tuple[str, ...]
+    acl_decides: bool = True
 
 
 def cases_of(
@@ -166,7 +168,7 @@ def _explain_request(rules: Sequence[Rule], case: AccessCase, settings: Authoriz
                 f"result of the check on the cluster resource: {wider.reason}"
             )
             changes = wider.changes if wider.allowed else own.changes
-            return Explanation(case, wider.allowed, reason, wider.rules + own.rules, changes)
+            return Explanation(case, wider.allowed, reason, wider.rules + own.rules, changes, bool(wider.rules))
     return own
 
 

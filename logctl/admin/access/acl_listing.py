@@ -82,7 +82,7 @@ def explained_item(explanation: Explanation) -> ExplainedAccess:
         "allowed": explanation.allowed,
         "reason": explanation.reason,
         "acls": [
-            {"role": "shadowed" if place else "decides", **acl_item(rule)}
+            {"role": "decides" if explanation.acl_decides and not place else "shadowed", **acl_item(rule)}
             for place, rule in enumerate(explanation.rules)
         ],
         "changes": list(explanation.changes),

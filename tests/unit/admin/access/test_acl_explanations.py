@@ -7,6 +7,7 @@ import shlex
 import pytest
 
 from logctl.admin.access.acl_explanations import AccessCase, AuthorizerSettings, cases_of, explain
+from logctl.admin.access.acl_listing import explained_item
 from logctl.admin.access.acl_rules import Rule
 from logctl.common.errors import UsageError
 
@@ -97,6 +98,13 @@ def test_a_right_on_the_cluster_deletes_a_topic_but_not_its_records(operation: s
     rules = [rule("allow all kafka-cluster")._replace(resource_type="cluster"), rule(f"allow {operation} orders")]
     answer = explain(rules, READ._replace(operation="delete"), AuthorizerSettings())
     assert (answer.allowed, "records" in answer.reason, answer.reason.endswith("denied")) == (True, differs, differs)
+
+
+def test_a_denial_that_an_open_cluster_defeats_does_not_decide() -> None:
+    answer = explain(
+        [rule("deny all *")], READ._replace(operation="create"), AuthorizerSettings(allow_without_acl=True)
+    )
+    assert (answer.allowed, [acl["role"] for acl in explained_item(answer)["acls"]]) == (True, ["shadowed"])
 
 
 def test_a_right_on_the_cluster() -> None:
