@@ -93,6 +93,10 @@ class ServiceCheck(NamedTuple):
     """(unexplained findings) -> causes. The findings that are left get a general cause."""
     cause_kinds: tuple[str, ...] = ()
     """The kinds of these causes, besides the general kinds, in the order of listing."""
+    incident_titles: tuple[str, ...] = ()
+    """The titles of such a cause while it is recovering and when it is resolved: '{Subject} had failed'."""
+    target_arguments: tuple[str, ...] = ()
+    """The arguments of its remedies that name the changed resource."""
 
 
 class ServiceCommand(NamedTuple):

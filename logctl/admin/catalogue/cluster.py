@@ -130,10 +130,12 @@ class HealthFacts(TypedDict):
 def _health_facts(view: ClusterView) -> Sequence[Mapping[str, Any]]:
     """A check that is not permitted is a warning here, so that no condition passes on a check that did not run."""
     from logctl.admin.nodes.checks import judge
-    from logctl.admin.nodes.findings import Severity
+    from logctl.admin.nodes.findings import FindingSeverity
     from logctl.admin.nodes.health_monitor import HealthReport
 
-    findings = [found._replace(severity=Severity.WARNING) if found.missing_right else found for found in judge(view)]
+    findings = [
+        found._replace(severity=FindingSeverity.WARNING) if found.missing_right else found for found in judge(view)
+    ]
     return health_item(HealthReport(view, findings), [])["findings"]
 
 

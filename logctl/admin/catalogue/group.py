@@ -271,16 +271,16 @@ def lag(
                 found = monitor.look(now.cluster, now.deadline, time)
         if not now.watched and (limits.needs_samples or patience is not None):
             found = sample_until_judged(now, monitor, found, limits, time)
-        if (
-            monitor.looks == 1
-            and not now.watched
-            and any(row.member and row.lag for lag in found.groups for row in lag.partitions)
-        ):
+        if monitor.looks == 1 and not now.watched and _has_lagging_member(found):
             now.front_end.note("one sample cannot tell a slow consumer from a stalled one: add --for 90s, or --watch")
         view = _lag_view(found, monitor, limits, summary, now.watched)
         return view._replace(empty=f"no listed group reads {' or '.join(topic)}") if topic else view
 
     return look
+
+
+def _has_lagging_member(lags: FoundGroups) -> bool:
+    return any(row.member and row.lag for lag in lags.groups for row in lag.partitions)
 
 
 def _check_topics(session: Session, topics: tuple[str, ...]) -> None:

@@ -44,6 +44,26 @@ _OUTCOMES: Final[Mapping[str, ReadOutcome]] = {"done": "ok", "differs": "failed"
 
 
 # -- reads -------------------------------------------------------------------------------------------------------------
+ExecutedFile = Annotated[
+    str | None,
+    Argument(
+        "A reassignment as JSON, from `logctl reassign plan` or kafka-reassign-partitions.",
+        "FILE",
+        also=("--reassignment-json-file",),
+    ),
+]
+MovedTopics = Annotated[
+    tuple[str, ...], Argument("Move and balance only this topic: a name or a shell pattern ('order*').", "TOPIC")
+]
+TargetBrokers = Annotated[
+    tuple[str, ...],
+    Argument(
+        "Spread the replicas and leaders of the --topic topics evenly over these brokers, such as 4,5,6, and over "
+        "their racks. The replication factor stays.",
+        "BROKER,...",
+        also=("--broker-list",),
+    ),
+]
 
 
 @read(
@@ -180,27 +200,10 @@ def show_throttles(session: Session) -> View:
     restricted_by=("topic", "to_brokers"),
 )
 def execute(
-    file: Annotated[
-        str | None,
-        Argument(
-            "A reassignment as JSON, from `logctl reassign plan` or kafka-reassign-partitions.",
-            "FILE",
-            also=("--reassignment-json-file",),
-        ),
-    ] = None,
+    file: ExecutedFile = None,
     *,
-    topic: Annotated[
-        tuple[str, ...], Argument("Move and balance only this topic: a name or a shell pattern ('order*').", "TOPIC")
-    ] = (),
-    to_brokers: Annotated[
-        tuple[str, ...],
-        Argument(
-            "Spread the replicas and leaders of the --topic topics evenly over these brokers, such as 4,5,6, and over "
-            "their racks. The replication factor stays.",
-            "BROKER,...",
-            also=("--broker-list",),
-        ),
-    ] = (),
+    topic: MovedTopics = (),
+    to_brokers: TargetBrokers = (),
     balance: Annotated[
         Literal["bytes", "replicas", "rate", "bytes,rate"] | None,
         Argument(

@@ -17,7 +17,7 @@ from logctl.admin.causes.model import (
     start_remedy,
 )
 from logctl.admin.nodes.damage import LogDirFault
-from logctl.admin.nodes.findings import HealthFinding, Severity
+from logctl.admin.nodes.findings import FindingSeverity, HealthFinding
 from logctl.admin.nodes.health import ClusterView, missing, unanswered
 from logctl.admin.wording import counted, listed
 from logctl.common.errors import AccessDenied
@@ -97,7 +97,7 @@ def _follows_from_outage(finding: HealthFinding, view: ClusterView, down: set[in
 
 
 def _is_quorum_loss(finding: HealthFinding) -> bool:
-    return finding.check == "controller" and finding.severity is Severity.CRITICAL
+    return finding.check == "controller" and finding.severity is FindingSeverity.CRITICAL
 
 
 def _broker_down(

@@ -17,14 +17,20 @@ from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.registry import find
 from logctl.admin.listings.units import duration_text
 from logctl.admin.nodes.health import ClusterView, missing
+from logctl.admin.plugins import plugins
 from logctl.common.errors import LogctlError
 
-_TITLES: Final = {
+_TITLES: Final[dict[str, tuple[str, ...]]] = {
     "broker-down": ("{Subject} is back", "{Subject} was down"),
     "disk-filling": ("Disk of {subject} is recovering", "Disk of {subject} was filling"),
     "group-stalled": ("{Subject} is recovering", "{Subject} was stalled"),
     "group-stopped": ("{Subject} is recovering", "{Subject} had no members"),
-    "connector-failed": ("{Subject} is recovering", "{Subject} had failed"),
+    **{
+        kind: check.incident_titles
+        for plugin in plugins()
+        if (check := plugin.check) and check.incident_titles
+        for kind in check.cause_kinds
+    },
 }
 """Kind of cause -> its title while recovering, and when resolved."""
 _OUT_OF_SYNC: Final = "other cluster replication"

@@ -19,6 +19,7 @@ from typing import Final, Literal, NamedTuple
 
 from logctl.admin.causes.model import Cause, Remedy
 from logctl.admin.causes.producer_quota import without_quota_removal
+from logctl.admin.plugins import plugins
 
 IncidentState = Literal["active", "recovering", "resolved"]
 ACTIVE: Final = "active"
@@ -31,8 +32,7 @@ _TARGET_ARGUMENTS: Final = (
     "groups",
     "nodes",
     "drain",
-    "connector",
-    "connectors",
+    *(name for plugin in plugins() if plugin.check for name in plugin.check.target_arguments),
     "transactional_id",
     "topic",
     "topics",

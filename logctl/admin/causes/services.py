@@ -18,7 +18,7 @@ from logctl.admin.contexts.service_kinds import KINDS, LocalServiceDown
 from logctl.admin.contexts.services import find_service, service_of
 from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.checks import CHECKS
-from logctl.admin.nodes.findings import HealthFinding, HealthThresholds, Severity, not_permitted
+from logctl.admin.nodes.findings import FindingSeverity, HealthFinding, HealthThresholds, not_permitted
 from logctl.admin.nodes.health import ClusterView, look
 from logctl.admin.nodes.health_monitor import HealthMonitor, HealthReport
 from logctl.admin.nodes.reuse import Reuse
@@ -78,7 +78,9 @@ class HealthWithServices:
             elif self._named and name in KINDS:
                 service_of(session.until(share), KINDS[name])
         self.checks = self._named or [*self.broker_checks, *ran]
-        return report._replace(findings=sorted(findings, key=lambda finding: list(Severity).index(finding.severity)))
+        return report._replace(
+            findings=sorted(findings, key=lambda finding: list(FindingSeverity).index(finding.severity))
+        )
 
 
 def _findings(
@@ -95,7 +97,7 @@ def _findings(
     try:
         findings = _http_findings(session, KINDS[check.name], read) if check.name in KINDS else read()
     except LocalServiceDown as error:
-        return local or [HealthFinding(check.name, Severity.WARNING, check.title, error.message, error.hint)]
+        return local or [HealthFinding(check.name, FindingSeverity.WARNING, check.title, error.message, error.hint)]
     return (local or None) if findings is None else local + findings
 
 
@@ -113,7 +115,7 @@ def _http_findings(
     except LogctlError as error:
         obstacle = error if isinstance(error, UsageError) else None
         sentence = f"the {kind.title} health check could not run: {error.message}" if obstacle else error.message
-        return [HealthFinding(kind.name, Severity.WARNING, kind.title, sentence, error.hint, obstacle=obstacle)]
+        return [HealthFinding(kind.name, FindingSeverity.WARNING, kind.title, sentence, error.hint, obstacle=obstacle)]
 
 
 def _local_findings(cluster: Cluster, check: ServiceCheck) -> list[HealthFinding]:
@@ -142,7 +144,7 @@ def _local_finding(service: LocalService) -> HealthFinding:
     else:
         sentence, hint = f"the local {subject} has a problem: {service.problem}", service.advice or ""
         code = ServiceCode.LOCAL_PROBLEM
-    return HealthFinding(service.kind, Severity.WARNING, subject, sentence, hint, code=code)
+    return HealthFinding(service.kind, FindingSeverity.WARNING, subject, sentence, hint, code=code)
 
 
 def service_causes(unexplained: Unexplained) -> Iterator[Cause]:

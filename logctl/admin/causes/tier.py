@@ -14,7 +14,7 @@ from logctl.admin.causes.model import Cause, Kind, Remedy, brokers_text, cause, 
 from logctl.admin.changes.snapshot import Topic, topics_of
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text, size_text
-from logctl.admin.nodes.findings import HealthFinding, Severity, not_permitted
+from logctl.admin.nodes.findings import FindingSeverity, HealthFinding, not_permitted
 from logctl.admin.nodes.health import ClusterView, unanswered
 from logctl.admin.topics.tier_status import (
     BrokerTier,
@@ -135,7 +135,10 @@ def tier_findings(session: Session, view: ClusterView, *, is_named: bool) -> lis
             return [*findings, not_permitted(TIER_CHECK, "cluster", "the tiered storage health check", error, _RIGHT)]
         if (is_named and unanswered(error)) or "cluster" in status.failures:
             sentence = f"the tiered storage health check could not run: {error.message}"
-            return [*findings, HealthFinding(TIER_CHECK, Severity.WARNING, "cluster", sentence, error.hint, 0, error)]
+            return [
+                *findings,
+                HealthFinding(TIER_CHECK, FindingSeverity.WARNING, "cluster", sentence, error.hint, 0, error),
+            ]
     return findings
 
 
@@ -161,7 +164,7 @@ def findings_of_tier(status: TierStatus, topics: Mapping[str, Topic], time_ms: i
 
 def _finding(event: _TierEvent, subject: str, rest: str, partitions: int = 0) -> HealthFinding:
     return HealthFinding(
-        TIER_CHECK, Severity.WARNING, subject, event.start + rest, event.hint, partitions, code=event.code
+        TIER_CHECK, FindingSeverity.WARNING, subject, event.start + rest, event.hint, partitions, code=event.code
     )
 
 
@@ -177,7 +180,7 @@ def _failure_findings(subject: str, problems: Sequence[TierProblem]) -> Iterator
         where = f" in {counted(count, 'partition')} on {brokers_text({one.broker for one in failed})}" if count else ""
         is_unreadable = task in ("read", "continuation") or (task == "metadata" and bool(count))
         yield _finding(event, subject, f"{where}: {first.message}", count)._replace(
-            severity=Severity.CRITICAL if is_unreadable else Severity.WARNING,
+            severity=FindingSeverity.CRITICAL if is_unreadable else FindingSeverity.WARNING,
             hint=first.hint or event.hint,
             topic=first.place[0] if first.place and first.advises_verify() else "",
         )
@@ -206,7 +209,7 @@ def _delay_findings(topic: TopicTier, time_ms: int) -> Iterator[HealthFinding]:
         is_held = any((one.tiered_end_offset or 0) <= (one.local_start_offset or 0) for one in behind)
         rest = f" in {counted(len(behind), 'partition')}: {_backlog(behind)}"
         found = _finding(_BEHIND, f"topic {topic.name}", rest, len(behind))
-        yield found if is_held else found._replace(severity=Severity.INFO)
+        yield found if is_held else found._replace(severity=FindingSeverity.INFO)
 
 
 def _is_far_behind(partition: PartitionTier) -> bool:
@@ -227,7 +230,7 @@ def _store_findings(status: TierStatus) -> Iterator[HealthFinding]:
         elif is_expected and not broker.has_store:
             rest = ", but holds replicas of tiered topics" if broker.problems else ""
             found = _finding(_NO_STORE, f"broker {broker.broker}", rest)
-            yield found if status.topics or broker.problems else found._replace(severity=Severity.INFO)
+            yield found if status.topics or broker.problems else found._replace(severity=FindingSeverity.INFO)
     if len(by_url) > 1:
         urls = (f"{url} on {brokers_text(one.broker for one in brokers)}" for url, brokers in by_url.items())
         yield _finding(_OTHER_URL, "cluster", f" between brokers: {'; '.join(urls)}")

@@ -8,9 +8,9 @@ from typing import Final
 from logctl.admin.moves.throttles import Throttles
 from logctl.admin.nodes.findings import (
     CLUSTER,
+    FindingSeverity,
     HealthFinding,
     HealthThresholds,
-    Severity,
     finding_of,
     first_ten,
     not_made,
@@ -36,12 +36,12 @@ def missing_brokers(view: ClusterView, limits: HealthThresholds) -> Iterator[Hea
         hint = f"start the broker, or remove it permanently with `logctl node decommission {broker} --drain`"
         if broker in view.storage_faults.running_fenced:
             state, hint = "the broker runs, but is fenced", "read the broker's log for the reason"
-        yield finding_of(Severity.WARNING, f"broker {broker}", f"{state}{holds}", hint)
+        yield finding_of(FindingSeverity.WARNING, f"broker {broker}", f"{state}{holds}", hint)
     for broker, error in sorted(view.silent.items()):
         if unanswered(error):
             sentence = f"the broker is listed by the cluster but does not answer: {error.message}"
             yield finding_of(
-                Severity.WARNING,
+                FindingSeverity.WARNING,
                 f"broker {broker}",
                 sentence,
                 "check that the broker's advertised address is reachable from this machine",
@@ -59,16 +59,16 @@ def full_log_dirs(view: ClusterView, limits: HealthThresholds) -> Iterator[Healt
                 yield _full(view, one, share, limits)
     if unreported:
         sentence = "not every broker reports how full its disk volumes are; Apache Kafka does so since version 3.3"
-        yield finding_of(Severity.INFO, CLUSTER, sentence)
+        yield finding_of(FindingSeverity.INFO, CLUSTER, sentence)
 
 
 def _full(view: ClusterView, one: BrokerLogDir, share: float, limits: HealthThresholds) -> HealthFinding:
     subject, sentence = f"broker {one.broker}", f"the volume of {one.path} is {share:.0%} full"
     if has_ample_room(one, view.log_dirs, limits.full_share):
         return finding_of(
-            Severity.INFO, subject, f"{sentence}, but has ample room for the cluster's data", log_dir=one.path
+            FindingSeverity.INFO, subject, f"{sentence}, but has ample room for the cluster's data", log_dir=one.path
         )
-    severity = Severity.CRITICAL if share >= limits.critical_share else Severity.WARNING
+    severity = FindingSeverity.CRITICAL if share >= limits.critical_share else FindingSeverity.WARNING
     hint = "a full volume stops the broker: shorten retention, move replicas, or enlarge the volume"
     return finding_of(severity, subject, sentence, hint, log_dir=one.path)
 
@@ -77,14 +77,14 @@ def offline_log_dirs(view: ClusterView, limits: HealthThresholds) -> Iterator[He
     yield from _not_looked_at(view)
     faults = {(fault.broker, fault.path): fault for fault in view.storage_faults.log_dirs}
     yield from (
-        finding_of(Severity.CRITICAL, f"broker {one.broker}", one.sentence, one.hint) for one in faults.values()
+        finding_of(FindingSeverity.CRITICAL, f"broker {one.broker}", one.sentence, one.hint) for one in faults.values()
     )
     for broker, directories in sorted(view.log_dirs.items()):
         for one in directories:
             if one.error is not None and (broker, one.path) not in faults:
                 sentence = f"log directory {one.path} is offline ({one.error}), and so are its replicas"
                 hint = "check the disk of the offline log directory, then restart the broker"
-                yield finding_of(Severity.CRITICAL, f"broker {broker}", sentence, hint)
+                yield finding_of(FindingSeverity.CRITICAL, f"broker {broker}", sentence, hint)
 
 
 def _not_looked_at(view: ClusterView) -> Iterator[HealthFinding]:
@@ -101,17 +101,17 @@ def stuck_moves(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthF
         if gone:
             sentence = f"the reassignment cannot finish: it needs the offline or unknown {_brokers(gone)}"
             hint = f"start the reassignment's offline brokers, or run `logctl reassign cancel {topic}:{number}`"
-            yield finding_of(Severity.WARNING, subject, sentence, hint)
+            yield finding_of(FindingSeverity.WARNING, subject, sentence, hint)
         elif move.still_s is not None and move.still_s >= limits.still_s:
             sentence = f"the reassignment to {_brokers(move.adding)} has made no progress for {move.still_s:.0f} s"
             if move.behind_records is not None:
                 sentence += f", and the new replicas lack {counted(move.behind_records, 'record')} in total"
-            yield finding_of(Severity.WARNING, subject, sentence, _what_holds_back(view.throttles, topic))
+            yield finding_of(FindingSeverity.WARNING, subject, sentence, _what_holds_back(view.throttles, topic))
         elif move.still_s is None:
             unwatched.append(f"{topic}:{number}")
     if unwatched:
         sentence = f"{counted(len(unwatched), 'partition')} being reassigned: {first_ten(unwatched)}"
-        yield finding_of(Severity.INFO, CLUSTER, sentence, "add --watch 5s to check the reassignment's progress")
+        yield finding_of(FindingSeverity.INFO, CLUSTER, sentence, "add --watch 5s to check the reassignment's progress")
 
 
 def _what_holds_back(throttles: Throttles, topic: str) -> str:
@@ -128,7 +128,7 @@ def forgotten_throttles(view: ClusterView, limits: HealthThresholds) -> Iterator
     if view.moves:
         return
     # A rate without throttled replicas has no effect, nor have these without a rate.
-    severity = Severity.WARNING if topics and (brokers or every_broker) else Severity.INFO
+    severity = FindingSeverity.WARNING if topics and (brokers or every_broker) else FindingSeverity.INFO
     hint = "run `logctl reassign throttle clear --all` to remove all replication throttles"
     if topics:
         named = f"{counted(len(topics), 'topic')}: {first_ten([*topics])}"
@@ -145,13 +145,17 @@ def forgotten_throttles(view: ClusterView, limits: HealthThresholds) -> Iterator
 def uncompacted_logs(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
     for name, reason in sorted(view.uncompacted.items()):
         hint = "fix the compaction error, then run `logctl compact trigger`; the log grows until it is compacted"
-        yield finding_of(Severity.WARNING, f"partition {name}", f"the partition cannot be compacted: {reason}", hint)
+        yield finding_of(
+            FindingSeverity.WARNING, f"partition {name}", f"the partition cannot be compacted: {reason}", hint
+        )
 
 
 def damaged_logs(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
     for one in view.storage_faults.damage:
         hint = one._replace(is_tiered=one.topic in view.tiers).hint
-        yield finding_of(Severity.INFO if one.is_replaced else Severity.CRITICAL, one.subject, one.sentence, hint)
+        yield finding_of(
+            FindingSeverity.INFO if one.is_replaced else FindingSeverity.CRITICAL, one.subject, one.sentence, hint
+        )
 
 
 def expiring_certificates(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
@@ -161,7 +165,7 @@ def expiring_certificates(view: ClusterView, limits: HealthThresholds) -> Iterat
             "renew the TLS certificate; if logctl issued it, run `logctl node renew-certificates` for nodes on other "
             "machines, or `logctl tls init --replace --dir DIR`, where DIR is the folder of the certificates"
         )
-        severity = Severity.WARNING if days < 7 else Severity.INFO
+        severity = FindingSeverity.WARNING if days < 7 else FindingSeverity.INFO
         yield finding_of(severity, f"broker {broker}", f"the broker's TLS certificate expires in {left}", hint)
 
 
@@ -173,21 +177,22 @@ def open_listeners(view: ClusterView, limits: HealthThresholds) -> Iterator[Heal
                 "sasl.enabled.mechanisms=SCRAM-SHA-512"
             )
             yield finding_of(
-                Severity.INFO, f"broker {broker}", f"listener {one} accepts clients without authentication", hint
+                FindingSeverity.INFO, f"broker {broker}", f"listener {one} accepts clients without authentication", hint
             )
 
 
 def differing_settings(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
     return (
-        finding_of(Severity.WARNING, CLUSTER, setting.sentence, setting.hint) for setting in view.differing_settings
+        finding_of(FindingSeverity.WARNING, CLUSTER, setting.sentence, setting.hint)
+        for setting in view.differing_settings
     )
 
 
-def transaction_severity(transaction: BlockingTransaction, limits: HealthThresholds) -> Severity | None:
+def transaction_severity(transaction: BlockingTransaction, limits: HealthThresholds) -> FindingSeverity | None:
     """None for a transaction of a usual age. Some applications commit only every few minutes."""
     if transaction.is_older_than(limits.transaction_ms):
-        return Severity.CRITICAL if transaction.is_hanging else Severity.WARNING
-    return Severity.INFO if transaction.is_older_than(_USUAL_TRANSACTION_MS) else None
+        return FindingSeverity.CRITICAL if transaction.is_hanging else FindingSeverity.WARNING
+    return FindingSeverity.INFO if transaction.is_older_than(_USUAL_TRANSACTION_MS) else None
 
 
 def open_transactions(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:

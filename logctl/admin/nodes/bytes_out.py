@@ -39,13 +39,13 @@ class ReadMeter:
 
     def look(self, cluster: Cluster, view: ClusterView, deadline: Deadline) -> ByteRates:
         """Return the rates since the last look. Topics have a rate only if every broker has."""
-        if self._reuse.is_fresh("metrics", view.taken_s):
+        if self._reuse.is_fresh("bytes out", view.taken_s):
             return self._rates
         if self._addresses_s is None or view.taken_s - self._addresses_s >= _ADDRESSES_KEPT_S:
             self._addresses, self._addresses_s = _addresses(cluster, view, deadline.at_most(_PATIENCE_S)), view.taken_s
         counters = {}
         patience = deadline.at_most(2 * _PATIENCE_S)
-        with self._reuse.reading("metrics", view.taken_s, _REUSE):
+        with self._reuse.reading("bytes out", view.taken_s, _REUSE):
             for broker in self._addresses.keys() & view.brokers.keys() - view.silent.keys():
                 try:
                     if not patience.expired:

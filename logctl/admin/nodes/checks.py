@@ -20,9 +20,9 @@ from typing import Final, NamedTuple
 
 from logctl.admin.nodes import broker_checks, partition_checks, quorum_checks
 from logctl.admin.nodes.findings import (
+    FindingSeverity,
     HealthFinding,
     HealthThresholds,
-    Severity,
     not_made,
 )
 from logctl.admin.nodes.health import ClusterView, look
@@ -103,7 +103,7 @@ def judge(
 ) -> list[HealthFinding]:
     """The findings of the checks named in a view, the worst first. Pure."""
     findings = [finding._replace(check=name) for name in known(names) for finding in _made(CHECKS[name], view, limits)]
-    order = list(Severity)
+    order = list(FindingSeverity)
     return sorted(findings, key=lambda finding: order.index(finding.severity))
 
 

@@ -14,7 +14,7 @@ from logctl.client.link import NotOffered
 from logctl.common.errors import AccessDenied, LogctlError
 
 
-class Severity(str, Enum):  # noqa: UP042 - shown by its value in JSON
+class FindingSeverity(str, Enum):  # noqa: UP042 - shown by its value in JSON
     CRITICAL = "critical"
     WARNING = "warning"
     INFO = "info"
@@ -25,7 +25,7 @@ class HealthFinding(NamedTuple):
     `hint` are for the operator; code reads `code` and the other fields."""
 
     check: str
-    severity: Severity
+    severity: FindingSeverity
     subject: str
     sentence: str
     hint: str = ""
@@ -51,7 +51,7 @@ class HealthFinding(NamedTuple):
     @property
     def serious(self) -> bool:
         """More than worth knowing: it spoils the health of the cluster."""
-        return self.severity is not Severity.INFO
+        return self.severity is not FindingSeverity.INFO
 
 
 class HealthThresholds(NamedTuple):
@@ -73,23 +73,23 @@ finding_of: Final = partial(HealthFinding, "")
 def not_permitted(check: str, subject: str, title: str, error: LogctlError, right: str) -> HealthFinding:
     """Return the finding of a check for which the user lacks a right. `title` names the check in the sentence."""
     sentence, hint = f"{title} is not permitted: {error.message}", f"the health check needs {right}"
-    return HealthFinding(check, Severity.INFO, subject, sentence, hint, obstacle=error, missing_right=right)
+    return HealthFinding(check, FindingSeverity.INFO, subject, sentence, hint, obstacle=error, missing_right=right)
 
 
 def not_made(part: str, error: LogctlError) -> HealthFinding:
     """Return the finding of a check that could not read this part of the view."""
     if isinstance(error, AccessDenied) and error.kafka_name.endswith("AUTHORIZATION_FAILED"):
         return not_permitted("", CLUSTER, "the health check", error, RIGHTS[part])
-    severity = Severity.INFO if isinstance(error, NotOffered) else Severity.WARNING
+    severity = FindingSeverity.INFO if isinstance(error, NotOffered) else FindingSeverity.WARNING
     return finding_of(severity, CLUSTER, f"the health check could not run: {error.message}", error.hint, obstacle=error)
 
 
 def verdict(findings: Iterable[HealthFinding]) -> str:
     """'healthy', 'degraded' or 'critical', as the worst of the findings is."""
     severities = {one.severity for one in findings}
-    if Severity.CRITICAL in severities:
+    if FindingSeverity.CRITICAL in severities:
         return "critical"
-    return "degraded" if Severity.WARNING in severities else "healthy"
+    return "degraded" if FindingSeverity.WARNING in severities else "healthy"
 
 
 def first_ten(names: Sequence[object]) -> str:

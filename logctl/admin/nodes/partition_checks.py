@@ -6,9 +6,9 @@ from collections.abc import Callable, Iterator
 
 from logctl.admin.changes.snapshot import Partition
 from logctl.admin.nodes.findings import (
+    FindingSeverity,
     HealthFinding,
     HealthThresholds,
-    Severity,
     finding_of,
     first_ten,
 )
@@ -20,7 +20,7 @@ from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
 
 def offline_partitions(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
     hint = "start the brokers of the offline partitions; run `logctl partition list --offline` to find them"
-    yield from _by_topic(view, lambda _, one: one.leader is None, Severity.CRITICAL, "without a leader", hint)
+    yield from _by_topic(view, lambda _, one: one.leader is None, FindingSeverity.CRITICAL, "without a leader", hint)
 
 
 def under_replicated(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
@@ -28,7 +28,7 @@ def under_replicated(view: ClusterView, limits: HealthThresholds) -> Iterator[He
     yield from _by_topic(
         view,
         lambda name, one: bool(missing(one, _adding(view, name, one))),
-        Severity.WARNING,
+        FindingSeverity.WARNING,
         "with a replica that is not in sync",
         hint,
     )
@@ -38,7 +38,7 @@ def under_min_isr(view: ClusterView, limits: HealthThresholds) -> Iterator[Healt
     yield from _by_topic(
         view,
         lambda name, one: len(one.isr) < _must_have(view, name, one),
-        Severity.CRITICAL,
+        FindingSeverity.CRITICAL,
         "with fewer replicas in sync than min.insync.replicas (writes with acks=all fail)",
         "start the brokers that hold the out-of-sync replicas",
     )
@@ -48,7 +48,7 @@ def at_min_isr(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFi
     yield from _by_topic(
         view,
         lambda name, one: len(one.isr) == _must_have(view, name, one) and bool(missing(one, _adding(view, name, one))),
-        Severity.WARNING,
+        FindingSeverity.WARNING,
         "with only as many replicas in sync as min.insync.replicas",
         "do not restart a broker now: a partition at min.insync.replicas refuses acks=all writes if a replica fails",
     )
@@ -66,7 +66,7 @@ def _adding(view: ClusterView, topic: str, partition: Partition) -> tuple[int, .
 
 
 def _by_topic(
-    view: ClusterView, ill: Callable[[str, Partition], bool], severity: Severity, sentence: str, hint: str
+    view: ClusterView, ill: Callable[[str, Partition], bool], severity: FindingSeverity, sentence: str, hint: str
 ) -> Iterator[HealthFinding]:
     for name, topic in sorted(view.topics.items()):
         short = [entry for entry in topic.partitions if entry.leader is None or len(entry.isr) < len(entry.replicas)]
@@ -89,7 +89,7 @@ def preferred_leader(view: ClusterView, limits: HealthThresholds) -> Iterator[He
                 "preferred leader and in sync"
             )
             hint = "run `logctl partition elect --preferred --all` to elect the preferred leaders"
-            yield finding_of(Severity.INFO, f"broker {broker}", sentence, hint)
+            yield finding_of(FindingSeverity.INFO, f"broker {broker}", sentence, hint)
 
 
 def internal_topics(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
@@ -105,19 +105,19 @@ def internal_topics(view: ClusterView, limits: HealthThresholds) -> Iterator[Hea
             sentence = f"{len(found)} of {count} with fewer replicas than {goal}: {first_ten(found)}"
             command = f"run `logctl topic alter {name} --replication-factor {wanted}` to add the missing replicas"
             hint = command if len(view.brokers) >= wanted else f"start the missing brokers; then {command}"
-            yield finding_of(Severity.WARNING, f"topic {name}", sentence, hint, len(found))
+            yield finding_of(FindingSeverity.WARNING, f"topic {name}", sentence, hint, len(found))
 
 
 def rack_spread(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
     hint = "run `logctl reassign execute --repair-racks`, so that a rack failure affects fewer replicas"
     for name, numbers in crowded_partitions(view):
         sentence = f"{counted(len(numbers), 'partition')} in fewer racks than possible: {first_ten(numbers)}"
-        yield finding_of(Severity.WARNING, f"topic {name}", sentence, hint, len(numbers))
+        yield finding_of(FindingSeverity.WARNING, f"topic {name}", sentence, hint, len(numbers))
 
 
 def group_coordinators(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
     for fault, numbers in view.coordinator_faults.items():
-        severity = Severity.WARNING if fault.is_loading else Severity.CRITICAL
+        severity = FindingSeverity.WARNING if fault.is_loading else FindingSeverity.CRITICAL
         count = counted(len(numbers), "partition")
         sentence = f"{count} {fault} (some groups have no coordinator): {first_ten(numbers)}"
         hint = f"check the server log of the {OFFSETS_TOPIC} leaders; the affected groups can neither join nor commit"

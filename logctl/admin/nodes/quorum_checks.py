@@ -7,9 +7,9 @@ from typing import Final
 
 from logctl.admin.nodes.findings import (
     CLUSTER,
+    FindingSeverity,
     HealthFinding,
     HealthThresholds,
-    Severity,
     finding_of,
     not_made,
 )
@@ -25,18 +25,18 @@ def active_controller(view: ClusterView, limits: HealthThresholds) -> Iterator[H
     hint = "start a majority of the controllers: metadata changes and leader elections need an active controller"
     if isinstance(failure, NeedsKRaft):
         hint = "check that the brokers reach ZooKeeper: metadata changes and leader elections need a controller"
-        yield finding_of(Severity.INFO, CLUSTER, "this cluster uses ZooKeeper, whose own health is not checked")
+        yield finding_of(FindingSeverity.INFO, CLUSTER, "this cluster uses ZooKeeper, whose own health is not checked")
     if view.quorum is not None:
         if view.quorum.leader_id is None:
-            yield finding_of(Severity.CRITICAL, CLUSTER, "there is no active controller", hint)
+            yield finding_of(FindingSeverity.CRITICAL, CLUSTER, "there is no active controller", hint)
     elif failure is None or isinstance(failure, NotOffered):
         if view.controller_id < 0:
-            yield finding_of(Severity.CRITICAL, CLUSTER, "there is no active controller", hint)
+            yield finding_of(FindingSeverity.CRITICAL, CLUSTER, "there is no active controller", hint)
         elif view.controller_id in view.silent:
             sentence = f"the active controller does not answer: {view.silent[view.controller_id].message}"
-            yield finding_of(Severity.CRITICAL, f"broker {view.controller_id}", sentence, hint)
+            yield finding_of(FindingSeverity.CRITICAL, f"broker {view.controller_id}", sentence, hint)
     elif failure.kafka_name in _NO_LEADER or unanswered(failure):
-        yield finding_of(Severity.CRITICAL, CLUSTER, f"no controller answers: {failure.message}", hint)
+        yield finding_of(FindingSeverity.CRITICAL, CLUSTER, f"no controller answers: {failure.message}", hint)
     else:
         yield not_made("quorum", failure)
 
@@ -50,10 +50,10 @@ def lagging_quorum(view: ClusterView, limits: HealthThresholds) -> Iterator[Heal
     quorum = view.quorum
     late = [one for one in quorum.voters if _late(one, limits)]
     needed = len(quorum.voters) // 2 + 1
-    severity = Severity.WARNING
+    severity = FindingSeverity.WARNING
     hint = _REACHES_LEADER
     if len(quorum.voters) - len(late) < needed:
-        severity = Severity.CRITICAL
+        severity = FindingSeverity.CRITICAL
         hint = f"check the lagging voters: metadata changes need {needed} of {len(quorum.voters)} voters to be in sync"
     for one in late:
         yield finding_of(severity, f"node {one.node_id}", f"the metadata quorum voter {_how_late(one)}", hint)
@@ -62,7 +62,7 @@ def lagging_quorum(view: ClusterView, limits: HealthThresholds) -> Iterator[Heal
         # The leader lists a directory for minutes after its node has lost it.
         if one.node_id not in level and _late(one, limits):
             # Another check reports brokers that are gone.
-            here = Severity.WARNING if one.node_id in view.brokers else Severity.INFO
+            here = FindingSeverity.WARNING if one.node_id in view.brokers else FindingSeverity.INFO
             sentence = f"the metadata quorum observer {_how_late(one)}, so its metadata may be stale"
             yield finding_of(here, f"node {one.node_id}", sentence, f"{_REACHES_LEADER}, unless it was decommissioned")
 
@@ -79,15 +79,17 @@ def quorum_voters(view: ClusterView, limits: HealthThresholds) -> Iterator[Healt
                 f"the quorum lists the voter with directory id {one.directory_id}, but the node now has directory id "
                 f"{back[0].directory_id}; its metadata log directory may have been formatted again"
             )
-            yield finding_of(Severity.WARNING, f"node {one.node_id}", sentence, _replace_vote(quorum, one.node_id))
+            yield finding_of(
+                FindingSeverity.WARNING, f"node {one.node_id}", sentence, _replace_vote(quorum, one.node_id)
+            )
     count, nodes = len(quorum.voters), {one.node_id for one in (*quorum.voters, *quorum.observers)} | {*view.brokers}
     if count < _ENOUGH_VOTERS <= len(nodes):
         sentence = f"{counted(count, 'voter')} in the metadata quorum: one failed voter stops all metadata changes"
-        yield finding_of(Severity.WARNING, CLUSTER, sentence, _more_voters(view, quorum))
+        yield finding_of(FindingSeverity.WARNING, CLUSTER, sentence, _more_voters(view, quorum))
     elif count and count % 2 == 0:
         may_fail = f"it tolerates {counted(count // 2 - 1, 'failed voter')}, the same as a quorum of {count - 1}"
         sentence = f"{count} voters in the metadata quorum: {may_fail}"
-        yield finding_of(Severity.INFO, CLUSTER, sentence, _more_voters(view, quorum))
+        yield finding_of(FindingSeverity.INFO, CLUSTER, sentence, _more_voters(view, quorum))
 
 
 _ENOUGH_VOTERS: Final = 3

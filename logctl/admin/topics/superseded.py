@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
-from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.deadline import Deadline
 from logctl.client.positions import ranges
 from logctl.client.routing import Cluster
@@ -25,6 +24,8 @@ class KeySample(NamedTuple):
 
 def sample_keys(cluster: Cluster, topic: str, partitions: Sequence[int]) -> KeySample | None:
     """Read the ends of the first few partitions, for a limited time. None if the records cannot be read."""
+    from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
+
     deadline = Deadline(_TIMEOUT_S)
     places = [(topic, number) for number in partitions[:_PARTITIONS]]
     consumer = Consumer(cluster, [topic], ConsumeOptions(committed=True, timeout_s=_TIMEOUT_S))

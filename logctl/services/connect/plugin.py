@@ -83,6 +83,8 @@ PLUGIN = Plugin(
         ".connect.admin.health:connector_findings",
         ".connect.admin.health:connector_causes",
         cause_kinds=("connector-failed",),
+        incident_titles=("{Subject} is recovering", "{Subject} had failed"),
+        target_arguments=("connector", "connectors"),
     ),
     topics=(
         StateTopic(

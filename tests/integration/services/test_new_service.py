@@ -46,10 +46,10 @@ def list_(session):
 '''
 HEALTH = """
 from logctl.admin.causes.model import cause, read_remedy
-from logctl.admin.nodes.findings import HealthFinding, Severity
+from logctl.admin.nodes.findings import HealthFinding, FindingSeverity
 
 def beacon_findings(session, view, *, is_named):
-    return [HealthFinding("beacon", Severity.WARNING, "beacons", "topic beacons is missing")]
+    return [HealthFinding("beacon", FindingSeverity.WARNING, "beacons", "topic beacons is missing")]
 
 def beacon_causes(unexplained):
     for finding in unexplained.take_check("beacon"):

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final, cast
 from logctl.admin.causes.evidence import Unexplained
 from logctl.admin.causes.model import Cause, cause, change_remedy, positional, read_remedy
 from logctl.admin.contexts.session import Session
-from logctl.admin.nodes.findings import HealthFinding, Severity
+from logctl.admin.nodes.findings import FindingSeverity, HealthFinding
 from logctl.admin.nodes.health import ClusterView
 from logctl.admin.wording import counted
 from logctl.services.connect.plugin import CONNECT
@@ -38,7 +38,7 @@ def connector_findings(session: Session, view: ClusterView, *, is_named: bool) -
         names = [name for name, entry in expanded.items() if _has_failed(entry)]
     failed = [connector for connector in read_connectors(api, names).values() if connector.failures]
     hint = "Connect does not restart failed connectors or tasks: fix the cause, then restart the connector"
-    finding = HealthFinding(CONNECT.name, Severity.WARNING, "", "", hint, code=ConnectCode.CONNECTOR_FAILED)
+    finding = HealthFinding(CONNECT.name, FindingSeverity.WARNING, "", "", hint, code=ConnectCode.CONNECTOR_FAILED)
     return [
         finding._replace(
             subject=f"connector {connector.name}",

@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 from typing import Final
 
 from logctl.admin.changes.snapshot import Partition, Topic
-from logctl.admin.nodes.findings import Severity
+from logctl.admin.nodes.findings import FindingSeverity
 from logctl.admin.nodes.health import ClusterView, missing
 from logctl.admin.topics.sizes import sum_up
 from logctl.client.admin.log_dirs import Directories
@@ -90,7 +90,7 @@ def health_families(health: TimedHealth) -> list[Family]:
     counts = Counter((finding.check, finding.severity) for finding in findings)
     by_check = family("logctl_health_findings")
     for check in (check for check in health.checks if check not in hindered):
-        for severity in Severity:
+        for severity in FindingSeverity:
             by_check.add(counts[check, severity], check, severity.value)
     by_subject = family("logctl_health_finding")
     by_subject.rows += Counter((found.check, found.severity.value, found.subject) for found in findings).items()

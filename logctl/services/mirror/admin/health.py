@@ -15,7 +15,7 @@ from logctl.admin.causes.model import Cause, Kind, Remedy, cause, change_remedy,
 from logctl.admin.causes.retention import read_retention
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text
-from logctl.admin.nodes.findings import HealthFinding, Severity, not_permitted
+from logctl.admin.nodes.findings import FindingSeverity, HealthFinding, not_permitted
 from logctl.admin.nodes.health import ClusterView
 from logctl.admin.wording import counted, listed
 from logctl.client.deadline import Deadline, now_ms
@@ -102,7 +102,7 @@ def _read_findings(cluster: Cluster, name: str, deadline: Deadline) -> list[Heal
 
 
 def _finding(name: str, sentence: str, hint: str, code: MirrorCode = MirrorCode.PROBLEM) -> HealthFinding:
-    severity = Severity.INFO if code is MirrorCode.BEHIND else Severity.WARNING
+    severity = FindingSeverity.INFO if code is MirrorCode.BEHIND else FindingSeverity.WARNING
     return HealthFinding(MIRROR_CHECK, severity, f"mirror {name}", sentence, hint, code=code)
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from logctl.admin.causes.services import ServiceCode
 from logctl.admin.contexts.session import Session
-from logctl.admin.nodes.findings import HealthFinding, Severity
+from logctl.admin.nodes.findings import FindingSeverity, HealthFinding
 from logctl.admin.nodes.health import ClusterView
 from logctl.services.registry.admin.connection import registry_of
 from logctl.services.registry.plugin import REGISTRY
@@ -17,4 +17,4 @@ def registry_findings(session: Session, view: ClusterView, *, is_named: bool) ->
     if (problem := registry.write_problem()) is None:
         return []
     sentence, code = f"writes fail: {problem.message}", ServiceCode.WRITES_FAIL
-    return [HealthFinding(REGISTRY.name, Severity.WARNING, REGISTRY.title, sentence, problem.hint, code=code)]
+    return [HealthFinding(REGISTRY.name, FindingSeverity.WARNING, REGISTRY.title, sentence, problem.hint, code=code)]

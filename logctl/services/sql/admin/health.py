@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 from logctl.admin.causes.evidence import Unexplained
 from logctl.admin.causes.model import Cause, cause, read_remedy
 from logctl.admin.contexts.session import Session
-from logctl.admin.nodes.findings import HealthFinding, Severity, not_permitted
+from logctl.admin.nodes.findings import FindingSeverity, HealthFinding, not_permitted
 from logctl.admin.nodes.health import ClusterView
 from logctl.admin.wording import counted
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError
@@ -67,7 +67,7 @@ def query_findings(session: Session, view: ClusterView, *, is_named: bool) -> li
 
 
 def _warning(subject: str, sentence: str, hint: str | None) -> HealthFinding:
-    return HealthFinding(SQL_CHECK, Severity.WARNING, subject, sentence, hint or "")
+    return HealthFinding(SQL_CHECK, FindingSeverity.WARNING, subject, sentence, hint or "")
 
 
 def findings_of_queries(queries: Sequence[tuple[QueryDefinition, QueryCondition]], now_ms: int) -> list[HealthFinding]:
@@ -86,7 +86,7 @@ def findings_of_queries(queries: Sequence[tuple[QueryDefinition, QueryCondition]
             findings.append(_warning(subject, sentence, condition.advice)._replace(code=code))
         elif condition.state == "unknown" and query.engine == "flink":
             sentence = f"the state of the SQL query is unknown: {condition.problem}"
-            findings.append(HealthFinding(SQL_CHECK, Severity.INFO, subject, sentence, condition.advice or ""))
+            findings.append(HealthFinding(SQL_CHECK, FindingSeverity.INFO, subject, sentence, condition.advice or ""))
         if status := condition.status:
             counts = {"late record": status.late, "unreadable record": status.unreadable}
             left_out = [counted(number, noun) for noun, number in counts.items() if number]
@@ -94,7 +94,7 @@ def findings_of_queries(queries: Sequence[tuple[QueryDefinition, QueryCondition]
             facts += [f"has counted {counted(status.failed_rows, 'failed row')}"] if status.failed_rows else []
             if facts:
                 sentence, hint = f"the query {' and '.join(facts)}", f"`logctl sql query describe {query.id}`"
-                findings.append(HealthFinding(SQL_CHECK, Severity.INFO, subject, sentence, f"see {hint}"))
+                findings.append(HealthFinding(SQL_CHECK, FindingSeverity.INFO, subject, sentence, f"see {hint}"))
     if unassigned:
         several = f"{len(unassigned):,} continuous queries are"
         which = f"query {unassigned[0][0].id} is" if len(unassigned) == 1 else several

@@ -19,7 +19,7 @@ from logctl.admin.groups.lag_verdict import LagVerdict
 from logctl.admin.moves.throttles import RATES, REPLICAS, Throttles
 from logctl.admin.nodes.checks import judge
 from logctl.admin.nodes.damage import LogDamage, StorageFaults, with_intact_copies
-from logctl.admin.nodes.findings import HealthFinding, Severity, verdict
+from logctl.admin.nodes.findings import FindingSeverity, HealthFinding, verdict
 from logctl.admin.nodes.health import ClusterView, ReassignmentProgress
 from logctl.admin.nodes.health_monitor import HealthReport
 from logctl.admin.nodes.reuse import Reuse
@@ -447,7 +447,7 @@ def test_the_group_of_a_continuous_query_is_never_to_be_reset(word, start):
 
 
 def test_a_dead_instance_is_not_taken_for_the_whole_sql_service():
-    finding = HealthFinding("sql", Severity.WARNING, "service s2", "s2 has died", code=ServiceCode.LOCAL_DOWN)
+    finding = HealthFinding("sql", FindingSeverity.WARNING, "service s2", "s2 has died", code=ServiceCode.LOCAL_DOWN)
     assert [cause["title"] for cause in causes_of(Evidence(SOUND, [finding], NOW_MS))] == [
         "SQL service instance s2 is down"
     ]

@@ -27,7 +27,7 @@ from logctl.admin.changes.journal import Invocation, Journal
 from logctl.admin.changes.operation import Plan, Risk
 from logctl.admin.changes.state_check import Remaining
 from logctl.admin.nodes import checks
-from logctl.admin.nodes.findings import HealthFinding, Severity
+from logctl.admin.nodes.findings import FindingSeverity, HealthFinding
 from logctl.admin.runner import run_health_checks
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
@@ -207,7 +207,7 @@ def test_a_step_that_took_effect_after_the_preview_is_verified_and_not_repeated(
 # -- gates -------------------------------------------------------------------------------------------------------------
 
 
-FINDING = HealthFinding("under-replicated", Severity.WARNING, "topic orders", "3 replicas are behind")
+FINDING = HealthFinding("under-replicated", FindingSeverity.WARNING, "topic orders", "3 replicas are behind")
 
 
 def test_a_closed_gate_stops_a_plan_before_its_first_step(

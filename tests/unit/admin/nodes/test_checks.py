@@ -10,7 +10,7 @@ from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.moves.throttles import RATES, REPLICAS, Throttles
 from logctl.admin.nodes.checks import CHECKS, judge
 from logctl.admin.nodes.damage import LogDamage, StorageFaults
-from logctl.admin.nodes.findings import HealthFinding, Severity, verdict
+from logctl.admin.nodes.findings import FindingSeverity, HealthFinding, verdict
 from logctl.admin.nodes.health import ClusterView, ReassignmentProgress, _watched
 from logctl.admin.nodes.open_listeners import open_listeners
 from logctl.admin.nodes.shared_settings import DifferingSetting
@@ -398,10 +398,10 @@ def test_many_partitions_of_a_topic_are_one_finding() -> None:
 def test_the_worst_comes_first_and_gives_the_verdict() -> None:
     view = with_partition(partition(leader=None, isr=(1,)), silent={2: Unreachable("mute")})
     found = judge(view)
-    assert [one.severity for one in found] == sorted((one.severity for one in found), key=list(Severity).index)
+    assert [one.severity for one in found] == sorted((one.severity for one in found), key=list(FindingSeverity).index)
     assert verdict(found) == "critical"
-    assert verdict([HealthFinding("x", Severity.INFO, "a", "b")]) == "healthy"
-    assert verdict([HealthFinding("x", Severity.WARNING, "a", "b")]) == "degraded"
+    assert verdict([HealthFinding("x", FindingSeverity.INFO, "a", "b")]) == "healthy"
+    assert verdict([HealthFinding("x", FindingSeverity.WARNING, "a", "b")]) == "degraded"
 
 
 @pytest.mark.parametrize("part", ["min_isr", "moves", "log_dirs", "quorum"])

@@ -9,7 +9,7 @@ import pytest
 from support.fakes.scripted import SILENCE, ScriptedCluster
 
 from logctl.admin.nodes.checks import find, judge
-from logctl.admin.nodes.findings import HealthFinding, Severity, verdict
+from logctl.admin.nodes.findings import FindingSeverity, HealthFinding, verdict
 from logctl.admin.nodes.health import _ASKS, PARTS, ClusterView, look
 from logctl.admin.nodes.reuse import Reuse
 from logctl.client.connections import Client, parse_addresses
@@ -78,7 +78,7 @@ def test_without_a_controller_the_cluster_is_critical() -> None:
     with ScriptedCluster(1) as scripted:
         scripted.answer("DescribeQuorum", quorum(code=errors.LEADER_NOT_AVAILABLE))
         [found] = checked(scripted, "controller", timeout_s=1.0)
-    assert (found.severity, found.subject) == (Severity.CRITICAL, "cluster")
+    assert (found.severity, found.subject) == (FindingSeverity.CRITICAL, "cluster")
     assert found.sentence.startswith("no controller answers: cannot describe the metadata quorum: LEADER_NOT_AVAILABLE")
 
 
@@ -98,7 +98,7 @@ def test_a_controller_without_an_answer_is_reported() -> None:
     with ScriptedCluster(1) as scripted:
         scripted.answer("DescribeQuorum", lambda request, version: SILENCE)
         [found] = checked(scripted, "controller", timeout_s=1.0)
-    assert found.severity is Severity.CRITICAL
+    assert found.severity is FindingSeverity.CRITICAL
     assert "did not answer in time" in found.sentence
 
 
@@ -150,7 +150,7 @@ def test_a_check_that_is_not_permitted_is_no_fault_but_closes_a_gate() -> None:
         scripted.answer("DescribeQuorum", quorum(code=errors.CLUSTER_AUTHORIZATION_FAILED))
         with Client(parse_addresses(scripted.bootstrap)) as client:
             [found] = find(Cluster(client), ["lagging-quorum"], Deadline(10.0))
-    assert (found.severity, found.missing_right) == (Severity.INFO, "Describe on the cluster")
+    assert (found.severity, found.missing_right) == (FindingSeverity.INFO, "Describe on the cluster")
 
 
 @pytest.mark.parametrize(("cost_s", "requests"), [(0.001, 4), (1.0, 2)])
