@@ -246,7 +246,7 @@ class AclTransition:
             reasons[moment] = {held.rule: None for held in deciding if held.denies != is_allowed}
             if is_allowed and not _covered(acls)[moment]:
                 reasons[moment][None] = None
-        return AccessChange(principal, excepted, kind, pattern, outcome, *reasons)
+        return AccessChange(principal, excepted, kind, pattern, outcome, reasons[0], reasons[1])
 
     def _outcomes(self, kind: str, chain: _Chain, principal: str) -> tuple[Outcome, ...]:
         """Return what the principal gains and loses, by host."""

@@ -26,6 +26,7 @@ def with_consequences(planned: PlaybookPlan, session: Session) -> PlaybookPlan:
     chosen = {id(step) for step in sorted(changing, key=lambda step: -step.risk)[:_STEPS_ASSESSED]}
     earlier, new_topics, known = Projection(), dict[Resource, State](), list[Consequence]()
     steps: list[PlannedStep] = []
+    is_limit_named = False
     for step in planned.steps:
         if (plan := step.plan) is None or not plan.steps:
             steps.append(step)
@@ -39,6 +40,10 @@ def with_consequences(planned: PlaybookPlan, session: Session) -> PlaybookPlan:
             if consequences and _builds_on(earlier, plan, new_topics):
                 consequences.append(unknown("the figures are those of the cluster now, before the earlier steps"))
             plan = plan._replace(consequences=tuple(consequences))
+        elif not is_limit_named:
+            is_limit_named = True
+            message = f"only the {_STEPS_ASSESSED} riskiest of {len(changing):,} steps were assessed"
+            plan = plan._replace(consequences=(unknown(message),))
         earlier.add(plan)
         steps.append(step._replace(plan=plan))
     return planned._replace(steps=tuple(steps))
