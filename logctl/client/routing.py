@@ -149,6 +149,7 @@ class Cluster:
         self.last_topics: dict[str, Any] = {}
         """The topics that were last made of metadata, by name; their unchanged parts are used again."""
         self._entrance: Address | None = None
+        self._whole: tuple[Any, Metadata, dict[str, Any]] | None = None
         self._learnt: tuple[Any, Metadata] | None = None
 
     # -- asking ------------------------------------------------------------------------------------------------------
@@ -270,7 +271,7 @@ class Cluster:
             ) from None
         except Unreachable:
             response = self._ask_each_entrance(request, deadline)
-        return self._learn(response)
+        return self._learn(response, is_whole=topics is None)
 
     def _ask_each_entrance(self, request: Message, deadline: Deadline) -> Any:
         """Ask anew, and go on to the next bootstrap address while a broker closes the connection at the request."""
@@ -299,11 +300,16 @@ class Cluster:
         hint = faults[0].hint[:1].lower() + faults[0].hint[1:]
         return Unreachable(f"the broker at {address} has left the cluster, because {offline}", hint)
 
-    def _learn(self, response: Any) -> Metadata:
+    def _learn(self, response: Any, *, is_whole: bool = False) -> Metadata:
+        """`is_whole`: the response has all topics. What was derived from it outlasts requests for fewer topics."""
         if self._learnt is not None and self._learnt[0] is response:
             return self._learnt[1]
-        self.derived.clear()
-        learnt = metadata_from(response)
+        if self._whole is not None and self._whole[0] is response:
+            _, learnt, self.derived = self._whole
+        else:
+            learnt, self.derived = metadata_from(response), {}
+        if is_whole:
+            self._whole = response, learnt, self.derived
         self.cluster_id, self.controller_id, self.brokers, _ = learnt
         for topic in response.topics:
             if topic.error_code == errors.NONE:

@@ -168,8 +168,8 @@ class ClientConversation:
         self._room = FrameRoom(limit_bytes, peer)
         self._last_id = 0
         self._api_versions_version = API[API_VERSIONS].versions.highest
-        self._last_metadata: tuple[int, bytes, Any] = (-1, b"", None)
-        """Version, frame and response: of a large cluster they are asked for again and again, and seldom changed."""
+        self._last_metadata: dict[bool, tuple[int, bytes, Any]] = {}
+        """Version, frame and response, by whether all topics were asked for. Polled metadata seldom changes."""
 
     def negotiate(self) -> list[Any]:
         """Ask which APIs the broker serves, in the newest version that it may support."""
@@ -221,7 +221,7 @@ class ClientConversation:
             )
         _, version, request, context = self.pending[0]
         try:
-            response = self._decoded(frame, request.api_key, version)
+            response = self._decoded(frame, request, version)
         except MalformedMessage as problem:
             raise OperationFailed(f"{self._peer} sent a response that cannot be read: {problem}") from None
         self.pending.popleft()
@@ -229,14 +229,15 @@ class ClientConversation:
             self._learn_versions(response, version)
         return CorrelatedResponse(version, request, response, context)
 
-    def _decoded(self, frame: memoryview, key: int, version: int) -> Any:
-        """The response in a frame. Metadata that is the same as last time is the same object."""
-        if key != METADATA:
-            return decode_response(frame, key, version)
-        body = bytes(frame[_CORRELATION_ID_BYTES:])
-        if self._last_metadata[:2] != (version, body):
-            self._last_metadata = version, body, decode_response(frame, key, version)
-        return self._last_metadata[2]
+    def _decoded(self, frame: memoryview, request: Message, version: int) -> Any:
+        """The response in a frame. Metadata that is the same as last time is the same object. The metadata of all
+        topics is kept apart, so that a request for a few topics does not displace it."""
+        if request.api_key != METADATA:
+            return decode_response(frame, request.api_key, version)
+        body, is_whole = bytes(frame[_CORRELATION_ID_BYTES:]), getattr(request, "topics", ()) is None
+        if self._last_metadata.get(is_whole, ())[:2] != (version, body):
+            self._last_metadata[is_whole] = version, body, decode_response(frame, METADATA, version)
+        return self._last_metadata[is_whole][2]
 
     def _learn_versions(self, response: ApiVersionsResponse, asked_in: int) -> None:
         """Keep what is offered, or choose an older version for the next `negotiate()`."""

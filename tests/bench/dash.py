@@ -314,13 +314,15 @@ def topic_verdicts(count: int, runs: dict[str, list[Measured]]) -> Iterable[str]
             yield verdict(f"{count} topics: {name}, ratio to kaskade, target", ours[name] / kaskade[name], limit)
 
 
-def print_topics(counts: Sequence[int], rounds: int, kaskade: str | None) -> None:
+def print_topics(counts: Sequence[int], rounds: int, kaskade: str | None, against: str | None) -> None:
     table, verdicts = [], []
     for count in counts:
         names = [f"a-topic-{number:05}" for number in range(count)]
         with tempfile.TemporaryDirectory() as folder, running_node(Path(folder) / "node") as node:
             create_topics(node.address, names)
             programs = {"logctl dash": [LOGCTL, "dash", "-b", node.address, "topics"]}
+            if against:
+                programs["other logctl"] = [against, "dash", "-b", node.address, "topics"]
             if kaskade:
                 programs["kaskade"] = [kaskade, "admin", "-b", node.address]
             runs: dict[str, list[Measured]] = {name: [] for name in programs}
@@ -335,13 +337,14 @@ def print_topics(counts: Sequence[int], rounds: int, kaskade: str | None) -> Non
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--kaskade", help="its executable")
+    parser.add_argument("--against", help="the executable of another logctl, for the first table")
     parser.add_argument("--topics", type=int, nargs="*", default=[300, 3000])
     parser.add_argument("--partitions", type=int, default=10_000)
     parser.add_argument("--round-trip-ms", type=int, default=200)
     parser.add_argument("--rounds", type=int, default=3)
     options = parser.parse_args()
     if options.topics:
-        print_topics(options.topics, options.rounds, options.kaskade)
+        print_topics(options.topics, options.rounds, options.kaskade, options.against)
     if options.partitions:
         print_partitions(options.partitions, options.rounds)
     if options.round_trip_ms:

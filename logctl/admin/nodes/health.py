@@ -161,11 +161,14 @@ def faulty_topics(view: ClusterView) -> dict[str, PartitionCounts]:
     found = {}
     for name, topic in view.topics.items():
         offline = under_replicated = under_min_isr = 0
+        min_isr = view.min_isr.get(name, 0)
         for one in topic.partitions:
+            if one.isr == one.replicas and one.leader is not None and not min_isr:
+                continue
             move = view.moves.get((name, one.number))
             offline += one.leader is None
             under_replicated += bool(missing(one, move.adding if move is not None else ()))
-            under_min_isr += len(one.isr) < view.min_isr.get(name, 0)
+            under_min_isr += len(one.isr) < min_isr
         if offline or under_replicated or under_min_isr:
             found[name] = PartitionCounts(offline, under_replicated, under_min_isr)
     return found

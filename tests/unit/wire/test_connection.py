@@ -122,6 +122,17 @@ def test_a_broker_that_refuses_every_version_or_has_another_error_ends_the_conne
         put(client, answer_to(header, ApiVersionsResponse(error_code=errors.INVALID_REQUEST)))
 
 
+def test_unchanged_metadata_of_all_topics_is_decoded_once_across_a_request_for_no_topic() -> None:
+    client, responses = negotiated(SERVED), []
+    for topics, cluster_id in ((None, "a"), ([], "b"), (None, "a"), (None, "c")):
+        header, _ = received(client.send(MetadataRequest(topics=topics)))
+        responses += [
+            answer.response for answer in put(client, answer_to(header, MetadataResponse(cluster_id=cluster_id)))
+        ]
+    assert responses[2] is responses[0]
+    assert [response.cluster_id for response in responses] == ["a", "b", "a", "c"]
+
+
 def test_an_api_that_is_not_served_or_only_in_other_versions_is_named() -> None:
     client = negotiated({18: Versions(0, 5), 1: Versions(0, 3)})
     with pytest.raises(NotOffered, match=r"does not offer Metadata \(key 3\)"):
