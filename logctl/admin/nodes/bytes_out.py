@@ -1,4 +1,8 @@
-"""Bytes a second that consumers read. No Kafka request reports them, so they come from the nodes' metrics endpoints."""
+"""Bytes a second that consumers read. No Kafka request reports them, so they come from the nodes' metrics endpoints.
+
+Like Apache Kafka's BytesOutPerSec, a node's counter includes the batches that this process fetches for the age of a
+group's lag. On a quiet topic these are as many bytes as the group reads, so they are subtracted.
+"""
 
 from __future__ import annotations
 
@@ -10,6 +14,7 @@ from typing import Final
 
 from logctl.admin.nodes.health import ClusterView
 from logctl.admin.nodes.reuse import Reuse
+from logctl.admin.records.sample import sampled_bytes
 from logctl.admin.topics.byte_rates import ByteRates
 from logctl.client.admin.configs import Entity, describe_each
 from logctl.client.deadline import Deadline
@@ -36,6 +41,7 @@ class ReadMeter:
         self._addresses: dict[int, tuple[str, int]] = {}
         self._addresses_s: float | None = None
         self._last: tuple[float, Mapping[int, Counters]] = (0.0, {})
+        self._sampled: Mapping[int, Counters] = {}
 
     def look(self, cluster: Cluster, view: ClusterView, deadline: Deadline) -> ByteRates:
         """Return the rates since the last look. Topics have a rate only if every broker has."""
@@ -43,25 +49,33 @@ class ReadMeter:
             return self._rates
         if self._addresses_s is None or view.taken_s - self._addresses_s >= _ADDRESSES_KEPT_S:
             self._addresses, self._addresses_s = _addresses(cluster, view, deadline.at_most(_PATIENCE_S)), view.taken_s
-        counters = {}
+        counters, sampled = {}, {}
         patience = deadline.at_most(2 * _PATIENCE_S)
         with self._reuse.reading("bytes out", view.taken_s, _REUSE):
             for broker in self._addresses.keys() & view.brokers.keys() - view.silent.keys():
                 try:
                     if not patience.expired:
+                        sampled[broker] = sampled_bytes(view.cluster_id, broker)
                         counters[broker] = _scrape(*self._addresses[broker])
                 except (OSError, HTTPException):
                     del self._addresses[broker]
-        return self.take(view, counters)
+        return self.take(view, counters, sampled)
 
-    def take(self, view: ClusterView, counters: Mapping[int, Counters]) -> ByteRates:
-        """Compare the counters by broker and topic with the last. A counter that fell belongs to a restarted node."""
+    def take(
+        self, view: ClusterView, counters: Mapping[int, Counters], sampled: Mapping[int, Counters] = {}
+    ) -> ByteRates:
+        """Compare the counters by broker and topic with the last. A counter that fell belongs to a restarted node.
+        `sampled`: the part of each counter that this process has fetched."""
         (before_s, before), self._last = self._last, (view.taken_s, counters)
+        sampled_before, self._sampled = self._sampled, sampled
         by_topic, by_broker = dict.fromkeys(view.topics, 0.0), {}
         for broker in counters.keys() & before.keys() if view.taken_s > before_s else ():
             now, then = counters[broker], before[broker]
             sent = {topic: now.get(topic, 0) - then.get(topic, 0) for topic in now.keys() | then.keys()}
             if min(sent.values(), default=0) >= 0:
+                own_now, own_then = sampled.get(broker, {}), sampled_before.get(broker, {})
+                for topic in own_now.keys() & sent.keys():
+                    sent[topic] = max(0, sent[topic] - own_now[topic] + own_then.get(topic, 0))
                 by_broker[broker] = sum(sent.values()) / (view.taken_s - before_s)
                 for topic in sent.keys() & by_topic.keys():
                     by_topic[topic] += sent[topic] / (view.taken_s - before_s)

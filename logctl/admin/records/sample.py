@@ -14,6 +14,7 @@ between the offset and the end, there is nothing to read there.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from threading import Lock
 from typing import Any, Final, NamedTuple
 
 from logctl.client.aborted import batches_read
@@ -31,6 +32,10 @@ _MOST_BYTES: Final = 16 << 20
 _FETCH: Final = FetchOptions(_MOST_BYTES, _FIRST_BYTES, committed=True)
 _GROWTH: Final = 8
 _PATIENCE_S: Final = 5.0
+
+_sampled_bytes: Final[dict[tuple[str | None, int], dict[str, int]]] = {}
+"""By cluster id and broker, then by topic."""
+_sampled_lock: Final = Lock()
 
 
 class Span(NamedTuple):
@@ -101,6 +106,19 @@ def glance(cluster: Cluster, wanted: Mapping[TopicPartition, Span], deadline: De
     return seen
 
 
+def sampled_bytes(cluster_id: str | None, broker: int) -> dict[str, int]:
+    """Return, by topic, the bytes of batches that all samples of this process have fetched from the broker."""
+    with _sampled_lock:
+        return dict(_sampled_bytes.get((cluster_id, broker), {}))
+
+
+def _count(cluster: Cluster, answers: Mapping[TopicPartition, Any]) -> None:
+    with _sampled_lock:
+        for partition, answer in answers.items():
+            by_topic = _sampled_bytes.setdefault((cluster.cluster_id, cluster.leaders[partition].node_id), {})
+            by_topic[partition[0]] = by_topic.get(partition[0], 0) + len(answer.records or b"")
+
+
 def _round(
     cluster: Cluster, pending: dict[TopicPartition, _Open], seen: SampledPartitions, deadline: Deadline
 ) -> dict[TopicPartition, LogctlError]:
@@ -108,6 +126,7 @@ def _round(
     cursors = [FetchCursor(partition, sample.reached, max_bytes=sample.bytes) for partition, sample in pending.items()]
     cursors.sort(key=lambda cursor: -cursor.max_bytes)
     answers, trouble, _ = fetch_once(cluster, cursors, _FETCH, deadline.at_most(deadline.left_s / 2))
+    _count(cluster, answers)
     for partition, answer in answers.items():
         sample, code = pending[partition], answer.error_code
         if code:

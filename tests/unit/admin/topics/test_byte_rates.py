@@ -52,6 +52,13 @@ def test_bytes_out_need_two_counters_of_a_node_that_kept_running():
     assert meter.take(view(31), {1: {"t": 800}, 2: {}}) == ({}, {1: 10})
 
 
+def test_bytes_out_leave_out_the_samples_of_this_process():
+    meter = ReadMeter()
+    meter.take(view(1), {1: {"t": 500}, 2: {"t": 500}}, {1: {"t": 100}})
+    sampled = {1: {"t": 400}, 2: {"t": 20}}
+    assert meter.take(view(11), {1: {"t": 900}, 2: {"t": 510}}, sampled) == ({"t": 10}, {1: 10, 2: 0})
+
+
 @pytest.mark.parametrize(
     ("listener", "host", "address"),
     [
