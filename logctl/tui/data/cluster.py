@@ -18,8 +18,9 @@ _SERVICE_FLAGS: Final = (
     ("--registry", "schema.registry.url", ("schema", "playbook", "state")),
 )
 _ADDRESS_PROPERTIES: Final = ("bootstrap.servers", "metadata.broker.list")
-_ADVISED_COMMAND: Final = re.compile(r"(?<=`)logctl [^`|]+(?=`)|(?:^|(?<=: ))logctl [a-z]+ [^`|;]+$")
-"""A command in backticks, behind a colon at the end of a sentence, or alone."""
+_COMMAND: Final = r"""logctl [a-z]+ (?:'[^']*'|"[^"]*"|\\.|[^`|;'"\\])+"""
+_ADVISED_COMMANDS: Final = re.compile(rf"(?<=`)(logctl [^`|]+)(?=`)|(?:^|(?<=: )){_COMMAND}(?:; {_COMMAND})*$")
+"""A command in backticks, or commands between semicolons that are behind a colon at the end of a sentence, or alone."""
 _NAMES_CLUSTER: Final = re.compile(r" (?:-[bC]|--from) ")
 
 
@@ -96,7 +97,9 @@ class ShownCluster(NamedTuple):
             before, dashes, after = command[0].partition(" -- ")
             return f"{before} {shell_words.join(self.flags)}{dashes}{after}"
 
-        return _ADVISED_COMMAND.sub(with_flags, text)
+        return _ADVISED_COMMANDS.sub(
+            lambda match: with_flags(match) if match[1] else re.sub(_COMMAND, with_flags, match[0]), text
+        )
 
     def _service_flags(self, noun: str) -> list[str]:
         """The flags for the services that the dashboard's own flags name, where the noun's commands use them."""

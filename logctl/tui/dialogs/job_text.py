@@ -64,22 +64,18 @@ def body_lines(job: Job, width: int, *, verbose: bool = False) -> list[Line]:
     has_results = job.confirmed_s is not None and job.state.over
     shown = None if is_moving else job.verbose_preview if verbose else job.preview
     results = [line for line in job.lines[:] if not _repeats_error(job, line)]
-    consequences = [
-        line._replace(text=job.cluster.advice(line.text))
-        for line in (shown.consequences if shown and not has_results else ())
-    ]
     blocks: list[Sequence[Line]] = [
         list(_error_lines(job)),
-        styled_lines(consequences, width),
+        styled_lines(shown.consequences if shown and not has_results else (), width, job.cluster.advice),
         _progress_grid(job, width) if is_moving else (),
         list(checklist_lines(job.checklist)) if job.checklist is not None else (),
-        [[("✓ ", GOOD), (text, "")] if role == GOOD else [(text, role)] for text, role in results],
+        [[("✓ ", GOOD), (text, "")] if role == GOOD else [(job.cluster.advice(text), role)] for text, role in results],
     ]
     if shown is not None and job.checklist is None and not has_results:
         steps, *tables, differences = detail_blocks(shown, width)
         blocks += [*tables, steps, differences] if job.grid_moves else [steps, *tables, differences]
     elif job.plan is not None:
-        blocks.append([[(note, WARNING)] for note in job.plan.notes])
+        blocks.append([[(job.cluster.advice(note), WARNING)] for note in job.plan.notes])
     return [line for block in blocks if block for line in ((), *block)][1:]
 
 
@@ -87,7 +83,10 @@ def _progress_grid(job: Job, width: int) -> list[Line]:
     """Return the plan's warnings, and the grid with the progress of each partition."""
     assert job.preview is not None
     warnings = (line for line in job.preview.consequences if line.role is LineRole.WARNING)
-    return [*styled_lines(warnings, width), *grid_lines(job.grid_moves, width, _GRID_ROWS, job.progress.copied)]
+    return [
+        *styled_lines(warnings, width, job.cluster.advice),
+        *grid_lines(job.grid_moves, width, _GRID_ROWS, job.progress.copied),
+    ]
 
 
 def _repeats_error(job: Job, result: Span) -> bool:

@@ -29,6 +29,8 @@ class FormModel:
 
     def __init__(self) -> None:
         self.facts: dict[str, Any] = {}
+        self.advice: Callable[[str], str] = str
+        """Names the shown cluster in the commands that a text advises."""
 
     def fields(self, values: FieldValues) -> Sequence[FormField]:
         """The same fields for all values; labels, options, notes and what is hidden may differ."""
@@ -73,9 +75,9 @@ class HandMadeForm(FormModel):
         run = plan_change(session, request.task.operation(request.arguments))
         run.rehearse()
         shown = (entry for entry in run.plan.consequences or () if entry.severity or entry.kind not in self.left_out)
-        lines = consequence_rows(shown, run.plan.warnings, width)
+        lines = consequence_rows(shown, run.plan.warnings, width, self.advice)
         if not run.plan.steps:
-            return [*lines, *([(f"{note}; nothing to do", MUTED)] for note in run.plan.notes)]
+            return [*lines, *([(f"{self.advice(note)}; nothing to do", MUTED)] for note in run.plan.notes)]
         return [*lines, *self.plan_lines(session, run.plan, width)]
 
     def plan_lines(self, session: Session, plan: Plan, width: int) -> list[Line]:
@@ -87,7 +89,9 @@ class HandMadeForm(FormModel):
         return [line for table in tables for line in table] or ([] if plan.consequences else steps)
 
 
-def consequence_rows(consequences: Iterable[Consequence], warnings: Iterable[str], width: int) -> list[Line]:
+def consequence_rows(
+    consequences: Iterable[Consequence], warnings: Iterable[str], width: int, advice: Callable[[str], str]
+) -> list[Line]:
     """Return the consequences as the preview shows them, without the margin if no line has a mark there."""
     from logctl.admin.changes.preview import consequence_lines
     from logctl.tui.dialogs.preview_text import styled_lines
@@ -95,7 +99,7 @@ def consequence_rows(consequences: Iterable[Consequence], warnings: Iterable[str
     lines = consequence_lines(consequences, warnings, _MORE)
     if not any(line.lead.startswith("!") for line in lines):
         lines = [line._replace(lead=line.lead[2:]) for line in lines]
-    return styled_lines(lines, width)
+    return styled_lines(lines, width, advice)
 
 
 class _Unset(dict[str, Any]):

@@ -91,6 +91,7 @@ def test_a_command_names_the_cluster_also_where_the_flags_did_not(target, contex
         ("run `logctl topic create t`, then wait", "run `logctl topic create t -b h:1`, then wait"),
         ("to lift it: logctl group peek -- -g", "to lift it: logctl group peek -b h:1 -- -g"),
         ("logctl node start 2", "logctl node start 2 -b h:1"),
+        ("remove: logctl acl revoke 'a;b'; logctl x y", "remove: logctl acl revoke 'a;b' -b h:1; logctl x y -b h:1"),
         ("logctl node start 2 -C a", None),
         ("read `logctl node logs 2`; logctl has no more", None),
     ],
