@@ -379,9 +379,17 @@ class DashboardApp(App[None], inherit_bindings=False):
     def _press(self, key: str | None) -> bool:
         """Whether the key has an action."""
         action = next((action for action in self.actions() if key in action.key.split("|")), None)
-        if action is not None:
+        if action is not None and self._is_meant_for_other_row(action):
+            self.say(f"the selected row has changed; press {action.shown_key} again for: {action.label}", error=True)
+        elif action is not None:
             self.do(action)
         return action is not None
+
+    def _is_meant_for_other_row(self, action: Action) -> bool:
+        """Whether the key started another change on the row that was selected before the rows changed."""
+        item = self.table.take_left_item() if self.table is not None and action.changes else None
+        earlier = () if item is None else self.view.actions_for(item)
+        return any(other.changes and other.key == action.key and other != action for other in earlier)
 
     def open_menu(self) -> None:
         """Show all actions for the selection, and read their present values while the menu is open."""

@@ -91,7 +91,9 @@ class MenuScreen(Dialog[None]):
             self._choose(entry)
 
     def _choose_current(self) -> None:
-        if self._table.current is not None:
+        if (row := self._table.take_left_item()) is not None:
+            self._last_line.show([[(f"no longer offered: {row['title']}", ALERT)]])
+        elif self._table.current is not None:
             self._choose(self._table.current["entry"])
 
     def _choose(self, entry: MenuEntry) -> None:

@@ -16,6 +16,7 @@ As a tree, the lines are folders and the items of the open folders. On a folder,
 
 from __future__ import annotations
 
+import time
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
@@ -49,6 +50,8 @@ from logctl.tui.widgets.name_tree import TreeRow, tree_rows
 from logctl.tui.widgets.styled import KEY, REVERSED, Line, wrapped
 
 _MARK: Final = "*"
+_NOTICE_S: Final = 4.0
+"""The time that an operator needs to notice that the cursor is on another item."""
 
 
 class PaintedLine(NamedTuple):
@@ -99,6 +102,9 @@ class ItemTable(ScrollView, can_focus=True):
         """By the column's title and the whole text."""
         self._cursor = 0
         self._cursor_name: str | None = None
+        self._left_item: Item | None = None
+        """The item that the cursor has left because the rows changed, until the operator moves the cursor."""
+        self._left_s = 0.0
         self._placed = False
         """Whether the cursor was moved. Until then it never scrolls the window, and a new order puts it on the top."""
         self.is_loading = True
@@ -190,7 +196,15 @@ class ItemTable(ScrollView, can_focus=True):
         self._items = items
         if self._marks:
             self._marks &= {item["name"] for item in items}
+        before = self.current
         self._arrange()
+        if before is not None and before["name"] != self._cursor_name and self._shows_cursor:
+            self._left_item, self._left_s = before, time.monotonic()
+
+    def take_left_item(self) -> Item | None:
+        """Return, once, the item that was selected until a snapshot has just put the cursor on another item."""
+        item, self._left_item = self._left_item, None
+        return item if time.monotonic() - self._left_s < _NOTICE_S else None
 
     def show_when_empty(self, lines: Sequence[Line]) -> None:
         """The lines that stand in place of titles and rows while there are no rows."""
@@ -306,7 +320,7 @@ class ItemTable(ScrollView, can_focus=True):
         """Put the cursor on the item of that number, counted from 0; negative: the last."""
         if not self._shown:
             return
-        self._placed = True
+        self._placed, self._left_item = True, None
         self._next.pop(self._cursor, None)
         self._cursor = max(0, min(line, len(self._rows) - 1))
         self._next.pop(self._cursor, None)

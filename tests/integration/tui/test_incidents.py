@@ -74,7 +74,7 @@ def test_a_dead_broker_is_the_first_row_and_starts_with_two_keys(three_nodes):
         screen = dash.wait_for("enter start nodes 1, 2, 3")
         assert "NO ANSWER from brokers for" in screen
         assert "running" not in screen
-        dash.press("enter")
+        dash.press("home", "enter")  # the cause has just taken the place of the selected row
         dash.wait_for("go ahead")
         dash.press("y")
         dash.wait_for(": done")

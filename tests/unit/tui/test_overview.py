@@ -4,13 +4,15 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from rich.cells import cell_len
+from support.dashboard import Dashboard
 
 from logctl.admin.causes.model import change_remedy, read_remedy
 from logctl.admin.listings.text import neutral
 from logctl.admin.records.produce_rate import ProduceMeter
 from logctl.common.errors import AccessDenied, Unreachable
+from logctl.tui.app import DashboardApp
 from logctl.tui.data.cluster_state import plain_cause, shown_causes
-from logctl.tui.data.collect import Reading, ReadItems
+from logctl.tui.data.collect import Collector, Reading, ReadItems
 from logctl.tui.data.sources import HEALTH, LAG, PRODUCE_RATE
 from logctl.tui.data.store import ReadingStore
 from logctl.tui.screens.messages import Messages
@@ -271,3 +273,31 @@ def test_wrapped_text_fits_and_loses_nothing(texts, width, indent):
     lines = wrapped(line, width, indent)
     assert all(width_of(part) <= width for part in lines)
     assert neutral("".join(map(text_of, lines))).replace(" ", "") == neutral("".join(texts)).replace(" ", "")
+
+
+def test_enter_does_not_start_the_remedy_of_the_cause_that_took_the_selected_row(monkeypatch):
+    def health(*causes):
+        store = ReadingStore()
+        put_health(store, "critical", causes)
+        return store.reading(HEALTH.name)
+
+    down = DOWN | {"remedies": [change_remedy("start broker 2", "node start", nodes=[2])]}
+    stalled = STALLED | {"remedies": [change_remedy("delete the group", "group delete", groups=["fraud"])]}
+    monkeypatch.setattr("logctl.tui.widgets.table._NOTICE_S", 1e9)
+    monkeypatch.setattr(Collector, "watch", lambda collector, sources: None)
+    app, started = DashboardApp(None, lambda deliver: Collector(None, deliver), first=("causes", "")), []
+    app.do = lambda action: started.append(action.title)
+    app.take(health(down, stalled))
+    dash = Dashboard(app, (80, 24))
+    dash.start()
+    try:
+        dash.wait_for("Broker 2 is down")
+        app.take(health(stalled))
+        dash.wait_until_gone("Broker 2 is down")
+        dash.press("enter")
+        dash.wait_for("press enter again for: delete the group")
+        assert started == []
+        dash.press("enter")
+        assert started == ["delete the group"]
+    finally:
+        dash.stop()

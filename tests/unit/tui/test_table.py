@@ -135,6 +135,22 @@ def test_a_cursor_that_was_never_moved_stays_on_its_item_once_the_rows_are_loade
     assert lines[1].split()[0] == "new"
 
 
+@pytest.mark.parametrize(
+    ("is_moved", "notice_s", "left"), [(False, 1e9, ITEMS[1]), (True, 1e9, None), (False, 0, None)]
+)
+def test_the_item_that_has_just_vanished_under_the_cursor_is_reported_once(monkeypatch, is_moved, notice_s, left):
+    monkeypatch.setattr("logctl.tui.widgets.table._NOTICE_S", notice_s)
+
+    def act(table):
+        table.go_to_name("orders")
+        table.show(ITEMS[::2])
+        if is_moved:
+            table.move(-1)
+
+    _, table = shown_after(act)
+    assert [table.take_left_item(), table.take_left_item()] == [left, None]
+
+
 def test_marks_stay_on_their_items_and_gone_ones_do_not_count():
     def act(table):
         table.mark(["pay", "orders"])
