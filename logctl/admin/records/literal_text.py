@@ -17,6 +17,7 @@ _PIECES: Final = re.compile(r"\s+|[][{}:,=]|[^][{}:,=\s]+")
 _PUNCTUATION: Final = frozenset("[]{}:,=")
 _HEXADECIMAL: Final = re.compile(r"[0-9a-fA-F]{8,}")
 """Fewer digits would occur in most binary data."""
+_ESCAPES: Final = re.compile(r'(?:\\(?:u[0-9a-fA-F]{4}|["\\/bfnrt]))+')
 
 
 def literal_pattern(text: str) -> re.Pattern[str]:
@@ -36,11 +37,36 @@ def literal_pattern(text: str) -> re.Pattern[str]:
     return re.compile("".join(parts) + r"\s" * has_blank, re.IGNORECASE)
 
 
+def _unescaped(text: str) -> str:
+    """Return the text with characters in place of JSON's escapes."""
+    return _ESCAPES.sub(lambda escapes: json.loads(f'"{escapes[0]}"'), text)
+
+
+def _with_usual_escapes(text: str) -> str:
+    """Return the text with only the escapes that JSON requires, each in its shortest form."""
+    return _ESCAPES.sub(lambda escapes: json.dumps(_unescaped(escapes[0]), ensure_ascii=False)[1:-1], text)
+
+
+def _other_texts(data: bytes, stored: str, decoder: PayloadDecoder, has_escapes: bool) -> Iterator[str]:
+    """Yield the data as views show it. `has_escapes`: the searched text has a backslash."""
+    if decoder.has_schema(data):
+        with suppress(ValueError, RecursionError):
+            yield json.dumps(decoder.structure(data), ensure_ascii=False)
+    if "\\" in stored:
+        yield _unescaped(stored)
+        yield _with_usual_escapes(stored)
+    if "\\u" in stored or "\x7f" in stored:
+        yield "".join(f"{name and f'{name}:'}{value}{comma}" for _, name, value, comma in json_lines(stored))
+    if has_escapes:
+        yield from (neutral(data.decode("utf-8", "backslashreplace")), json.dumps(stored, ensure_ascii=False))
+
+
 def containing(text: str, decoder: PayloadDecoder) -> Callable[[Record], bool]:
     """Return a test of whether a record's key, value or headers show the text."""
-    search = literal_pattern(text).search
-    has_escapes, is_hexadecimal = "\\" in text, _HEXADECIMAL.fullmatch(text.replace(" ", "")) is not None
+    spellings = dict.fromkeys((text, _with_usual_escapes(text)))
+    search = re.compile("|".join(literal_pattern(spelling).pattern for spelling in spellings), re.IGNORECASE).search
     digits = text.replace(" ", "").lower()
+    has_escapes, is_hexadecimal = "\\" in text, _HEXADECIMAL.fullmatch(digits) is not None
 
     def is_in(data: bytes | None) -> bool:
         if data is None:
@@ -48,18 +74,10 @@ def containing(text: str, decoder: PayloadDecoder) -> Callable[[Record], bool]:
         stored = data.decode("utf-8", "surrogateescape")
         if search(stored):
             return True
-        if (has_escapes or "\\" in stored or decoder.has_schema(data)) and any(map(search, other_texts(data, stored))):
+        may_differ = has_escapes or "\\" in stored or decoder.has_schema(data)
+        if may_differ and any(map(search, _other_texts(data, stored, decoder, has_escapes))):
             return True
         return is_hexadecimal and digits in data.hex() and not is_text(data, len(data))
-
-    def other_texts(data: bytes, stored: str) -> Iterator[str]:
-        if decoder.has_schema(data):
-            with suppress(ValueError, RecursionError):
-                yield json.dumps(decoder.structure(data), ensure_ascii=False)
-        if "\\u" in stored or "\x7f" in stored:
-            yield "".join(f"{name and f'{name}:'}{value}{comma}" for _, name, value, comma in json_lines(stored))
-        if has_escapes:
-            yield from (neutral(data.decode("utf-8", "backslashreplace")), json.dumps(stored, ensure_ascii=False))
 
     def test(record: Record) -> bool:
         if is_in(record.value) or is_in(record.key):

@@ -194,6 +194,23 @@ def test_any_fragment_of_a_shown_record_finds_the_record(seed: int) -> None:
                 assert search(record), (path, stored)
 
 
+def test_a_text_is_found_however_json_escapes_it() -> None:
+    spellings = (
+        r"""{"url":"http://x/é😀\"\n\\"}""",
+        r"""{"url":"http:\/\/x\/é😀\"\n\\"}""",
+        r"""{"url":"http:\u002f\/x\u002F\u00e9\ud83d\ude00\u0022\u000a\u005c"}""",
+    )
+    for stored in spellings:
+        record = RECORD._replace(value=stored.encode())
+        for text in (*spellings, '"url": "http://x/é', 'x/é😀" \\'):
+            search = parse_search(text)
+            assert search is not None
+            assert search(record), (text, stored)
+    search = parse_search(r"a\tb")
+    assert search is not None
+    assert not search(RECORD._replace(value=b"a b"))
+
+
 def test_binary_data_is_found_by_its_hexadecimal_digits() -> None:
     record = RECORD._replace(value=bytes.fromhex("00ff10203040"))
     searches = [parse_search(text) for text in ("ff102030", "ff 10 20 30", "1020")]
