@@ -7,6 +7,7 @@ one. Text may hold expressions as `${...}`; a text that is one expression and no
 
 from __future__ import annotations
 
+import json
 import re
 import sys
 from collections.abc import Iterator, Mapping
@@ -22,6 +23,7 @@ from logctl.common.extras import install_command
 LONGEST: Final = 2000
 """Characters of one expression."""
 _MACRO: Final = re.compile(r"\.\s*(?:all|exists|exists_one|map|filter)\s*\(\s*([A-Za-z_]\w*)\s*,")
+_REMEDY_ARGUMENT: Final = re.compile(r"""\barguments(?:['"]\s*\])?\s*\[""")
 _COLUMN: Final = re.compile(r"<input>:(\d+):(\d+): (?:Syntax error: )?(.*)")
 _HINT: Final = "write expressions in CEL (Common Expression Language), as in size(topics) > 3 && broker.rack == 'a'"
 
@@ -47,9 +49,12 @@ class Expression(NamedTuple):
             raise failure(f"{self.where}: `{self.text}` cannot be evaluated: {_reason(error)}", _HINT) from None
 
     def _may_pass_later(self, error: Exception, variables: Mapping[str, Any]) -> bool:
-        """Return whether other values could mend the error: a missing entry, a zero, or a null that the text names."""
+        """Return whether other values could mend the error: a missing entry, a zero, or a null that the text names.
+
+        Facts have fixed fields. Only a remedy's `arguments` vary, and the key that a fact looks up in a map literal."""
         if isinstance(error, KeyError):
-            return "[" in self.text or not re.search(rf"\.\s*{re.escape(str(error.args[0]))}\b", self.text)
+            is_named = re.search(rf"""[.'"]\s*{re.escape(str(error.args[0]))}\b""", self.text)
+            return bool(_REMEDY_ARGUMENT.search(self.text)) or ("{" in self.text and not is_named)
         return isinstance(error, ArithmeticError | IndexError) or _has_null(variables, {*re.findall(r"\w+", self.text)})
 
     def truth(self, facts: Mapping[str, Any]) -> bool:
@@ -199,9 +204,23 @@ def names_in(value: Any) -> frozenset[str]:
 
 
 def shown(value: Any) -> str:
-    """A value inside a text: a list with commas."""
-    if isinstance(value, bool):
-        return str(value).lower()
-    if isinstance(value, list | tuple):
-        return ", ".join(map(shown, value))
+    """Return a value for a text: a list of scalars with commas, a table or nested list as JSON."""
+    if isinstance(value, list | tuple) and not any(isinstance(entry, list | tuple | Mapping) for entry in value):
+        return ", ".join("null" if entry is None else shown(entry) for entry in value)
+    if isinstance(value, bool | list | tuple | Mapping):
+        return json.dumps(_in_order(value), ensure_ascii=False, default=str)
     return "" if value is None else str(value)
+
+
+def shown_lines(value: Any) -> str:
+    """Return a value for a report: each entry of a list on a line of its own."""
+    if not isinstance(value, list):
+        return shown(value)
+    return "\n".join(json.dumps(entry) if entry in (None, []) else shown(entry) for entry in value)
+
+
+def _in_order(value: Any) -> Any:
+    """Return the value with the keys of its tables sorted: CEL returns them in a random order."""
+    if isinstance(value, Mapping):
+        return {name: _in_order(value[name]) for name in sorted(value, key=str)}
+    return [_in_order(entry) for entry in value] if isinstance(value, list | tuple) else value

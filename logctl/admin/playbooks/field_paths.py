@@ -18,6 +18,7 @@ from logctl.admin.playbooks.model import MACHINE
 _TOKEN: Final = re.compile(
     r"""//.*|[bB]?[rR](?:'[^']*'|"[^"]*")|(?:'{3}[\s\S]*?'{3}|"{3}[\s\S]*?"{3})|'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|\w+|\S"""
 )
+_LITERAL_INDEX: Final = re.compile(r"""\[[rR]?('{3}|"{3}|['"])([^'"\\]+)\1\]""")
 _MACROS: Final = ("all", "exists", "exists_one", "map", "filter")
 _BRACKETS: Final = {"(": 1, "[": 1, "{": 1, ")": -1, "]": -1, "}": -1}
 
@@ -57,17 +58,24 @@ def _in_tokens(tokens: Sequence[str], variables: Types) -> Iterator[UnknownField
             else:
                 yield from _in_tokens(tokens[at + 3 : end], variables)
             hint, at = hint if name == "filter" else None, end + 1
-        elif token == ".":
+        elif token == "." or (key := _literal_key(tokens[at : at + 3])):
+            name, at = (name, at + 2) if token == "." else (key, at + 3)
             fields = _fields(hint)
             if (fields or _entry(hint)) and name not in fields:
                 yield UnknownField(owner, name, tuple(fields))
-            hint, at = fields.get(name), at + 2
+            hint = fields.get(name)
         elif token == "[":
             end = _closing(tokens, at)
             yield from _in_tokens(tokens[at + 1 : end], variables)
             hint, at = _entry(hint), end + 1
         else:
             owner, hint, at = token, variables.get(token), at + 1
+
+
+def _literal_key(tokens: Sequence[str]) -> str:
+    """Return the name in an index such as ['name']; '' for other tokens."""
+    index = _LITERAL_INDEX.fullmatch("".join(tokens))
+    return index[2] if index else ""
 
 
 def _closing(tokens: Sequence[str], opening: int) -> int:

@@ -34,7 +34,7 @@ from logctl.admin.changes.undo import TakeBack
 from logctl.admin.contexts.services import overriding_urls
 from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.checks import find as findings
-from logctl.admin.playbooks.expressions import shown
+from logctl.admin.playbooks.expressions import shown, shown_lines
 from logctl.admin.playbooks.group_lock import held_by_group, owner_name
 from logctl.admin.playbooks.model import (
     CONTINUE,
@@ -392,8 +392,7 @@ class PlaybookRun:
                 raise Declined(f"the playbook step was not approved: {question}")
             return True
         assert isinstance(kind, TellStep)
-        text = variables.filled(kind.text, self._now())
-        yield PlaybookTells("\n".join(map(shown, text)) if isinstance(text, list) else shown(text))
+        yield PlaybookTells(shown_lines(variables.filled(kind.text, self._now())))
         return None
 
     # -- kinds of steps ------------------------------------------------------------------------------------------------

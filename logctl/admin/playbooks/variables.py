@@ -59,7 +59,7 @@ class PlaybookVariables:
         """The arguments of a remote step for the operator, without the words that read a secret."""
         secret = {name for name, value in self.values.items() if any(secrets_in(value))}
         words = [word for value in kind.arguments.values() for word in (value if isinstance(value, list) else [value])]
-        return shown([HIDDEN if names_in(word) & secret else self.filled(word, session) for word in words])
+        return shown([HIDDEN if names_in(word) & secret else shown(self.filled(word, session)) for word in words])
 
     def truth(self, condition: Expression, session: Session) -> bool:
         """Raises OperationFailed."""

@@ -63,6 +63,30 @@ def test_a_step_that_only_the_cluster_can_refuse_stops_the_run_before_its_first_
     assert shell.topic(name) is None
 
 
+def test_a_missing_field_that_lint_cannot_see_stops_the_run_before_its_first_change(
+    shell: PlaybookShell, name: str
+) -> None:
+    path = shell.write(
+        f"  - {{change: topic create, with: {{topic: {name}}}}}\n  - check: brokers[0]['ra' + 'k'] == ''\n"
+    )
+    assert "step 2 would be refused" in shell("playbook", "run", path, "-y", code=1).err
+    assert shell.topic(name) is None
+
+
+def test_unread_topics_are_selected_by_their_usage_and_moved_to_brokers(shell: PlaybookShell, name: str) -> None:
+    path = shell.write(f"""
+  - {{change: topic create, with: {{topic: {name}}}}}
+  - change: reassign execute
+    with:
+      topic: ${{topic_usage.filter(t, t.name == '{name}' && size(t.readers) == 0).map(t, t.name)}}
+      to_brokers: ${{brokers.map(b, b.id)}}
+  - tell: readers ${{topic_usage.filter(t, t.name == '{name}').map(t, t.readers)}}
+""")
+    assert shell("playbook", "run", path, "-y").out.endswith("readers [[]]\n")
+    path = shell.write(f"  - {{change: reassign execute, with: {{topic: [{name}], to_brokers: [99]}}}}\n")
+    assert "broker 99" in shell("playbook", "run", path, "-y", code=1).err
+
+
 def test_a_wrong_argument_is_refused_at_once_also_behind_a_remote_step(shell: PlaybookShell, name: str) -> None:
     parameter = "parameters: {count: {type: text, description: Partitions., default: many}}\n"
     step = '  - {change: topic create, with: {topic: other, partitions: "${count}"}}\n'

@@ -181,6 +181,8 @@ def test_a_playbook_is_listed_under_the_name_that_finds_it(tmp_path, monkeypatch
         ("topics.filter(t, t.name != 'a').exists(u, u.size_byte > 1)", "size_byte", "did you mean `size_bytes`"),
         ("size(brokers) > 0 && brokers[size(brokers) - 1].rak == 'a'", "rak", "rack"),
         ("lags.exists(g, topics.all(t, t.name != g.grup))", "grup", "group"),
+        ("lags[0]['recrods'] < 100", "recrods", "did you mean `records`"),
+        ('topic_usage[0]["readers"].all(r, r.grup != "")', "grup", "group"),
         ("lags.records == 0", "records", "a list's entries"),
     ],
 )
@@ -200,6 +202,7 @@ def test_a_field_that_a_fact_lacks_is_named_with_the_right_ones(condition: str, 
         "topics.map(t, {'n':t.name}).all(t, t.n != '')",
         "topics.all(x, lags.all(x, x.records > 0) && x.name != '')",
         "topics.all(cluster, cluster.name != '') // cluster.x",
+        "lags[0]['records'] > 0 && lags[0].group in ['a'] && {'a': 1}['a'] == 1",
         "causes.anything",
     ],
 )
