@@ -17,8 +17,10 @@ from logctl.admin.changes.events import Outcomes, explained
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import BY_STEP, SnapshotRequest
 from logctl.admin.contexts.session import Session
+from logctl.admin.records.key_placement import placement_warning
 from logctl.admin.wording import counted
 from logctl.client.deadline import now_ms
+from logctl.client.partitioner import DEFAULT_PARTITIONER
 from logctl.client.producer import ProduceOptions, Producer
 from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError
 from logctl.services.sql.admin.definition_plans import PlannedStatement, relation_resource, relation_state
@@ -59,16 +61,21 @@ class InsertRows(NamedTuple):
         sentence = f"write {rows} to {label(relation)} (topic {relation.topic})"
         arguments: InsertArguments = {"relation": relation_document(relation), "statement": self.text}
         computed = definitions.writers_of(relation.name) if relation.kind == "TABLE" else []
+        warnings = [
+            f"query {query.id} computes the rows of {label(relation)}; it does not see the rows that "
+            "INSERT INTO ... VALUES writes to the table, and may overwrite them"
+            for query in computed
+        ]
+        if relation.key_columns and relation.window_size_ms is None:  # a window's start is not hashed with its key
+            option = "logctl record produce --partitioner "
+            warnings += filter(None, [placement_warning(session.cluster, relation.topic, DEFAULT_PARTITIONER, option)])
+            session.deadline.renew()
         return PlannedStatement(
             Plan(
                 f"insert into {label(relation)}",
                 (Change(resource, relation_state(relation), {BY_STEP: True}),),
                 (Step("rows.insert", sentence, arguments, about=(resource,)),),
-                warnings=tuple(
-                    f"query {query.id} computes the rows of {label(relation)}; it does not see the rows that "
-                    "INSERT INTO ... VALUES writes to the table, and may overwrite them"
-                    for query in computed
-                ),
+                warnings=tuple(warnings),
                 wants=SnapshotRequest(resources=(resource,)),
             )
         )

@@ -287,6 +287,10 @@ def test_inserted_values_are_records_of_the_topic(operator) -> None:
         ("b", 6, {"AMOUNT": None}),
         ("it's;", 5000, {"AMOUNT": 3}),
     ]
+    insert = "INSERT INTO orders VALUES ('x', 1)"
+    assert "sampled key" not in operator.sql(insert).err
+    operator.run("topic", "alter", "orders", "--partitions", "11", "-y")
+    assert "sampled keys in other partitions" in operator.sql(insert).err
 
 
 def test_only_a_real_insert_registers_a_schema(operator) -> None:
