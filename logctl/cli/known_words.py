@@ -99,6 +99,9 @@ _ROWS: Final[dict[str, Meaning]] = {
     "record consume -k|--print-keys|-t|--print-timestamps|--print-headers": Advice("use --format '%D %k %s %h\\n'"),
     "record consume -e|--exit|--skip-message-on-error": Unneeded(takes_value=False),
     "record produce -v|--value": Advice("give the values on stdin, one a line"),
+    "record produce -f|--format": Advice(
+        "each input line is a value; for '%k %v\\n' use --key-separator ' ', and for headers or partitions use --json"
+    ),
     "record produce -S|--separator": "--key-separator",
     "record produce --sync": Unneeded(takes_value=False),
     "record produce --batch-size|--max-partition-memory-bytes|--max-memory-bytes|--message-send-max-retries"

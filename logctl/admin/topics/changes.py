@@ -135,7 +135,8 @@ class CreateTopic(NamedTuple):
             raise UsageError("--replica-assignment cannot be combined with --partitions or --replication-factor")
         for what, count in (("number of partitions", self.partitions), ("replication factor", self.replication_factor)):
             if count is not None and count < 1:
-                raise UsageError(f"the {what} must be 1 or more, not {count}")
+                hint = f"leave out the {what} to get the cluster's default"
+                raise UsageError(f"the {what} must be 1 or more, not {count}", hint)
 
     def _already_there(self, title: str, existing: Topic, snapshot: Snapshot) -> Plan:
         if not self.if_not_exists:

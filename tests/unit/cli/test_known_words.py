@@ -91,6 +91,8 @@ def test_a_word_with_the_same_meaning_works(parse: Parse, given: str, meant: str
         ("create topic t -v", "`logctl topic create`?"),
         ("delete consumer-group g", "mean `logctl group delete`?"),
         ("topic produce t -Z -k a", "--tombstones"),
+        ("topic produce t -f %k", "--key-separator"),
+        ("topic produce t --format %k", "--key-separator"),
         ("topic delete -r a.*", "--matching"),
         ("topic add-partitions t -n 2", "--partitions N"),
         ("acl create --deny -p User:a -t t", "--deny-principal"),

@@ -40,6 +40,7 @@ NOWHERE = "127.0.0.1:1"
         (["topic", "create", "a", "--replica-assignment", "1:2,3"], "needs the same number of replicas", ""),
         (["topic", "create", "a", "--replica-assignment", "1", "--partitions", "1"], "cannot be combined with", ""),
         (["topic", "create", "a", "--partitions", "0"], "number of partitions must be 1 or more, not 0", ""),
+        (["topic", "create", "a", "-p", "-1"], "must be 1 or more, not -1", "leave out the number of partitions"),
         (["topic", "list", "--timeout", "soon"], "'soon' is not a duration", "write a duration such as 30, 30s, 500ms"),
         (["topic", "list", "-b", "host:port"], "'host:port' is not an address of the form HOST:PORT", ""),
         (
