@@ -100,11 +100,15 @@ def _coordinator_fields(catalogue: str, record: Record) -> tuple[Fields, Fields 
 
     key, value, version = _stored(catalogue, record)
     if isinstance(key, UnknownRecord) or isinstance(value, UnknownRecord):
-        raise ValueError(f"logctl does not know the record type {key.api_key} in version {max(0, version)}")
+        raise _unknown_type(key.api_key, version)
     named = {"type": type(key).__name__.removesuffix("Key"), **json_form(key, 0)}
     if value is None:
         return named, None
     return named, {"version": version, **_with_state_name(value_form(value, version))}
+
+
+def _unknown_type(record_type: int, version: int) -> ValueError:
+    return ValueError(f"logctl does not know the record type {record_type} in version {max(0, version)}")
 
 
 def _with_state_name(fields: Fields) -> Fields:
@@ -115,9 +119,8 @@ def _with_state_name(fields: Fields) -> Fields:
 
 
 def _mirror_maker_fields(layout: _MirrorMakerLayout, record: Record) -> tuple[Fields, Fields | None]:
-    return _unpacked(record.key or b"", layout.key), None if record.value is None else _unpacked(
-        record.value, layout.value
-    )
+    key = _unpacked(record.key or b"", layout.key)
+    return key, None if record.value is None else _unpacked(record.value, layout.value)
 
 
 def _unpacked(data: bytes, codes: dict[str, str]) -> Fields:
@@ -156,7 +159,7 @@ def formatter_text(formatter: str, record: Record, masked: Callable[[Fields, Fie
     if isinstance(key, UnknownRecord) or key.api_key not in types:
         return b""
     if isinstance(value, UnknownRecord):
-        raise ValueError(f"logctl does not know the record type {key.api_key} in version {version}")
+        raise _unknown_type(key.api_key, version)
     key_data, value_data = masked(
         json_form(key, 0), None if value is None else _with_state_name(json_form(value, version))
     )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
+from itertools import islice
 from typing import Final
 
 from logctl.admin.wording import counted
@@ -12,8 +13,10 @@ from logctl.client.deadline import Deadline
 from logctl.client.partitioner import KEY_HASHES, key_hashes
 from logctl.client.positions import Range, TopicPartition, ranges
 from logctl.client.routing import Cluster
-from logctl.common.errors import Cancelled, LogctlError
+from logctl.common.errors import AccessDenied, Cancelled, LogctlError
 
+NAMED_MAX: Final = 10
+"""A message names at most so many keys or partitions."""
 _SAMPLED_PARTITIONS: Final = 8
 _SAMPLED_OFFSETS: Final = 25
 _SAMPLE_S: Final = 2.0
@@ -35,16 +38,36 @@ def partition_count(cluster: Cluster, topic: str) -> int:
     return sum(name == topic for name, _ in cluster.leaders)
 
 
-def unsearched_warning(topic: str, partitioner: str) -> str:
-    """Return the warning for tombstones whose keys the user may not search."""
+def unsearched_warning(topic: str, error: LogctlError) -> str:
+    """Return the warning for tombstones that are written although the search for their keys failed."""
+    reason = "finding keys needs the read permission" if isinstance(error, AccessDenied) else error.message
+    return f"topic {topic} was not searched, so tombstones may miss keys that lie in other partitions: {reason}"
+
+
+def unreached_warning(topic: str, unreached: Mapping[bytes, Collection[int]], key_text: Callable[[bytes], str]) -> str:
+    """Return the warning for keys with values in partitions that get no tombstone; '' if there is no such key."""
+    places = [
+        f"{key_text(key)} in partition{'s' * (len(numbers) > 1)} {', '.join(map(str, sorted(numbers)))}"
+        for key, numbers in islice(unreached.items(), NAMED_MAX)
+    ]
+    if not places:
+        return ""
+    more = f"; and {len(unreached) - NAMED_MAX:,} more" if len(unreached) > NAMED_MAX else ""
     return (
-        f"finding keys needs the read permission on topic {topic}; tombstones go where the partitioner {partitioner} "
-        "puts their keys, and miss keys that lie elsewhere"
+        f"topic {topic} has values of {counted(len(unreached), 'key')} in partitions that get no tombstone: "
+        f"{'; '.join(places)}{more}; give no partition to delete a key in every partition"
     )
 
 
-def may_be_compacted(cluster: Cluster, topic: str, deadline: Deadline) -> bool:
-    """Return whether the topic is compacted; True also if the user may not read its settings."""
+def quoted_key(key: bytes) -> str:
+    """Return the beginning of a key for a message."""
+    return repr(key[:80].decode(errors="backslashreplace"))
+
+
+def tombstones_need_search(cluster: Cluster, topic: str, deadline: Deadline) -> bool:
+    """Return whether the topic has several partitions and is compacted, or the user may not read its settings."""
+    if partition_count(cluster, topic) < 2:
+        return False
     described, _ = topic_configs(cluster, [topic], deadline, ["cleanup.policy"])
     return all("compact" in (config.value or "") for config in described.get(topic, ()))
 

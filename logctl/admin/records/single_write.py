@@ -11,7 +11,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.partitioner import partition_for
 from logctl.client.producer import ProduceOptions, Producer
 from logctl.client.routing import Cluster
-from logctl.common.errors import AccessDenied, OperationFailed
+from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
 from logctl.wire.records import NO_TIMESTAMP, NewRecord, Record
 
 
@@ -32,21 +32,29 @@ def place_record(
     cluster: Cluster, record: Record, topic: str, partition: int | None, partitioner: str, deadline: Deadline
 ) -> RecordPlacement:
     """Return where a record goes, as for `record produce --json`: a tombstone of a compacted topic goes to every
-    partition that holds its key. Raises as `check_target`."""
+    partition that holds its key, unless a partition is given. Raises as `check_target`."""
     check_target(cluster, topic, partition, deadline)
-    if partition is not None or record.key is None:
+    if record.key is None:
         return RecordPlacement((partition,))
     count = key_placement.partition_count(cluster, topic)
-    hashed = (partition_for(record.key, count, partitioner),)
-    if record.value is not None or count == 1 or not key_placement.may_be_compacted(cluster, topic, deadline):
-        return RecordPlacement(hashed, key_placement.placement_warning(cluster, topic, partitioner, "-X partitioner="))
+    chosen = (partition_for(record.key, count, partitioner) if partition is None else partition,)
+    if record.value is not None or not key_placement.tombstones_need_search(cluster, topic, deadline):
+        if partition is not None:
+            return RecordPlacement(chosen)
+        return RecordPlacement(chosen, key_placement.placement_warning(cluster, topic, partitioner, "-X partitioner="))
     try:
         held = key_placement.held_ranges(cluster, topic, deadline)
         holders = key_placement.partitions_with_keys(cluster, held, {record.key}, deadline)
-    except AccessDenied:
-        return RecordPlacement(hashed, key_placement.unsearched_warning(topic, partitioner))
+    except LogctlError as error:
+        if deadline.cancelled or (partition is None and not isinstance(error, AccessDenied)):
+            raise
+        deadline.renew()
+        return RecordPlacement(chosen, key_placement.unsearched_warning(topic, error))
+    if partition is not None:
+        unreached = {key: others for key, numbers in holders.items() if (others := numbers - {partition})}
+        return RecordPlacement(chosen, key_placement.unreached_warning(topic, unreached, key_placement.quoted_key))
     if not holders:
-        return RecordPlacement(hashed, f"topic {topic} has no value for this key")
+        return RecordPlacement(chosen, f"topic {topic} has no value for this key")
     return RecordPlacement(tuple(sorted(holders[record.key])))
 
 

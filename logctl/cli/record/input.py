@@ -95,7 +95,9 @@ class Meter:
         return min(1.0, self.read_bytes / self.total_bytes) if self.total_bytes else None
 
 
-def chunks(descriptor: int, interrupts: Interrupts, patience_s: Callable[[], float] = float) -> Iterator[bytes | None]:
+def chunks(
+    descriptor: int, interrupts: Interrupts, patience_s: Callable[[], float] = lambda: 0.0
+) -> Iterator[bytes | None]:
     """What can be read, as it comes; None before a read that may block, once nothing has come for `patience_s`. Ends
     with the input or with Ctrl-C."""
     while not interrupts.pending:
@@ -113,7 +115,7 @@ def lines(
     *,
     name: str,
     document: bool = False,
-    patience_s: Callable[[], float] = float,
+    patience_s: Callable[[], float] = lambda: 0.0,
 ) -> Iterator[list[bytes] | None]:
     """Whole lines of the input `name`, without their ends, in lists; None when nothing is waiting. A last line needs no
     end, unless it was Ctrl-C that cut it off. `document`: the lines are a text to be understood, and not payloads; so

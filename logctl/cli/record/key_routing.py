@@ -1,7 +1,8 @@
 """The partitions of the records of `record produce`: a warning about misplaced keys, and tombstones that find theirs.
 
 Finding a key takes a read of the whole topic. So a tombstone is held back, with the records behind it to keep their
-order, until the input pauses or ends, and one read serves all held tombstones.
+order, until the input pauses or ends, and one read serves all held tombstones. A tombstone with a given
+partition goes only there, and a warning names the other partitions that hold its key.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ from functools import cached_property
 from typing import Final
 
 from logctl.admin.records import key_placement
+from logctl.admin.records.key_placement import NAMED_MAX
 from logctl.admin.records.text import LineRun
 from logctl.admin.wording import counted
 from logctl.cli.shell import output
@@ -20,12 +22,11 @@ from logctl.client.lanes import record_bytes
 from logctl.client.positions import Range, TopicPartition
 from logctl.client.producer import Producer
 from logctl.client.routing import Cluster
-from logctl.common.errors import AccessDenied
+from logctl.common.errors import AccessDenied, LogctlError
 from logctl.wire.records import NewRecord
 
 _HELD_BYTES: Final = 128 << 20
 _RECORD_OVERHEAD_BYTES: Final = 200
-_NAMED_MAX: Final = 10
 
 
 class KeyRouter:
@@ -54,6 +55,8 @@ class KeyRouter:
         self._placed: Counter[int] = Counter()
         self._missing: list[bytes] = []
         self._missing_count = 0
+        self._unreached: dict[bytes, set[int]] = {}
+        """Key of a tombstone with a given partition -> the partitions that hold the key and got no tombstone."""
 
     @property
     def is_holding(self) -> bool:
@@ -63,30 +66,25 @@ class KeyRouter:
     def _searches(self) -> bool:
         if self._finds_keys is not None:
             return self._finds_keys
-        topic = self._producer.topic
-        return (topic, 1) in self._cluster.leaders and key_placement.may_be_compacted(
-            self._cluster, topic, self._deadline()
-        )
+        return key_placement.tombstones_need_search(self._cluster, self._producer.topic, self._deadline())
 
     def _deadline(self) -> Deadline:
         return Deadline(self._producer.options.timeout_s)
 
     def add_run(self, run: LineRun, partition: int | None) -> None:
         records, first_line = run
+        if self._held or (any(records.keys) and None in records.values and self._searches):
+            for line, (key, value) in enumerate(zip(records.keys, records.values, strict=True), first_line):
+                self.add(NewRecord(key, value, records.headers, records.timestamp), line, partition)
+            return
         if partition is None and any(records.keys):
-            if self._held or (None in records.values and self._searches):
-                for line, (key, value) in enumerate(zip(records.keys, records.values, strict=True), first_line):
-                    self.add(NewRecord(key, value, records.headers, records.timestamp), line, None)
-                return
             self._has_values = True
             self._check_placement()
-        self.release()
         self._producer.add_run(records, first_line, partition)
 
     def add(self, record: NewRecord, line: int, partition: int | None) -> None:
-        is_by_key = partition is None and record.key is not None
-        is_searched = is_by_key and record.value is None and self._searches
-        if is_by_key and not is_searched:
+        is_searched = record.key is not None and record.value is None and self._searches
+        if partition is None and record.key is not None and not is_searched:
             self._has_values = True
             self._check_placement()
         if not (is_searched or self._held):
@@ -113,31 +111,48 @@ class KeyRouter:
         if not held:
             return
         producer = self._producer
-        keys = {record.key for record, _, partition in held if partition is None and record.value is None}
+        tombstones = [
+            (record.key, partition) for record, _, partition in held if record.key is not None and record.value is None
+        ]
+        keys = {key for key, _ in tombstones}
         try:
-            holders = self._holders({key for key in keys if key is not None})
+            holders = self._holders(keys, places_keys=any(partition is None for _, partition in tombstones))
         except BaseException:
             producer.tally.taken += len(held)  # reported as not sent
             raise
         for record, line, partition in held:
-            if holders is None or partition is not None or record.key is None or record.value is not None:
+            if holders is None or record.key not in keys:
                 producer.add(record, line, partition)
-                continue
-            for number in self._partitions(record.key, holders):
-                self._placed[number] += 1
-                producer.add(record, line, number)
+            elif record.value is not None:
+                if partition is not None:
+                    holders.setdefault(record.key, set()).add(partition)
+                producer.add(record, line, partition)
+            elif partition is not None:
+                if record.key in holders:
+                    self._unreached.setdefault(record.key, {*holders[record.key]}).discard(partition)
+                producer.add(record, line, partition)
+            else:
+                self._unreached.get(record.key, set()).clear()
+                for number in self._partitions(record.key, holders):
+                    self._placed[number] += 1
+                    producer.add(record, line, number)
 
-    def _holders(self, keys: set[bytes]) -> dict[bytes, set[int]] | None:
-        """Return None, after a warning, if the user may not read the topic."""
+    def _holders(self, keys: set[bytes], *, places_keys: bool) -> dict[bytes, set[int]] | None:
+        """Return None, after a warning, if the user may not read the topic, or if the search fails and no tombstone's
+        partition depends on the search."""
         producer, deadline = self._producer, self._deadline()
         producer.flush()
         try:
             if not (self._ranges and self._has_values):  # the values of this input need no search
                 self._ranges = key_placement.held_ranges(self._cluster, producer.topic, deadline)
             return key_placement.partitions_with_keys(self._cluster, self._ranges, keys, deadline, self._show_progress)
-        except AccessDenied:
-            self._searches, self._is_sampled = False, True
-            output.warn(key_placement.unsearched_warning(producer.topic, producer.options.partitioner))
+        except LogctlError as error:
+            if isinstance(error, AccessDenied):
+                self._searches, self._is_sampled = False, True
+            elif places_keys:
+                raise
+            self._progress.clear()
+            output.warn(key_placement.unsearched_warning(producer.topic, error))
             return None
         finally:
             self._progress.clear()
@@ -152,17 +167,17 @@ class KeyRouter:
         numbers = holders.get(key, set())
         if not numbers and not self._has_values:
             self._missing_count += 1
-            self._missing += [key] if len(self._missing) < _NAMED_MAX else []
+            self._missing += [key] if len(self._missing) < NAMED_MAX else []
         if not numbers or self._has_values:
             numbers = numbers | {self._producer.partition_of(key)}
         return sorted(numbers)
 
     def report(self, key_text: Callable[[bytes], str]) -> None:
-        """Say where the tombstones went, and which keys the topic did not hold."""
+        """Say where the tombstones went, which keys the topic did not hold, and which values got no tombstone."""
         if self._placed:
             counts = [f"{count:,} to partition {number}" for number, count in sorted(self._placed.items())]
-            more = f", and the others to {counted(len(counts) - _NAMED_MAX, 'more partition')}"
-            output.note(f"tombstones: {', '.join(counts[:_NAMED_MAX])}{more if len(counts) > _NAMED_MAX else ''}")
+            more = f", and the others to {counted(len(counts) - NAMED_MAX, 'more partition')}"
+            output.note(f"tombstones: {', '.join(counts[:NAMED_MAX])}{more if len(counts) > NAMED_MAX else ''}")
         if self._missing:
             unnamed = self._missing_count - len(self._missing)
             names = ", ".join(map(key_text, self._missing)) + (f" and {unnamed:,} more" if unnamed else "")
@@ -170,3 +185,6 @@ class KeyRouter:
                 f"topic {self._producer.topic} has no value for {counted(self._missing_count, 'key')}: {names}; the "
                 f"partitioner {self._producer.options.partitioner} placed those tombstones"
             )
+        unreached = {key: numbers for key, numbers in self._unreached.items() if numbers}
+        if warning := key_placement.unreached_warning(self._producer.topic, unreached, key_text):
+            output.warn(warning)

@@ -34,27 +34,29 @@ class Printed(NamedTuple):
     searched: str = ""
 
 
+def _has_properties(session: Session) -> bool:
+    return session.context is not None or bool(session.target.command_config or session.target.properties)
+
+
 def masked(session: Session) -> Masked | None:
     """The masking rules of the context, the file of --command-config and the flags. Raises UsageError."""
-    target = session.target
-    if session.context is None and not (target.command_config or target.properties):
+    if not _has_properties(session):
         return None
     from logctl.admin.contexts.record_settings import record_settings
     from logctl.admin.records.record_view import record_view
 
-    settings = record_settings(target, session.connection_settings)
+    settings = record_settings(session.target, session.connection_settings)
     return record_view(*settings).connect(session).masked if settings.masks else None
 
 
 def topic_forms(session: Session) -> Callable[[str], Forms]:
     """Return a function that gives a topic's formats by the property logctl.format, or raises UsageError."""
-    target = session.target
-    if session.context is None and not (target.command_config or target.properties):
+    if not _has_properties(session):
         return lambda topic: Forms()
     from logctl.admin.contexts.record_settings import listed_words
     from logctl.admin.records.topic_formats import FORMAT_PROPERTY, formats_of
 
-    rules = listed_words(target, session.connection_settings, FORMAT_PROPERTY)
+    rules = listed_words(session.target, session.connection_settings, FORMAT_PROPERTY)
     return lambda topic: formats_of(topic, rules)
 
 

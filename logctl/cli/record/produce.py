@@ -93,8 +93,8 @@ FindKeys = Annotated[
     bool | None,
     typer.Option(
         "--find-keys/--no-find-keys",
-        help="Read the topic, and write each tombstone to every partition that holds its key. Default: with "
-        "--tombstones, and for other null values in a compacted topic.",
+        help="Read the topic, and write each tombstone to every partition that holds its key; with a given "
+        "partition, warn of the others. Default: with --tombstones, and for other null values in a compacted topic.",
     ),
 ]
 
@@ -176,7 +176,7 @@ def produce_command(
     plain = _PlainOptions(key_separator, key, headers, timestamp, null_value, tombstones, find_keys)
     topic, inputs = _topic_and_files(topic, named, files or [])
     source = _source(inputs, partition, plain, _Shape(json_lines, as_new, raw_input, reader), schemas)
-    options = _options(session, acks, compression, idempotent, _partitioner(session, partitioner, partition, find_keys))
+    options = _options(session, acks, compression, idempotent, _partitioner(session, partitioner, partition))
     timeout_ms = _transaction_timeout_ms(transactional_id, transaction_timeout, acks, idempotent)
     source = _with_encoders(session, topic, source, json_lines, schemas, (key_form, value_form))
     return _write(session, topic, options, source, transactional_id, timeout_ms)
@@ -187,13 +187,13 @@ def _topic_and_files(first: str | None, named: str | None, files: list[str]) -> 
     return one_topic(None if named else first, named), (*([first] if named and first else ()), *files)
 
 
-def _partitioner(session: Session, name: str | None, partition: int | None, find_keys: bool | None) -> str:
+def _partitioner(session: Session, name: str | None, partition: int | None) -> str:
     """Raises UsageError."""
     from logctl.admin.contexts.record_settings import partitioner_of
     from logctl.client.partitioner import partitioner_named
 
-    if partition is not None and (name is not None or find_keys):
-        raise UsageError(f"--partition cannot be combined with {'--find-keys' if find_keys else '--partitioner'}")
+    if partition is not None and name is not None:
+        raise UsageError("--partition cannot be combined with --partitioner")
     return partitioner_of(session.target, session.connection_settings) if name is None else partitioner_named(name)
 
 

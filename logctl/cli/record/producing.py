@@ -9,6 +9,7 @@ from contextlib import suppress
 from typing import Final, NamedTuple
 
 from logctl.admin.contexts.session import Session
+from logctl.admin.records.key_placement import quoted_key
 from logctl.admin.records.numbers import number_text
 from logctl.admin.records.text import LineFormat, LineRun, Parsed
 from logctl.cli.record import input as intake
@@ -165,7 +166,7 @@ def feed(
 def _key_text(key: bytes, form: str) -> str:
     with suppress(KeyError, ValueError):  # no format of numbers, or a JSON record with an encoding of its own
         return number_text(key, form)
-    return repr(key[:80].decode(errors="backslashreplace"))
+    return quoted_key(key)
 
 
 def _route(

@@ -12,6 +12,12 @@ from support.clusters.node import running_node
 from support.command_runner import run_command
 from support.fixtures.cli import Logctl, lines, make_topic
 
+from logctl.admin.records.single_write import place_record
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.wire.records import Record
+
 KEYS = [f"user{number}" for number in range(20)]
 
 
@@ -62,6 +68,25 @@ def test_tombstones_reach_every_partition_that_holds_the_key(
     assert places(logctl, name, "--tombstones", "--key", "user*") == values
     assert "no value for 1 key: 'absent'" in done.err
     assert "to partition 6" in done.err
+
+
+def test_a_given_partition_is_obeyed_and_the_other_partitions_of_a_key_are_named(
+    logctl: Logctl, name: str, bootstrap: str
+) -> None:
+    make_topic(logctl, name, "--partitions", "3", "--config", "cleanup.policy=compact")
+    produce = "record", "produce", name
+    logctl(*produce, "-K", "=", "-p", "2", stdin="a=1\nb=1\n")
+    first, second = (json.dumps({"key": "a", "value": None, "partition": number}) + "\n" for number in (0, 2))
+    for options, typed in ((("--tombstones", "-p", "0"), "a\nabsent\n"), (("--json",), first)):
+        done = logctl(*produce, *options, stdin=typed)
+        assert (done.code, "of 1 key" in done.err, "'a' in partition 2" in done.err) == (0, True, True), done.err
+    assert places(logctl, name, "--tombstones") == {"a 0", "absent 0"}
+    for typed in (first + second, second + first):
+        assert "warning" not in logctl(*produce, "--json", stdin=typed).err
+    assert "warning" not in logctl(*produce, "--tombstones", "-p", "0", "--no-find-keys", stdin="b\n").err
+    with Client(parse_addresses(bootstrap)) as client:
+        placement = place_record(Cluster(client), Record(0, 0, b"b", None, ()), name, 0, "murmur2", Deadline(30))
+    assert (placement.partitions, "'b' in partition 2" in placement.warning) == ((0,), True)
 
 
 def test_held_tombstones_keep_their_place_among_values(logctl: Logctl, name: str, bootstrap: str) -> None:
