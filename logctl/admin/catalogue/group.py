@@ -250,7 +250,8 @@ def lag(
     With --fail-on the exit code is 1 if a group has the given verdict or a worse verdict, 0 if no group does, 4 if
     part of the cluster did not respond, and 7 if no broker responded. Brokers omit the groups and topics that the user
     may not describe, so lag in those never causes exit code 1: give a monitoring user `describe` on both. With
-    --patience, or --fail-on 'stalled' or milder, sampling goes on until each lagging partition has moved or stalled.
+    --patience, or --fail-on 'stalled' or milder, sampling goes on, also beyond --for, until each lagging partition has
+    moved or stalled; with 'blocked' or milder, also until each open transaction has ended or blocks the group.
     """
     from logctl.admin.groups.lag_monitor import LagMonitor
 
@@ -264,6 +265,7 @@ def lag(
 
         if topic and not monitor.looks:
             _check_topics(now, topic)
+            _note_hidden_groups(now)
         if span_s is not None and not monitor.looks:
             found = sample_for(now, monitor, span_s, time)
         else:
@@ -277,6 +279,13 @@ def lag(
         return view._replace(empty=f"no listed group reads {' or '.join(topic)}") if topic else view
 
     return look
+
+
+def _note_hidden_groups(session: Session) -> None:
+    from logctl.admin.groups.topic_usage import hidden_groups
+
+    for error in hidden_groups(session.cluster, session.deadline).values():
+        session.front_end.note(f"{error.message}: {error.hint}")
 
 
 def _has_lagging_member(lags: FoundGroups) -> bool:

@@ -62,7 +62,10 @@ WithOverrides = Annotated[
     bool, Argument("Show only topics that override a default setting.", option="--topics-with-overrides")
 ]
 Idle = Annotated[
-    str | None, Argument("Show only topics without a write for this long and without a running reader.", "DURATION")
+    str | None, Argument("Show only topics without a write, a commit or a running reader for this long.", "DURATION")
+]
+IdleWatch = Annotated[
+    str | None, Argument("With --idle: how long to watch the topics for writes. Default: 10s.", "DURATION", "--for")
 ]
 
 _FEW_TOPICS: Final = 20
@@ -134,17 +137,23 @@ def list_(
         bool, Argument("Also show each topic's size, records, last write, retention and readers.")
     ] = False,
     idle: Idle = None,
+    window: IdleWatch = None,
 ) -> View:
     """List topics.
 
     The last write is the newest record timestamp, which producers set unless the topic has
-    message.timestamp.type=LogAppendTime. Readers are groups: a consumer that joins no group is not seen. --idle names
-    the topics that it cannot judge, and does not list them. Replaces kafka-topics --list.
+    message.timestamp.type=LogAppendTime. Readers are groups: a consumer that commits no offsets is not seen.
+
+    --idle does not list the topics that it cannot judge, such as topics that were never written, and names them with
+    the reason. It cannot notice records that were written with old timestamps, unless they arrive during --for or
+    contradict the retention. Replaces kafka-topics --list.
     """
     from logctl.admin.topics.partitions import moves_if_lagging
     from logctl.admin.topics.topics import describe_topics, list_topics
 
-    idle_s = None if idle is None else parse_duration_s(idle)
+    if window is not None and idle is None:
+        raise UsageError("--for needs --idle", "add --idle 30d, or leave out --for")
+    idle_s, watch_s = None if idle is None else parse_duration_s(idle), parse_duration_s(window or "10s")
     meant = _selection(topics, regex, exclude_internal, missing_ok=if_exists)._replace(empty_ok=True)
     look = describe_topics if with_overrides else list_topics
     found = look(session.cluster, meant, session.deadline)
@@ -152,11 +161,12 @@ def list_(
     moving = found.moving if with_overrides else moves_if_lagging(session.cluster, firsts, session.deadline)
     found = found._replace(topics=[topic for topic in found.topics if topic.configs or not with_overrides])
     view = LISTED.view(listed_topics(found.topics, moving), found.failures, cluster_id=found.cluster_id)
-    return _with_usage(session, view, found, idle_s) if usage or idle_s is not None else view
+    return _with_usage(session, view, found, idle_s, watch_s) if usage or idle_s is not None else view
 
 
-def _with_usage(session: Session, view: View, found: FoundTopics, idle_s: float | None) -> View:
-    from logctl.admin.groups.topic_usage import idle_topics, topic_usage
+def _with_usage(session: Session, view: View, found: FoundTopics, idle_s: float | None, watch_s: float) -> View:
+    from logctl.admin.groups.idle_topics import idle_topics
+    from logctl.admin.groups.topic_usage import topic_usage
     from logctl.admin.listings.units import duration_text
     from logctl.admin.wording import listed
 
@@ -166,7 +176,7 @@ def _with_usage(session: Session, view: View, found: FoundTopics, idle_s: float 
     view = view._replace(items=items, columns=(*columns, *USAGE_COLUMNS), errors={**view.errors, **failures})
     if idle_s is None:
         return view
-    names, unchecked = idle_topics(session.cluster, found.topics, usage, idle_s * 1000, session.renewed().deadline)
+    names, unchecked = idle_topics(session, found.topics, usage, idle_s, watch_s)
     for doubt in dict.fromkeys(unchecked.values()):
         topics = listed((topic for topic in unchecked if unchecked[topic] == doubt), 10)
         session.front_end.note(f"may be idle, but could not be checked ({doubt}): {topics}")
@@ -204,7 +214,8 @@ def describe(
         bool | None,
         Argument(
             "Show each topic's size, records, last write, retention and readers. "
-            f"Default: for up to {_FEW_TOPICS} topics, unless partitions are selected.",
+            f"Default: for up to {_FEW_TOPICS} topics, unless partitions are selected; "
+            "in a table, only on a terminal and with headers.",
             option="--usage/--no-usage",
         ),
     ] = None,
@@ -306,7 +317,8 @@ def _descriptions(
 
     view = DESCRIBED.view(items(), failures, cluster_id=first.cluster_id)
     if usage and view.nested:
-        view = view._replace(nested=view.nested._replace(columns=(*view.nested.columns, *USAGE_COLUMNS)))
+        columns = (*view.nested.columns, *USAGE_COLUMNS)
+        view = view._replace(nested=view.nested._replace(columns=columns, always_details=True))
     return view._replace(columns=with_moves(view.columns)) if first.moving else view
 
 

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+import time
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from logctl.admin.changes.consequence import Consequence, Severity, note
@@ -10,10 +11,12 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.consequences.readers import GroupPositions, reason_of
 from logctl.admin.consequences.retention import remote_only_text
 from logctl.admin.contexts.session import Session
+from logctl.admin.groups.commit_times import group_activity
 from logctl.admin.listings.units import size_text
 from logctl.admin.topics.partitions import parse_place
 from logctl.admin.topics.sizes import topic_sizes
 from logctl.admin.topics.topics import TopicSelection
+from logctl.admin.topics.usage_listing import memberless_text
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.partition_offsets import edges
 from logctl.client.positions import TopicPartition
@@ -21,6 +24,8 @@ from logctl.common.errors import LogctlError
 
 _TOPICS_SHOWN: Final = 20
 _READERS_SHOWN: Final = 5
+_COMMITS_TIMEOUT_S: Final = 2.0
+_RECENT_COMMIT_MS: Final = 300_000
 
 _Spans = dict[TopicPartition, tuple[int, int]]
 
@@ -34,8 +39,10 @@ def of_deleted_topics(plan: Plan, session: Session) -> Iterator[Consequence]:
     topics.sort(key=lambda topic: not positions.of_topic(topic))
     shown, rest = topics[:_TOPICS_SHOWN], topics[_TOPICS_SHOWN:]
     sizes, spans = _sizes(session, shown), _held(session, shown)
+    groups = {group for topic in shown for group in positions.of_topic(topic)}
+    commits_ms = group_activity(session.cluster, groups, session.deadline.at_most(_COMMITS_TIMEOUT_S)).commits_ms
     for topic in shown:
-        yield _deleted_topic(topic, *sizes[topic], spans.get(topic), positions)
+        yield _deleted_topic(topic, *sizes[topic], spans.get(topic), positions, commits_ms)
     if rest:
         read = [topic for topic in rest if positions.of_topic(topic)]
         message = f"the plan also deletes {counted(len(rest), 'topic')}, {len(read):,} of them read by consumer groups"
@@ -61,7 +68,12 @@ def of_trimmed_logs(plan: Plan, session: Session) -> Iterator[Consequence]:
 
 
 def _deleted_topic(
-    topic: str, size_bytes: int | None, size: str, spans: _Spans | None, positions: GroupPositions
+    topic: str,
+    size_bytes: int | None,
+    size: str,
+    spans: _Spans | None,
+    positions: GroupPositions,
+    commits_ms: Mapping[tuple[str, str], int],
 ) -> Consequence:
     records = None if spans is None else sum(end - first for first, end in spans.values())
     unread = positions.unread(spans or {}).by_group
@@ -70,7 +82,7 @@ def _deleted_topic(
         for group, partitions in positions.of_topic(topic).items()
     }
     readers = [
-        f"{group} ({counted(running, 'member') if running else 'idle'}"
+        f"{group} ({counted(running, 'member') if running else memberless_text(commits_ms.get((group, topic)))}"
         + (f", {unread[group]:,} unread)" if group in unread else ")")
         for group, running in sorted(members.items(), key=lambda item: (not item[1], item[0]))
     ]
@@ -79,10 +91,12 @@ def _deleted_topic(
         read_by = f"read by {listed(readers, _READERS_SHOWN)}"
     elif positions.doubt:
         read_by = f"the groups that read it are unknown ({positions.doubt})"
+    recent_ms = time.time() * 1000 - _RECENT_COMMIT_MS
+    is_read = any(running or commits_ms.get((group, topic), 0) >= recent_ms for group, running in members.items())
     count = f", up to {counted(records, 'record')}" if records else ""
     return Consequence(
         "topic-deleted",
-        Severity.WARNING if unread or any(members.values()) or (records and positions.doubt) else Severity.NOTE,
+        Severity.WARNING if unread or is_read or (records and positions.doubt) else Severity.NOTE,
         f"topic {topic} {size}{count}; {read_by}",
         {"topic": topic, "records": records, "size_bytes": size_bytes, "members": members, "unread": unread},
     )

@@ -1,4 +1,4 @@
-"""How often groups commit, from the times of their newest commits in `__consumer_offsets`.
+"""When and how often groups commit, from the times of their newest commits in `__consumer_offsets`.
 
 No request returns the time of a commit, so the end of the topic is read. That needs the right to read the topic, and
 on a busy cluster the end may hold too few commits of a group. Then the group's interval stays unknown.
@@ -10,12 +10,13 @@ from collections.abc import Callable, Collection, Iterable
 from contextlib import suppress
 from itertools import islice, pairwise
 from statistics import median_high
-from typing import Final
+from typing import Final, NamedTuple
 
 from logctl.admin.records.sample import Span, glance
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC
-from logctl.client.admin.partition_offsets import edges
+from logctl.client.admin.partition_offsets import edges, spots_at
 from logctl.client.deadline import Deadline
+from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 from logctl.wire.offsets_topic import partition_for
@@ -30,6 +31,8 @@ _TIMEOUT_S: Final = 2.0
 _COMMITS_KEPT: Final = 9
 _COMMITS_NEEDED: Final = 4
 _OFFSET_KEY: Final = b"\0\x01"
+_OFFSET_KEYS: Final = (b"\0\0", _OFFSET_KEY)
+_RECORDS_SEARCHED: Final = 20_000
 
 
 class CommitTimes:
@@ -59,15 +62,65 @@ class CommitTimes:
         self._partition_count = sum(len(topic.partitions) for topic in topics)
         numbers = self._due(groups)
         self._next_read_s.update(dict.fromkeys(numbers, self._clock() + _READ_AGAIN_S))
-        offsets = edges(cluster, {OFFSETS_TOPIC: numbers}, deadline)
-        pairs = zip(offsets.first.of(OFFSETS_TOPIC), offsets.stable.of(OFFSETS_TOPIC), strict=False)
-        spans = {
-            (OFFSETS_TOPIC, number): Span(max(first, end - _RECORDS_READ), end, _RECORDS_READ)
-            for number, (first, end) in enumerate(pairs)
-            if first is not None and end is not None
-        }
+        held = _held(cluster, numbers, deadline)
+        spans = {at: Span(max(first, end - _RECORDS_READ), end, _RECORDS_READ) for at, (first, end) in held.items()}
         samples = glance(cluster, spans, deadline).found.values()
         return commit_intervals_s(record for sample in samples for record in sample.records)
+
+
+def _held(cluster: Cluster, numbers: Collection[int], deadline: Deadline) -> dict[TopicPartition, tuple[int, int]]:
+    """Return the first and last stable offsets of those partitions that report them."""
+    offsets = edges(cluster, {OFFSETS_TOPIC: list(numbers)}, deadline)
+    pairs = enumerate(zip(offsets.first.of(OFFSETS_TOPIC), offsets.stable.of(OFFSETS_TOPIC), strict=False))
+    return {(OFFSETS_TOPIC, n): (first, end) for n, (first, end) in pairs if first is not None and end is not None}
+
+
+class GroupActivity(NamedTuple):
+    """`commits_ms`: the newest commit that was found, by group and topic. `changed`: the groups with a record of their
+    members. `searched`: the groups of which every record in the wanted time was read."""
+
+    commits_ms: dict[tuple[str, str], int]
+    changed: set[str]
+    searched: set[str]
+
+
+def group_activity(
+    cluster: Cluster, groups: Collection[str], deadline: Deadline, since_ms: int | None = None
+) -> GroupActivity:
+    """Return what these groups did since `since_ms`, or else in the topic's newest records. Failures leave gaps."""
+    activity = GroupActivity({}, set(), set())
+    if not groups:
+        return activity
+    with suppress(LogctlError):
+        count = sum(len(topic.partitions) for topic in cluster.refresh(deadline, [OFFSETS_TOPIC]).topics)
+        by_number: dict[int, set[str]] = {}
+        for group in groups if count else ():
+            by_number.setdefault(partition_for(group, count), set()).add(group)
+        held = _held(cluster, by_number, deadline)
+        spots = {} if since_ms is None else spots_at(cluster, held, since_ms, False, deadline).found
+        for at, (first, end) in held.items():
+            span = Span(max(first, end - _RECORDS_READ), end, _RECORDS_READ)
+            if at in spots:
+                span = Span(end if spots[at].offset < 0 else spots[at].offset, end, _RECORDS_SEARCHED)
+            if sample := glance(cluster, {at: span}, deadline).found.get(at):
+                _add_activity(activity, sample.records, by_number[at[1]])
+                if at in spots and len(sample.records) < span.limit:
+                    activity.searched.update(by_number[at[1]])
+    return activity
+
+
+def _add_activity(activity: GroupActivity, records: Iterable[Record], groups: Collection[str]) -> None:
+    """Every key of the topic begins with its type and the group's name."""
+    for record in records:
+        if record.key is None or record.value is None:
+            continue
+        key = bytes(record.key)
+        group = key[4 : 4 + int.from_bytes(key[2:4])].decode(errors="replace")
+        if group in groups and key[:2] in _OFFSET_KEYS:
+            with suppress(MalformedMessage):
+                activity.commits_ms[group, OffsetCommitKey.decode(memoryview(key), 0, 2)[0].topic] = record.timestamp
+        elif group in groups:
+            activity.changed.add(group)
 
 
 def commit_intervals_s(records: Iterable[Record]) -> dict[str, float]:

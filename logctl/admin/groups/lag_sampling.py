@@ -11,6 +11,7 @@ from logctl.admin.groups.groups import FoundGroups
 from logctl.admin.groups.lag_alerts import Alerts
 from logctl.admin.groups.lag_listing import group_item
 from logctl.admin.groups.lag_monitor import LagMonitor
+from logctl.admin.groups.lag_verdict import PATIENCE_S
 from logctl.admin.wording import counted, listed
 
 _MAX_INTERVALS: Final = 12
@@ -19,7 +20,7 @@ _MAX_PAUSE_S: Final = 5.0
 _LOOKS_FOR_A_TREND: Final = 4
 
 _Position = tuple[str, str, int, int]
-"""Group, topic, partition and committed offset."""
+"""Group, topic, partition, and the committed or last stable offset that has to move."""
 
 
 def sample_for(session: Session, monitor: LagMonitor, span_s: float, times: bool | None) -> FoundGroups:
@@ -41,13 +42,14 @@ def sample_until_judged(
     limits: Alerts,
     times: bool | None,
 ) -> FoundGroups:
-    """Go on from the sample `lags` until each of its partitions without a verdict has moved or is stalled, or a group
-    meets --fail-on. Return the last sample. The patience bounds the time, because no partition is added."""
+    """Go on from the sample `lags` until each of its partitions without a verdict has moved or is stalled, and each
+    open transaction has ended or blocks, or until a group meets --fail-on. Return the last sample. The patience bounds
+    the time, because no partition is added."""
     pending, pause_s = set(_undecided(monitor, lags, limits)), _MIN_INTERVAL_S
     with session.front_end.progress() as show:
         while pending:
             groups = sorted({position[0] for position in pending})
-            show(f"waiting for a commit or a stall in {counted(len(groups), 'group')}: {listed(groups)}")
+            show(f"waiting for a verdict on {counted(len(groups), 'group')}: {listed(groups)}")
             time.sleep(pause_s)
             pause_s = min(_MAX_PAUSE_S, pause_s * 1.5)
             lags = monitor.look(session.cluster, session.renewed().deadline, times)
@@ -58,13 +60,21 @@ def sample_until_judged(
 
 
 def _undecided(monitor: LagMonitor, lags: FoundGroups, limits: Alerts) -> Iterator[_Position]:
-    """Yield the lagging partitions without a verdict in the listed groups; none if the command fails anyway."""
+    """Yield the partitions of the listed groups that lag without a verdict, or may yet be blocked; none if the command
+    fails anyway."""
     now_ms = int(time.time() * 1000)
-    items = ((judged, group_item(judged, now_ms, True)) for judged in map(monitor.judge, lags.groups))
-    shown = [(judged, item) for judged, item in items if limits.holds(item)]
-    if limits.fails(item for _, item in shown):
+    items = [(judged, group_item(judged, now_ms, True)) for judged in map(monitor.judge, lags.groups)]
+    if limits.fails(item for _, item in items if limits.holds(item)):
         return
-    for judged, item in shown:
+    for judged, item in items:
+        is_shown = limits.holds(item)
+        blocked = {**item, "diagnosis": "blocked", "blocked_records": judged.found.held_back}
+        blocked["blocked_ms"] = PATIENCE_S * 1000
+        minds_blocking = limits.holds(blocked) and (limits.fail_on is None or limits.fails([blocked]))
         for entry, verdict in zip(judged.found.partitions, judged.partitions, strict=True):
-            if verdict.word is None and entry.lag and entry.committed is not None and entry.end is not None:
+            if entry.committed is None or entry.end is None:
+                continue
+            if is_shown and verdict.word is None and entry.lag:
                 yield item["name"], entry.topic, entry.partition, entry.committed
+            if minds_blocking and verdict.may_block:
+                yield item["name"], entry.topic, entry.partition, entry.end

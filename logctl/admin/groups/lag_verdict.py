@@ -19,7 +19,8 @@ that fits decides, and its reason goes with the verdict. They are based on those
     falling-behind  it moves, and the lag grows
     behind          it moves and does not get nearer to the end
 
-A partition that is ok or has no verdict is `blocked` instead, if an open transaction has held records back for long.
+A partition that is ok is `blocked` instead, if an open transaction has held records back for long. A transaction
+explains only the records behind it, so the records before it are judged first.
 
 *One dip must not hide a backlog.* Burrow calls a partition ok when its lag was zero anywhere in the window. Here it is
 the floor of the lag that counts, the least lag of each half of the window: between commits the lag rises by itself, so
@@ -99,7 +100,8 @@ class LagVerdict(NamedTuple):
     `never`: at these rates the lag never reaches zero. Of a partition, `still_s`: how long its position has stood with
     records unread; `commit_interval_s`: the longest time between two of its moves, if two were seen.
     `blocked_s`: how long the transaction of a blocked partition has been open, at least. `patience_s`: how long the
-    group's commit interval lets a position stand."""
+    group's commit interval lets a position stand. `may_block`: an open transaction can still make the verdict
+    'blocked'."""
 
     word: Word | None
     reason: str
@@ -111,6 +113,7 @@ class LagVerdict(NamedTuple):
     commit_interval_s: float | None = None
     blocked_s: float | None = None
     patience_s: float = PATIENCE_S
+    may_block: bool = False
 
     @property
     def is_overdue(self) -> bool:
@@ -182,11 +185,13 @@ def _with_transaction(
     *_, since = takewhile(lambda look: look.held_back and look.end == last.end, reversed(window))
     open_s = max(known.transaction_age_s, last.at_s - since.at_s)
     is_waiting = (last.committed or 0) <= (last.end or 0) and not known.unsubscribed
-    if is_waiting and verdict.word in ("ok", None) and open_s >= (PATIENCE_S if patience_s is None else patience_s):
+    if not is_waiting or verdict.word not in ("ok", None):
+        return verdict
+    if verdict.word == "ok" and open_s >= (PATIENCE_S if patience_s is None else patience_s):
         reason = f"{known.transaction} has been open for {duration_text(open_s * 1000)}, and holds back "
         reason += f"{counted(last.held_back, 'record')} from read_committed consumers"
         return verdict._replace(word="blocked", reason=reason, catch_up_s=None, blocked_s=open_s)
-    return verdict
+    return verdict._replace(may_block=True)
 
 
 def _unknown(committed: int | None, end: int | None, known: LagFacts) -> LagVerdict:

@@ -1,34 +1,33 @@
-"""How topics are used: their size, records, retention, last write and readers. Also which topics are idle."""
+"""How topics are used: their size, records, retention, last write and readers."""
 
 from __future__ import annotations
 
 import time
 import uuid
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Topic
+from logctl.admin.groups.commit_times import group_activity
 from logctl.admin.groups.groups import GroupSelection
 from logctl.admin.groups.lag import GroupLag, PartitionLag, lag_of_groups
 from logctl.admin.groups.markers import MarkerFilter
 from logctl.admin.records.last_write import last_writes
 from logctl.admin.topics.figures import FigureMeter, TopicFigures
-from logctl.admin.topics.service_topics import service_content
 from logctl.admin.topics.sizes import topic_sizes
 from logctl.admin.topics.topics import TopicSelection
 from logctl.admin.topics.usage_listing import ReadingGroup, TopicUsage
 from logctl.client.admin.cluster import cluster_operations
 from logctl.client.admin.group_kinds import topics_read
 from logctl.client.admin.groups import describe
-from logctl.client.admin.partition_offsets import edges
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError
 
 _DESCRIBE_BIT: Final = 1 << 8
-_WATCH_S: Final = 1.0
+_COMMITS_TIMEOUT_S: Final = 2.0
 _NAMED_AT_MOST: Final = 100
 """The sizes of more topics are requested without their names."""
 
@@ -51,7 +50,7 @@ def topic_usage(cluster: Cluster, topics: Sequence[Topic], deadline: Deadline) -
         failures.update(meter.failures)
     except LogctlError as error:
         failures["offsets"] = error
-    readers, group_failures = _readers(cluster, names, deadline.at_most(deadline.left_s / 2))
+    readers, group_failures = _readers(cluster, topics, deadline.at_most(deadline.left_s / 2))
     sizes: dict[str, int | None] = {}
     with suppress(LogctlError):
         selection = TopicSelection(tuple(names) if len(names) <= _NAMED_AT_MOST else (), missing_ok=True)
@@ -82,12 +81,13 @@ def _usage(
 
 
 def _readers(
-    cluster: Cluster, topics: Sequence[str], deadline: Deadline
+    cluster: Cluster, topics: Sequence[Topic], deadline: Deadline
 ) -> tuple[dict[str, list[ReadingGroup]], dict[str, LogctlError]]:
+    counts = {topic.name: len(topic.partitions) for topic in topics}
     try:
         markers = MarkerFilter(time.monotonic)
-        lags = lag_of_groups(cluster, GroupSelection(), deadline, times=False, markers=markers, topics=topics)
-        failures = lags.failures | _hidden_groups(cluster, deadline)
+        lags = lag_of_groups(cluster, GroupSelection(), deadline, times=False, markers=markers, topics=list(counts))
+        failures = lags.failures | hidden_groups(cluster, deadline)
     except LogctlError as error:
         return {}, {"groups": error}
     by_topic: dict[str, list[ReadingGroup]] = {}
@@ -100,12 +100,22 @@ def _readers(
             is_running = bool(lag.group.members) and (subscribed is None or topic in subscribed)
             members = len({entry.member.member_id for entry in entries if entry.member})
             total = GroupLag(lag.group, tuple(entries)).total
-            reader: ReadingGroup = {"group": lag.group.name, "running": is_running, "members": members, "lag": total}
+            ended = sum(entry.lag == 0 and entry.committed == entry.end and not entry.held_back for entry in entries)
+            at_end = ended == counts.get(topic)
+            reader: ReadingGroup = {
+                "group": lag.group.name, "running": is_running, "members": members, "lag": total, "at_end": at_end,
+                "last_commit_ms": None,
+            }  # fmt: skip
             by_topic.setdefault(topic, []).append(reader)
+    resting = [(topic, reader) for topic, readers in by_topic.items() for reader in readers if not reader["running"]]
+    groups = {reader["group"] for _, reader in resting}
+    commits_ms = group_activity(cluster, groups, deadline.at_most(_COMMITS_TIMEOUT_S)).commits_ms
+    for topic, reader in resting:
+        reader["last_commit_ms"] = commits_ms.get((reader["group"], topic))
     return by_topic, failures
 
 
-def _hidden_groups(cluster: Cluster, deadline: Deadline) -> dict[str, LogctlError]:
+def hidden_groups(cluster: Cluster, deadline: Deadline) -> dict[str, LogctlError]:
     """Without `describe` on the cluster, brokers silently list only the groups that the user may describe. A name that
     no ACL can have in mind shows whether that is every group."""
     with suppress(LogctlError):
@@ -116,41 +126,3 @@ def _hidden_groups(cluster: Cluster, deadline: Deadline) -> dict[str, LogctlErro
         return {}
     message = "groups that this user may not describe may also read the topics"
     return {"groups": AccessDenied(message, "give the user `describe` on all groups")}
-
-
-class IdleTopics(NamedTuple):
-    """`unchecked`: by topic, why it is unknown whether the topic is idle."""
-
-    names: list[str]
-    unchecked: dict[str, str]
-
-
-def idle_topics(
-    cluster: Cluster, topics: Sequence[Topic], usage: Mapping[str, TopicUsage], span_ms: float, deadline: Deadline
-) -> IdleTopics:
-    """Return the topics without a write in the last `span_ms` and without a running reader. Brokers and services read
-    their own topics outside of groups, so those are never idle. Producers may set old timestamps on new records, so the
-    other topics are watched for a moment."""
-    since_ms, idle, unchecked = time.time() * 1000 - span_ms, [], {}
-    for topic in topics:
-        use = usage[topic.name]
-        is_written = use["last_write_ms"] is not None and use["last_write_ms"] >= since_ms
-        is_read = any(reader["running"] for reader in use["readers"])
-        if is_written or is_read or topic.internal or service_content(topic.name, {}) is not None:
-            continue
-        if doubt := use["last_write_doubt"] or ("" if use["readers_complete"] else "some groups could not be checked"):
-            unchecked[topic.name] = doubt
-        else:
-            idle.append(topic)
-    growing = _growing(cluster, idle, deadline) if idle else set()
-    return IdleTopics([topic.name for topic in idle if topic.name not in growing], unchecked)
-
-
-def _growing(cluster: Cluster, topics: Sequence[Topic], deadline: Deadline) -> set[str]:
-    partitions = {topic.name: range(len(topic.partitions)) for topic in topics}
-    before = edges(cluster, partitions, deadline, first=False)
-    deadline.pause(_WATCH_S)
-    after = edges(cluster, partitions, deadline, first=False)
-    for error in (before.failures | after.failures).values():
-        raise error
-    return {topic for topic in partitions if before.end.of(topic) != after.end.of(topic)}

@@ -17,7 +17,8 @@ class Nested(NamedTuple):
 
     `field`: where an item keeps its rows. CSV has no headlines: there each row begins with the item's name, under
     `title`, and ends with the item's own `columns`; an item without rows is a row as well. `beside_headline`: the
-    rows that a plain table shows, where the headline sums up the others.
+    rows that a plain table shows, where the headline sums up the others. `details`: lines after the headline that
+    scripts do not expect; unless `always_details`, they are shown only on a terminal and with headers.
     """
 
     field: str
@@ -25,6 +26,8 @@ class Nested(NamedTuple):
     headline: Callable[[Mapping[str, Any]], str]
     columns: Sequence[Column] = ()
     beside_headline: Callable[[Mapping[str, Any]], Sequence[Mapping[str, Any]]] | None = None
+    details: Callable[[Mapping[str, Any]], str] | None = None
+    always_details: bool = False
 
 
 class Listing(NamedTuple):

@@ -17,6 +17,8 @@ from logctl.wire.special_timestamps import MAX_TIMESTAMP
 
 _LAST_OFFSETS: Final = 4
 """A transaction marker may follow the last record."""
+_EARLIEST_MS: Final = 946_684_800_000
+"""The year 2000. A time in seconds, taken for milliseconds, is in 1970."""
 
 
 class LastWrite(NamedTuple):
@@ -51,6 +53,8 @@ def last_writes(
             writes[topic] = LastWrite(doubt="a partition did not report its newest timestamp", error=error)
         elif min(newest_ms) < 0:
             writes[topic] = LastWrite(doubt="records have no timestamp")
+        elif min(newest_ms) < _EARLIEST_MS:
+            writes[topic] = LastWrite(doubt="timestamps are before the year 2000, perhaps in seconds")
         elif record_age_ms(max(newest_ms), now_ms) is None:
             writes[topic] = LastWrite(doubt="a record's timestamp is in the future")
         else:

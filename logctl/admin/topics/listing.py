@@ -99,6 +99,7 @@ DESCRIBED = Listing(
             plain("INTERNAL", "internal"),
             plain("CONFIGS", "configs"),
         ),
+        details=lambda item: _usage_text(item),
     ),
     OfCluster,
 )
@@ -291,5 +292,8 @@ def _headline(item: Mapping[str, Any]) -> str:
         *(["internal"] if item["internal"] else []),
     ]
     configs = "".join(f"  {name}={value}\n" for name, value in sorted(item["configs"].items()))
-    usage = "".join(f"{neutral(line)}\n" for line in usage_lines(item["usage"])) if "usage" in item else ""
-    return neutral(", ".join(parts)) + "\n" + neutral_text(configs) + usage
+    return neutral(", ".join(parts)) + "\n" + neutral_text(configs)
+
+
+def _usage_text(item: Mapping[str, Any]) -> str:
+    return "".join(f"{neutral(line)}\n" for line in usage_lines(item["usage"])) if "usage" in item else ""

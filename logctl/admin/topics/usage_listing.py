@@ -18,6 +18,8 @@ class ReadingGroup(TypedDict):
     running: Annotated[bool, "whether the group has a member that reads the topic, or that may be about to"]
     members: Annotated[int, "number of the group's members that are assigned partitions of the topic"]
     lag: Annotated[int | None, "the group's lag in the topic; null: unknown"]
+    at_end: Annotated[bool, "whether the group has committed the end of every partition of the topic"]
+    last_commit_ms: Annotated[int | None, "when a group that is not running last committed in the topic; null: unknown"]
 
 
 class TopicUsage(TypedDict):
@@ -37,7 +39,16 @@ def last_write_text(usage: Mapping[str, Any]) -> str:
     """Return '3 d ago', 'never' or 'unknown'. Earlier recordings of the dashboard lack the fields."""
     if usage.get("last_write_ms") is None:
         return "unknown" if usage.get("last_write_doubt", True) else "never"
-    return f"{duration_text(max(0, time.time() * 1000 - usage['last_write_ms']))} ago"
+    return _ago(usage["last_write_ms"])
+
+
+def memberless_text(last_commit_ms: int | None) -> str:
+    """Describe a group without members. It need not be idle: consumers that assign their partitions are no members."""
+    return "no members" + ("" if last_commit_ms is None else f", last commit {_ago(last_commit_ms)}")
+
+
+def _ago(at_ms: int) -> str:
+    return f"{duration_text(max(0, time.time() * 1000 - at_ms))} ago"
 
 
 def _retention_text(usage: Mapping[str, Any]) -> str | None:
@@ -47,7 +58,7 @@ def _retention_text(usage: Mapping[str, Any]) -> str | None:
 
 
 def _reader_names(usage: Mapping[str, Any]) -> str:
-    names = listed(reader["group"] + ("" if reader["running"] else " (idle)") for reader in usage["readers"])
+    names = listed(reader["group"] + ("" if reader["running"] else " (no members)") for reader in usage["readers"])
     if usage["readers_complete"]:
         return names or "none"
     return f"{names}, maybe more" if names else "unknown"
@@ -90,6 +101,8 @@ def usage_lines(usage: Mapping[str, Any]) -> list[str]:
 
 
 def _reader_line(reader: ReadingGroup) -> str:
-    state = counted(reader["members"], "member") if reader["members"] else "running" if reader["running"] else "idle"
+    state = counted(reader["members"], "member") if reader["members"] else "running"
+    if not reader["running"]:
+        state = memberless_text(reader.get("last_commit_ms"))
     lag = "unknown" if reader["lag"] is None else count_text(reader["lag"])
     return f"read by group {reader['group']}: {state}, lag {lag}"

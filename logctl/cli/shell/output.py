@@ -154,10 +154,12 @@ def _in_order(items: Iterable[Mapping[str, Any]], column: Column, descending: bo
 
 def _blocks(view: View, nested: Nested, layout: Layout, left_out: dict[str, None] | None) -> Iterator[str]:
     columns = _chosen(view, layout)
+    details = nested.details if nested.always_details or (layout.headers and sys.stdout.isatty()) else None
     for item in view.items:
         is_plain = layout.form is Format.TABLE and not layout.columns and not layout.sort
         rows = nested.beside_headline(item) if nested.beside_headline and is_plain else item[nested.field]
-        yield nested.headline(item) + (_table_of(columns, rows, layout, left_out) if rows else "")
+        headline = nested.headline(item) + (details(item) if details else "")
+        yield headline + (_table_of(columns, rows, layout, left_out) if rows else "")
 
 
 def _csv_of(view: View, columns: Sequence[Column], headers: bool) -> str:

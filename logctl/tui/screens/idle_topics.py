@@ -49,7 +49,7 @@ class IdleView(ReadView):
         return all_listed([*LISTED.columns[:2], *USAGE_COLUMNS])
 
     def summary(self) -> Sequence[Line]:
-        lines = [f"No running reader, and no record with a timestamp in the last {self._span}."]
+        lines = [f"No running reader, no commit, and no record with a timestamp in the last {self._span}."]
         if unchecked := self.store.fact(self.source.name, "unchecked"):
             lines.append(f"{counted(unchecked, 'more topic')} may be idle; `{self.command()}` names them.")
         return [[(line, MUTED)] for line in lines]

@@ -236,7 +236,11 @@ class Topics(ResourceView):
         spans = [
             span
             for group, members in readers[:_READERS_SHOWN]
-            for span in ((", ", ""), (group, ""), (f" ({counted(members, 'member') if members else 'idle'})", MUTED))
+            for span in (
+                (", ", ""),
+                (group, ""),
+                (f" ({counted(members, 'member') if members else 'no members'})", MUTED),
+            )
         ][1:]
         more = [(f" and {len(readers) - _READERS_SHOWN:,} more", "")] if len(readers) > _READERS_SHOWN else []
         doubt = "; groups that could not be checked may also read the topic"

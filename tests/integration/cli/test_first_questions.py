@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import time
+from types import SimpleNamespace
 
 from confluent_kafka import Producer, TopicPartition
 from integration.cli.test_group_consequences import member
@@ -12,12 +14,18 @@ from support.fixtures.cli import lines, make_topic
 from logctl.admin.contexts.session import open_session
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.groups.commit_times import CommitTimes
+from logctl.client.admin.partition_offsets import edges
+from logctl.common.errors import AccessDenied
 
 
 def lag(logctl, *words, code=0):
     done = logctl("group", "lag", *words, "-o", "json")
     assert done.code == code, done.err
     return json.loads(done.out)["groups"]
+
+
+def idle(logctl, topics, span):
+    return json.loads(logctl("topic", "list", topics, "--idle", span, "--for", "1ms", "-o", "json").out)
 
 
 def test_fail_on_stalled_samples_until_it_can_tell(logctl, bootstrap, topic):
@@ -60,7 +68,7 @@ def test_an_open_transaction_blocks_a_group(logctl, bootstrap, topic):
     assert producer.flush(30) == 0
     try:
         assert lag(logctl, topic)[0]["diagnosis"] == "ok"
-        [group] = lag(logctl, topic, "--lag", ">2", "--fail-on", "blocked", "--patience", "1ms", code=1)
+        [group] = lag(logctl, topic, "--lag", ">2", "--fail-on", "blocked", "--patience", "1500ms", code=1)
     finally:
         producer.abort_transaction(30)
     assert (group["diagnosis"], group["blocked_records"], group["total_lag"]) == ("blocked", 3, 0)
@@ -82,17 +90,50 @@ def test_a_topic_names_its_readers_with_their_lag_in_that_topic(logctl, topic):
     assert logctl("group", "lag", "--topic", f"{topic}-missing").code == 1
     usage = json.loads(logctl("topic", "describe", topic, "-o", "json").out)["topics"][0]["usage"]
     assert (usage["records"], usage["size_bytes"] > 0, usage["last_write_ms"] > 0) == (5, True, True)
-    assert usage["readers"] == [{"group": topic, "running": False, "members": 0, "lag": 4}]
+    [reader] = usage["readers"]
+    assert reader.pop("last_commit_ms") >= usage["last_write_ms"]
+    assert reader == {"group": topic, "running": False, "members": 0, "lag": 4, "at_end": False}
+    assert "no members, last commit" in logctl("topic", "describe", topic, "--usage").out
+    assert "no members, last commit" in logctl("topic", "delete", topic, "--dry-run").out
 
 
 def test_a_topic_is_idle_only_if_its_writes_and_readers_show_that(logctl, bootstrap, name):
-    ages_ms = {"old": 40 * DAY_MS, "read": 40 * DAY_MS, "emptied": 0, "new": 0, "future": -1_800_000}
+    ages_ms = dict.fromkeys(["old", "read", "committed", "overdue"], 40 * DAY_MS)
+    ages_ms |= {"emptied": 0, "new": 0, "future": -1_800_000, "seconds": int(time.time() * 999)}
     make_topic(logctl, f"{name}-blank")
     for kind, age_ms in ages_ms.items():
-        make_topic(logctl, f"{name}-{kind}", "--config", "retention.ms=-1")
+        make_topic(logctl, f"{name}-{kind}", "--config", f"retention.ms={DAY_MS if kind == 'overdue' else -1}")
         write_old_records(bootstrap, f"{name}-{kind}", "a", age_ms)
     logctl("topic", "trim", f"{name}-emptied", "--to-latest", "-y")
+    commit(logctl, f"{name}-assigning", f"{name}-committed", 1)
     with member(bootstrap, name, f"{name}-read"):
-        document = json.loads(logctl("topic", "list", f"{name}-*", "--idle", "30d", "-o", "json").out)
-    assert [topic["name"] for topic in document["topics"]] == [f"{name}-blank", f"{name}-old"]
-    assert sorted(document["unchecked"]) == [f"{name}-emptied", f"{name}-future"]
+        document = idle(logctl, f"{name}-*", "30d")
+    assert [topic["name"] for topic in document["topics"]] == [f"{name}-old"]
+    unchecked = ["blank", "emptied", "future", "overdue", "seconds"]
+    assert sorted(document["unchecked"]) == [f"{name}-{kind}" for kind in unchecked]
+
+
+def test_an_old_commit_at_the_end_proves_that_a_topic_is_idle(logctl, topic):
+    commit(logctl, topic, topic, 0)
+    assert [entry["name"] for entry in idle(logctl, topic, "1ms")["topics"]] == [topic]
+
+
+def test_a_write_with_an_old_timestamp_is_seen_while_the_topic_is_watched(logctl, bootstrap, name, monkeypatch):
+    make_topic(logctl, name, "--config", "retention.ms=-1")
+    write_old_records(bootstrap, name, "a", 40 * DAY_MS)
+
+    def edges_then_write(*arguments, **options):
+        offsets = edges(*arguments, **options)
+        write_old_records(bootstrap, name, "a", 40 * DAY_MS)
+        return offsets
+
+    monkeypatch.setattr("logctl.admin.groups.idle_topics.edges", edges_then_write)
+    assert idle(logctl, name, "30d")["topics"] == []
+
+
+def test_lag_by_topic_names_the_groups_that_the_user_cannot_see(logctl, topic, monkeypatch):
+    assert "may not describe" not in logctl("group", "lag", "--topic", topic).err
+    refusal = SimpleNamespace(failures={"probe": AccessDenied("denied")})
+    monkeypatch.setattr("logctl.admin.groups.topic_usage.cluster_operations", lambda *_: 0)
+    monkeypatch.setattr("logctl.admin.groups.topic_usage.describe", lambda *_: refusal)
+    assert "may not describe" in logctl("group", "lag", "--topic", topic).err

@@ -166,8 +166,6 @@ def test_a_topic_is_described_with_its_settings_and_partitions(logctl: Logctl, n
         f"topic {name}, id {found['id']}, partitions 2, replication factor 1\n"
         "  cleanup.policy=compact\n"
         "  retention.ms=1000\n"
-        "size 0 B, 0 records, last write never, retention compact\n"
-        "read by no group\n"
         "PARTITION  LEADER  REPLICAS  ISR\n"
         "        0       1  1         1\n"
         "        1       1  1         1\n"

@@ -43,7 +43,7 @@ def test_topics_are_listed_with_records_rate_retention_and_readers(node):
     with dashboard(node.address, "topics", size=(240, 40)) as dash:  # the long name takes its room first
         dash.wait_for("0/s")
         dash.press("down")
-        screen = dash.wait_for("billing (idle)")
+        screen = dash.wait_for("billing (no members)")
     assert re.search(r"orders +1 +1 .* 1,200 +0/s .*36500 d +1", screen)
     assert re.search(rf"{LONG[-10:]} .* 0 +0/s .*compact +0", screen)
 

@@ -182,6 +182,13 @@ def test_a_long_transaction_blocks_a_group_unless_the_group_reads_past_it() -> N
     assert judge([look._replace(committed=6) for look in looks], READ).word == "ok"
 
 
+def test_a_transaction_does_not_explain_the_unread_records_before_it() -> None:
+    looks = [LagSample(10.0 * number, 2, 10, 1) for number in range(10)]
+    facts = READ._replace(transaction_age_s=420)
+    assert [judge(looks[:count], facts).word for count in (1, 5, 10)] == [None, None, "stalled"]
+    assert judge(looks, facts._replace(read=False)).word == "stopped"
+
+
 def test_the_patience_is_the_operators() -> None:
     looks = window(1, (5, 10), (5, 10), (5, 10))
     assert judge(looks, READ, patience_s=2.0).word == "stalled"
