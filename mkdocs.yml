@@ -62,6 +62,7 @@ nav:
       - reference/cli.md
       - reference/guarantees.md
       - reference/limits.md
+      - reference/earlier-releases.md
       - reference/rights.md
       - reference/performance.md
       - Administration:

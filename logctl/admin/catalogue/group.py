@@ -82,6 +82,13 @@ Span = Annotated[
     str | None,
     Argument("Sample the lag for this long to compute rates and detect stalled groups.", "DURATION", "--for"),
 ]
+FailLimit = Annotated[
+    FailOn | None,
+    Argument(
+        "Exit with code 1 if a listed group's lag verdict is at least this severe (the choices are in order; "
+        "'warning' covers every fault). With 'any', exit with code 1 if any group is listed."
+    ),
+]
 Patience = Annotated[
     str | None,
     Argument(
@@ -229,13 +236,7 @@ def lag(
     summary: Annotated[bool, Argument("Show one row per group instead of per partition, the worst lag first.")] = False,
     lag: LagLimit = None,
     time_lag: TimeLagLimit = None,
-    fail_on: Annotated[
-        FailOn | None,
-        Argument(
-            "Exit with code 1 if a listed group's lag verdict is at least this severe (the choices are in order; "
-            "'warning' covers every fault). With 'any', exit with code 1 if any group is listed."
-        ),
-    ] = None,
+    fail_on: FailLimit = None,
     time: Times = None,
     window: Span = None,
     patience: Patience = None,
@@ -265,7 +266,6 @@ def lag(
 
         if topic and not monitor.looks:
             _check_topics(now, topic)
-            _note_hidden_groups(now)
         if span_s is not None and not monitor.looks:
             found = sample_for(now, monitor, span_s, time)
         else:
@@ -281,19 +281,14 @@ def lag(
     return look
 
 
-def _note_hidden_groups(session: Session) -> None:
-    from logctl.admin.groups.topic_usage import hidden_groups
-
-    for error in hidden_groups(session.cluster, session.deadline).values():
-        session.front_end.note(f"{error.message}: {error.hint}")
-
-
 def _has_lagging_member(lags: FoundGroups) -> bool:
     return any(row.member and row.lag for lag in lags.groups for row in lag.partitions)
 
 
 def _check_topics(session: Session, topics: tuple[str, ...]) -> None:
-    """Raises for a topic that does not exist or may not be described, which would seem to have no readers."""
+    """Raises for a topic that does not exist or may not be described, which would seem to have no readers. For the same
+    reason, says when groups are hidden from the user."""
+    from logctl.admin.groups.topic_usage import hidden_groups
     from logctl.admin.topics.topics import TopicSelection, list_topics
     from logctl.client.names import is_pattern
 
@@ -303,6 +298,8 @@ def _check_topics(session: Session, topics: tuple[str, ...]) -> None:
         )
     for error in list_topics(session.cluster, TopicSelection(topics), session.deadline).failures.values():
         raise error
+    for error in hidden_groups(session.cluster, session.deadline).values():
+        session.front_end.note(f"{error.message}: {error.hint}")
 
 
 def _lag_view(found: FoundGroups, monitor: LagMonitor, limits: Alerts, summary: bool, watched: bool) -> View:
