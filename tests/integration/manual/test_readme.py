@@ -22,6 +22,7 @@ logctl group reset billing --topic prices --to-earliest -y
 def test_the_commands_work_on_a_secured_cluster(tmp_path):
     _install, _test, connect, playbook, run_playbook = (block.text for block in blocks("../README.md"))
     *changes, lag = re.findall(r"(?m)^\| \[.*\| `(logctl .*)` \|$", (ROOT / "README.md").read_text(encoding="utf-8"))
+    changes = [change.replace("--to-brokers 4,5,6", "--to-brokers 1") for change in changes]  # the only broker
     create, *others = (f"{change} -y" for change in changes)  # at a terminal, the reader answers instead
     assert len(changes) == 5
 
