@@ -13,6 +13,7 @@ import pytest
 import typer
 from support.generators.apache_options import EVERYWHERE, OPTIONS, SCRIPTS
 
+from logctl.admin.command_nesting import unnested
 from logctl.cli.main import whole
 
 PAGE = (Path(__file__).parents[2] / "docs/reference/apache-scripts.md").read_text(encoding="utf-8")
@@ -59,7 +60,7 @@ def test_every_line_can_be_said(line: str) -> None:
 
 def parse(words: list[str]) -> None:
     """Raises what Typer raises when the words are none of logctl's."""
-    command, context = app(), None
+    command, context, words = app(), None, unnested(words)
     if words in (["--version"], ["--help"]):
         return
     while True:
