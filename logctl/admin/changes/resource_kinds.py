@@ -140,7 +140,9 @@ _KAFKA: Final = (
         shown_by="logdir describe",
         consequences=_assessors("moves:of_log_dir_moves"),
     ),
-    ResourceKind("move", "logctl.admin.moves.cancel", "observe_move"),
+    ResourceKind(
+        "move", "logctl.admin.moves.cancel", "observe_move", consequences=_assessors("moves:of_cancelled_moves")
+    ),
     ResourceKind(
         "compaction",
         "logctl.admin.topics.compaction",

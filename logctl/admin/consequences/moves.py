@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from logctl.admin.balance.waves import ReplicaMove, Wave, duration_s
-from logctl.admin.changes.consequence import Consequence, Severity, note
+from logctl.admin.changes.consequence import Consequence, Severity, note, notes_only
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
@@ -107,6 +107,18 @@ def _broker_loads(brokers: Iterable[Mapping[str, Any]], *, has_sizes: bool) -> I
             message = ", ".join(f"{name} {text(before)} -> {text(after)}" for name, text, before, after in pairs)
             fields["broker"] = broker["id"]
             yield Consequence("broker-load", Severity.NOTE, message, fields, label=f"Broker {broker['id']}")
+
+
+@notes_only
+def of_cancelled_moves(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield the new replicas that a cancellation deletes."""
+    cancelled = (before for resource, before, after in plan.changes if resource.kind == "move" and not after)
+    added = Counter(broker for move in cancelled if move for broker in move["adding"])
+    if added:
+        brokers = sorted(added)
+        where = f"broker{'s' * (len(brokers) > 1)} {', '.join(map(str, brokers))}"
+        message = f"deletes {counted(added.total(), 'new replica')} on {where}; a later move copies from the start"
+        yield note("copies-discarded", message, replicas=added.total(), brokers=brokers)
 
 
 def of_log_dir_moves(plan: Plan, session: Session) -> Iterator[Consequence]:
