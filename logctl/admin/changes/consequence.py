@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from enum import IntEnum
 from types import MappingProxyType
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Annotated, Any, Final, NamedTuple, TypedDict, TypeVar
 
 _Assessor = TypeVar("_Assessor")
 NOTES_ONLY: Final[set[object]] = set()
@@ -15,6 +15,15 @@ class Severity(IntEnum):
     NOTE = 0
     WARNING = 1
     """The change does harm that its command does not state: data, access or availability is lost."""
+
+
+class ListedConsequence(TypedDict):
+    kind: Annotated[str, "stable name of the consequence, such as records-deleted"]
+    severity: Annotated[str, "note, or warning for harm that the command does not state"]
+    message: str
+    fields: Annotated[dict[str, Any], "the message's names and figures, for programs"]
+    advice: Annotated[str, "how to avoid the consequence; may be empty"]
+    label: Annotated[str, "heading of the message, such as 'Loses access'; may be empty"]
 
 
 class Consequence(NamedTuple):
@@ -37,8 +46,25 @@ class Consequence(NamedTuple):
         label = f"{self.label[0].lower()}{self.label[1:]}: " if self.label else ""
         return label + "; ".join(filter(None, (self.message, self.advice)))
 
-    def document(self) -> dict[str, Any]:
-        return {**self._asdict(), "severity": self.severity.name.lower(), "fields": dict(self.fields)}
+    def document(self) -> ListedConsequence:
+        return {
+            "kind": self.kind,
+            "severity": self.severity.name.lower(),
+            "message": self.message,
+            "fields": dict(self.fields),
+            "advice": self.advice,
+            "label": self.label,
+        }
+
+
+def consequences_cell(entries: Iterable[ListedConsequence]) -> str | None:
+    """Return the consequences as one cell of a listing, or None if there are none."""
+    texts = (
+        ": ".join(filter(None, (f"{entry['severity']} {entry['kind']}", entry["label"], entry["message"])))
+        + f" ({entry['advice']})" * bool(entry["advice"])
+        for entry in entries
+    )
+    return "; ".join(texts) or None
 
 
 def notes_only(assess: _Assessor) -> _Assessor:

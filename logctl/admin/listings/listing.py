@@ -19,6 +19,8 @@ class Nested(NamedTuple):
     `title`, and ends with the item's own `columns`; an item without rows is a row as well. `beside_headline`: the
     rows that a plain table shows, where the headline sums up the others. `details`: lines after the headline that
     scripts do not expect; unless `always_details`, they are shown only on a terminal and with headers.
+    `last_columns`: further columns of the rows, which CSV has after the item's, so that earlier columns keep their
+    places.
     """
 
     field: str
@@ -28,6 +30,7 @@ class Nested(NamedTuple):
     beside_headline: Callable[[Mapping[str, Any]], Sequence[Mapping[str, Any]]] | None = None
     details: Callable[[Mapping[str, Any]], str] | None = None
     always_details: bool = False
+    last_columns: Sequence[Column] = ()
 
 
 class Listing(NamedTuple):

@@ -32,22 +32,19 @@ class ListedMove(TypedDict):
     stuck: Annotated[str | None, "why the partition's reassignment cannot finish; null: not stuck"]
 
 
-LISTED = Listing(
-    "moves",
-    ListedMove,
-    (
-        plain("PARTITION", "name"),
-        Column("ADDING", lambda move: joined(move["adding"])),
-        Column("REMOVING", lambda move: joined(move["removing"])),
-        size("COPIED", "copied_bytes"),
-        size("OF", "total_bytes"),
-        rate("RATE", "bytes_per_second"),
-        duration("LEFT", "left_ms"),
-        rate("THROTTLE", "throttle_bytes_per_second", spare=USEFUL),
-        plain("STUCK", "stuck", prose=True),
-    ),
-    also=OfCluster,
+MOVE_COLUMNS = (
+    plain("PARTITION", "name"),
+    Column("ADDING", lambda move: joined(move["adding"])),
+    Column("REMOVING", lambda move: joined(move["removing"])),
+    size("COPIED", "copied_bytes"),
+    size("OF", "total_bytes"),
+    rate("RATE", "bytes_per_second"),
+    duration("LEFT", "left_ms"),
+    rate("THROTTLE", "throttle_bytes_per_second", spare=USEFUL),
+    plain("STUCK", "stuck", prose=True),
 )
+_REPLICAS = plain("REPLICAS-BEFORE", "replicas_before", wide=True), plain("REPLICAS-AFTER", "replicas_after", wide=True)
+LISTED = Listing("moves", ListedMove, (*MOVE_COLUMNS, *_REPLICAS), also=OfCluster)
 
 
 def listed(one: RunningMove) -> ListedMove:
@@ -115,7 +112,11 @@ _OF_PROGRESS = (
     Column("THROTTLED-TOPICS", lambda item: joined(item["throttled_topics"])),
 )
 PROGRESS = Listing(
-    "reassignments", ListedProgress, LISTED.columns, Nested("moves", "REASSIGNMENT", _progress, _OF_PROGRESS), OfCluster
+    "reassignments",
+    ListedProgress,
+    MOVE_COLUMNS,
+    Nested("moves", "REASSIGNMENT", _progress, _OF_PROGRESS, last_columns=_REPLICAS),
+    OfCluster,
 )
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Annotated, Any, Final, TypedDict
 
+from logctl.admin.changes.consequence import ListedConsequence, consequences_cell
 from logctl.admin.listings.columns import Column, count, duration, plain, rate, size
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral
@@ -70,7 +71,7 @@ class ListedReassignmentPlan(TypedDict):
     worst_topic_after: Annotated[
         ListedUnevenTopic | None, "the least evenly spread topic after the moves; null: every topic is spread evenly"
     ]
-    consequences: Annotated[list[dict[str, Any]], "what the moves mean for replication factors, racks and disks"]
+    consequences: Annotated[list[ListedConsequence], "what the moves mean for replication factors, racks and disks"]
     moves: list[PlannedReplicas]
 
 
@@ -167,6 +168,7 @@ _OF_PLAN = (
         for when in ("before", "after")
         for title, field in (("WORST-TOPIC", "name"), ("REPLICA-GAP", "replica_gap"), ("LEADER-GAP", "leader_gap"))
     ),
+    Column("CONSEQUENCES", lambda plan: consequences_cell(plan["consequences"])),
 )
 PLANNED = Listing(
     "plans",

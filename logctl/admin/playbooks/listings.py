@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
 
+from logctl.admin.changes.consequence import ListedConsequence, consequences_cell
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, plain
 from logctl.admin.listings.listing import Listing
 
@@ -83,9 +84,7 @@ class PlannedStepItem(TypedDict):
     ]
     risk: Annotated[str, "the step's risk: safe, disruptive or destructive"]
     sentences: Annotated[list[str], "the playbook step's planned actions, or the reason why there are none"]
-    consequences: Annotated[
-        list[dict[str, Any]], "what follows from the playbook step: kind, severity, message, fields, advice, label"
-    ]
+    consequences: Annotated[list[ListedConsequence], "what follows from the playbook step"]
 
 
 class OfPlannedPlaybook(TypedDict):
@@ -103,6 +102,7 @@ PLANNED: Final = Listing(
         plain("STATE", "state"),
         plain("RISK", "risk", spare=DETAIL),
         Column("WHAT", lambda one: "; ".join(one["sentences"]) or None, prose=True),
+        Column("CONSEQUENCES", lambda step: consequences_cell(step["consequences"]), wide=True, prose=True),
     ),
     also=OfPlannedPlaybook,
 )

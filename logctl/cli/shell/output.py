@@ -107,7 +107,9 @@ def laid_out(view: View, layout: Layout, left_out: dict[str, None] | None = None
 def _chosen(view: View, layout: Layout) -> list[Column]:
     """The columns that are asked for. Those of items that hold rows are for CSV: a table has the headline."""
     csv = layout.form is Format.CSV
-    there_are = [*view.columns, *(view.nested.columns if csv and view.nested is not None else ())]
+    there_are = [*view.columns]
+    if view.nested is not None:
+        there_are += [*(view.nested.columns if csv else ()), *view.nested.last_columns]
     if layout.columns:
         return [_titled(there_are, title) for title in layout.columns]
     return [column for column in there_are if csv or layout.form is Format.WIDE or not column.wide]
@@ -128,7 +130,8 @@ def sorted_by(view: View, layout: Layout) -> View:
     if not layout.sort:
         return view
     of_items = () if view.nested is None else view.nested.columns
-    column = _titled([*view.columns, *of_items], layout.sort.removeprefix("-"))
+    last_columns = () if view.nested is None else view.nested.last_columns
+    column = _titled([*view.columns, *of_items, *last_columns], layout.sort.removeprefix("-"))
     descending = layout.sort.startswith("-")
     if view.nested is None or column in of_items:
         return view._replace(items=_in_order(view.items, column, descending))

@@ -9,7 +9,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.columns import DETAIL
 from logctl.admin.listings.units import duration_text, rate_text, size_text
 from logctl.admin.moves.grid import GridMove, copied_share
-from logctl.admin.moves.move_listing import LISTED
+from logctl.admin.moves.move_listing import MOVE_COLUMNS
 from logctl.admin.wording import counted
 from logctl.tui.control.actions import NOTHING, changes, names, opens
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
@@ -75,7 +75,7 @@ class Reassignments(ResourceView):
         return (MOVES, THROTTLES)
 
     def columns(self) -> Sequence[TableColumn]:
-        listed = all_listed(LISTED.columns, {"RATE": _rate_style, "STUCK": _rate_style})
+        listed = all_listed(MOVE_COLUMNS, {"RATE": _rate_style, "STUCK": _rate_style})
         columns = [column._replace(text=_rate) if column.title == "RATE" else column for column in listed]
         done = TableColumn("DONE", _bar, _share, spare=DETAIL, style=_bar_style, spans=bar_spans, least=_BAR_CELLS)
         return [*columns[:3], done, *columns[3:]]

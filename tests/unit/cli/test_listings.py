@@ -46,6 +46,7 @@ DERIVED = {
     ".instances": "of stream describe, whose rows are the topics",
     ".first_difference": "of mirror verify, whose PROBLEM describes it",
     ".changes": "before and after are documents of their own",
+    ".consequences.fields": "the message says the same",
 }
 """Fields that CSV does not repeat, and why."""
 OF_PARTITIONS = {
@@ -60,7 +61,17 @@ OF_TIERED_PARTITIONS = {
 """Of a tiered topic: --partitions has rows with these, and the warning of an error has its time."""
 OF_TIERED_TOPICS = {".remote_bytes", ".remote_only_records", ".total_bytes"}
 """Their columns are added where a listed topic is tiered."""
-ELSEWHERE = {"group lag": OF_PARTITIONS, "tier status": OF_TIERED_PARTITIONS, "topic size": OF_TIERED_TOPICS}
+OF_WATCHED_TOPICS = {".bytes_in_per_s"}
+"""Its column is added once --watch has measured a rate."""
+OF_PLANNED_MOVES = {".moves.replicas_before", ".moves.replicas_after"}
+"""The rows of a plan are its brokers; a cell with every move would be too long for readers of CSV."""
+ELSEWHERE = {
+    "group lag": OF_PARTITIONS,
+    "tier status": OF_TIERED_PARTITIONS,
+    "topic size": OF_TIERED_TOPICS | OF_WATCHED_TOPICS,
+    "reassign plan": OF_PLANNED_MOVES,
+    "reassign show": OF_PLANNED_MOVES,
+}
 
 
 def listings() -> Iterator[tuple[str, Listing]]:
