@@ -128,22 +128,35 @@ def are_throttled(live: LiveServer) -> list[bool]:
     return [one.throttled is not None for one in live.server.connections.values()]
 
 
-@pytest.mark.parametrize("version", [7, 9, 12])
-@pytest.mark.parametrize("is_quick", [False, True], ids=["general", "quick"])
-def test_a_producer_above_its_quota_is_told_and_not_read_from(live: LiveServer, version: int, is_quick: bool) -> None:
-    client, polite = live.connect(), live.connect()
+def paused_producer(live: LiveServer, version: int, is_quick: bool, pause_ms: int) -> Any:
+    """Return a connection that has just been told to pause for this time."""
+    client = live.connect()
     if is_quick:
         client.ask(produce(), version)
     size = len(client.frame(produce(), version)) - 4
-    limit(live, producer_byte_rate=size / 10.1)
+    limit(live, producer_byte_rate=size / (10 + pause_ms / 1000))
     quick_before = live.server.metrics.requests_quick
-    assert client.ask(produce(), version).throttle_time_ms == 100
+    assert client.ask(produce(), version).throttle_time_ms == pause_ms
     assert live.server.metrics.requests_quick - quick_before == is_quick
-    assert sorted(live.run(lambda: are_throttled(live))) == [False, True]
+    return client
+
+
+@pytest.mark.parametrize("version", [7, 9, 12])
+@pytest.mark.parametrize("is_quick", [False, True], ids=["general", "quick"])
+def test_a_producer_above_its_quota_is_told_and_not_read_from(live: LiveServer, version: int, is_quick: bool) -> None:
+    polite = live.connect()
+    client = paused_producer(live, version, is_quick, pause_ms=600_000)
     client.send(ApiVersionsRequest("test", "1"), 3)
     assert polite.ask(ApiVersionsRequest("test", "1"), 3).throttle_time_ms == 0
-    assert client.receive()[1].throttle_time_ms == 0, "it is answered after the pause"
-    assert live.run(lambda: are_throttled(live)) == [False, False]
+    assert sorted(live.run(lambda: are_throttled(live))) == [False, True]
+
+
+@pytest.mark.parametrize("version", [7, 9, 12])
+@pytest.mark.parametrize("is_quick", [False, True], ids=["general", "quick"])
+def test_a_producer_is_answered_after_its_pause(live: LiveServer, version: int, is_quick: bool) -> None:
+    client = paused_producer(live, version, is_quick, pause_ms=100)
+    assert client.ask(ApiVersionsRequest("test", "1"), 3).throttle_time_ms == 0
+    assert live.run(lambda: are_throttled(live)) == [False]
 
 
 def test_without_acks_a_producer_pauses_all_the_same(live: LiveServer) -> None:
