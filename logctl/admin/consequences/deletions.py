@@ -11,7 +11,6 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.consequences.readers import GroupPositions, reason_of
 from logctl.admin.consequences.retention import remote_only_text
 from logctl.admin.contexts.session import Session
-from logctl.admin.groups.commit_times import group_activity
 from logctl.admin.listings.units import size_text
 from logctl.admin.topics.partitions import parse_place
 from logctl.admin.topics.sizes import topic_sizes
@@ -39,8 +38,7 @@ def of_deleted_topics(plan: Plan, session: Session) -> Iterator[Consequence]:
     topics.sort(key=lambda topic: not positions.of_topic(topic))
     shown, rest = topics[:_TOPICS_SHOWN], topics[_TOPICS_SHOWN:]
     sizes, spans = _sizes(session, shown), _held(session, shown)
-    groups = {group for topic in shown for group in positions.of_topic(topic)}
-    commits_ms = group_activity(session.cluster, groups, session.deadline.at_most(_COMMITS_TIMEOUT_S)).commits_ms
+    commits_ms = _commit_times(session, {group for topic in shown for group in positions.of_topic(topic)})
     for topic in shown:
         yield _deleted_topic(topic, *sizes[topic], spans.get(topic), positions, commits_ms)
     if rest:
@@ -65,6 +63,15 @@ def of_trimmed_logs(plan: Plan, session: Session) -> Iterator[Consequence]:
             f"topic {topic} loses up to {counted(records, 'record')}; {unread.text}",
             {"topic": topic, "records": records, "unread": unread.by_group},
         )
+
+
+def _commit_times(session: Session, groups: set[str]) -> Mapping[tuple[str, str], int]:
+    """Return the times of the groups' last commits, by group and topic."""
+    if not groups:
+        return {}
+    from logctl.admin.groups.commit_times import group_activity  # loads the compression codecs
+
+    return group_activity(session.cluster, groups, session.deadline.at_most(_COMMITS_TIMEOUT_S)).commits_ms
 
 
 def _deleted_topic(
