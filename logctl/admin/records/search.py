@@ -62,10 +62,11 @@ class SearchTerm(NamedTuple):
 
 
 class RecordSearch:
-    """Called with a record, tells whether all terms hold."""
+    """Called with a record, tells whether all terms hold. `hint`: advice for when nothing matches; may be empty."""
 
-    def __init__(self, terms: list[SearchTerm]) -> None:
+    def __init__(self, terms: list[SearchTerm], hint: str = "") -> None:
         self.terms = terms
+        self.hint = hint
         self.description = " and ".join(term.description for term in terms)
         self.marks = [re.compile(term.marked, re.IGNORECASE | re.DOTALL) for term in terms if term.marked]
 
@@ -85,7 +86,24 @@ def parse_search(text: str, decoder: PayloadDecoder = _NO_SCHEMAS) -> RecordSear
             terms += [_literal(phrase, decoder) for phrase in _phrases(text[words[0].start() : words[-1].end()])]
         else:
             terms += filter(None, (_operator_term(word, decoder) for word in words))
-    return RecordSearch(terms) if terms else None
+    return RecordSearch(terms, _field_hint(text)) if terms else None
+
+
+def _field_hint(text: str) -> str:
+    """Return advice to search by fields if the text is a JSON object, else an empty string."""
+    try:
+        document = json.loads(text)
+    except (ValueError, RecursionError):
+        return ""
+    if not isinstance(document, dict) or not document:
+        return ""
+    terms = [
+        exact_term(f"$.{name}", json.dumps(value, ensure_ascii=False))
+        for name, value in document.items()
+        if name.isidentifier() and name.isascii() and not isinstance(value, dict | list)
+    ]
+    example = " ".join(terms[:3]) or "$.customer.id=42"
+    return f"a JSON object matches only as a whole; to match some of its fields, search for {example}"
 
 
 def exact_term(field: str, value: str) -> str:

@@ -62,7 +62,7 @@ def topic_forms(session: Session) -> Callable[[str], Forms]:
 
 def searched(session: Session, text: str | None, is_inverted: bool) -> tuple[RecordSearch | None, str]:
     """Return the test for a search, which decodes with the schemas of the context and the flags, and the search in
-    words. Raises UsageError."""
+    words, for the message that nothing matched. Raises UsageError."""
     if text is None:
         return None, ""
     from logctl.admin.contexts.record_settings import record_settings
@@ -71,7 +71,11 @@ def searched(session: Session, text: str | None, is_inverted: bool) -> tuple[Rec
 
     decoder = record_view(*record_settings(session.target, session.connection_settings)).connect(session).decoder
     search = parse_search(text, decoder)
-    return search, "" if search is None else f"{'anything but ' * is_inverted}{search.description}"
+    if search is None:
+        return None, ""
+    if is_inverted:
+        return search, f"anything but {search.description}"
+    return search, "; ".join(filter(None, (search.description, search.hint)))
 
 
 class Search:

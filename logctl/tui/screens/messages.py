@@ -360,7 +360,8 @@ class Messages(TopicPage):
         if browsing.error is not None:
             return self._refusal(browsing.error)
         if browsing.terms is not None:
-            return f"no record matches the search for {browsing.terms.description}; esc clears the search"
+            hint = browsing.terms.hint and f"; {browsing.terms.hint}"
+            return f"no record matches the search for {browsing.terms.description}{hint}; esc clears the search"
         if browsing.page.offline:
             return "no records found; partitions without a leader could not be read"
         if any(held.end > held.first for held in browsing.page.held.values()):

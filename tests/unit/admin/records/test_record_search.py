@@ -215,3 +215,10 @@ def test_binary_data_is_found_by_its_hexadecimal_digits() -> None:
     record = RECORD._replace(value=bytes.fromhex("00ff10203040"))
     searches = [parse_search(text) for text in ("ff102030", "ff 10 20 30", "1020")]
     assert [search and search(record) for search in searches] == [True, True, False]
+
+
+def test_a_json_object_has_a_hint_with_field_searches_that_match():
+    hint = parse_search('{"name": "Ann B", "id": 4}').hint
+    assert hint.endswith('$.name=="Ann B" $.id==4')
+    assert len(parse_search(hint.partition("search for ")[2]).terms) == 2
+    assert parse_search("[4]").hint == parse_search("Ann").hint == ""
