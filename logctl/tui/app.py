@@ -386,10 +386,15 @@ class DashboardApp(App[None], inherit_bindings=False):
         return action is not None
 
     def _is_meant_for_other_row(self, action: Action) -> bool:
-        """Whether the key started another change on the row that was selected before the rows changed."""
+        """Whether the key started another change on the row that was selected before the rows changed, or another
+        action on this row."""
         item = self.table.take_left_item() if self.table is not None and action.changes else None
-        earlier = () if item is None else self.view.actions_for(item)
-        return any(other.changes and other.key == action.key and other != action for other in earlier)
+        if item is None or self.table is None:
+            return False
+        earlier = [other for other in self.view.actions_for(item) if other.key == action.key]
+        if item["name"] == (self.table.current or {}).get("name"):
+            return any(other.title != action.title for other in earlier)
+        return any(other.changes and other != action for other in earlier)
 
     def open_menu(self) -> None:
         """Show all actions for the selection, and read their present values while the menu is open."""

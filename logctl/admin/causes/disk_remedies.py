@@ -4,6 +4,9 @@ A log exceeds its retention.bytes by its oldest segment, and by all that is writ
 the end of file.delete.delay.ms. The limit leaves room for both. Where the volume has no room for those writes, only a
 quota works in time.
 
+Neither retention.bytes nor DeleteRecords removes an active segment, and only a write rolls it. Where active segments
+hold the space that is needed, the remedy is retention.ms, which removes them without further writes.
+
 A tiered topic gets the same limit as its local retention. Its total retention is never offered: that deletes the oldest
 records first, which are remote and free no space.
 """
@@ -18,20 +21,25 @@ from logctl.admin.causes.model import Remedy, change_remedy, read_remedy
 from logctl.admin.causes.settings import duration_setting, limit_setting, size_setting
 from logctl.admin.causes.tier import status_remedy
 from logctl.admin.causes.volumes import FillingVolume
-from logctl.admin.configs.losses import deleted_bytes
-from logctl.admin.listings.units import size_text
+from logctl.admin.configs.losses import bytes_awaiting_writes, deleted_bytes
+from logctl.admin.listings.units import duration_text, size_text
 
-_IDLE_MS: Final = 60_000
+_MIN_AGE_MS: Final = 60_000
+"""The lowest retention.ms that is offered."""
+_CHECK_MARGIN_MS: Final = 15_000
+"""The time in which the effect of a retention check shows in the sizes of the logs."""
 _MIN_SEGMENT_BYTES: Final = 1 << 20
 _MARGIN_SHARE: Final = 0.02
 """The limit aims this far below the threshold."""
 
 
 class _Limit(NamedTuple):
-    """`deleted_bytes`: of the topic's replicas on the volume."""
+    """`deleted_bytes`: of the topic's replicas on the volume. `awaiting_bytes`: the part that is deleted only after
+    further writes."""
 
     remedy: Remedy
     deleted_bytes: int
+    awaiting_bytes: int = 0
 
 
 def disk_remedies(evidence: Evidence, volume: FillingVolume) -> list[Remedy]:
@@ -61,6 +69,39 @@ def is_retention_late(evidence: Evidence, volume: FillingVolume) -> bool:
     return (volume.rate or 0.0) * retention.delay_ms / 1000 >= room_bytes
 
 
+def retention_obstacle(evidence: Evidence, volume: FillingVolume) -> str:
+    """Return why the limits that the topic has have not freed its space; empty if the topic is within its limits."""
+    retention = evidence.retention.get(volume.topic or "")
+    if retention is None or not retention.deletes or retention.local is not None or volume.is_topic_growing:
+        return ""
+    topic, delay = f"topic {volume.topic}", duration_text(retention.delay_ms)
+    if retention.newest_ms is not None and 0 <= retention.retention_ms <= max(_MIN_AGE_MS, _idle_ms(evidence, volume)):
+        if retention.newest_ms > evidence.now_ms + _MIN_AGE_MS:
+            return f"retention.ms cannot delete records of {topic} whose timestamps are in the future"
+        return f"waiting for retention.ms to empty {topic}, which frees the space within {delay} of the records' expiry"
+    if _is_limit_blocked(volume, retention):
+        return f"retention.bytes frees nothing without further writes: {topic} is in active segments"
+    if 0 <= retention.retention_bytes < max(volume.replica_sizes, default=0) / 2:
+        return f"{topic} exceeds retention.bytes, which frees closed segments within {delay}, but no active segment"
+    return ""
+
+
+def _idle_ms(evidence: Evidence, volume: FillingVolume) -> int:
+    """The age of the topic's newest record; 0 if that is unknown."""
+    newest_ms = evidence.retention[volume.topic or ""].newest_ms
+    return 0 if newest_ms is None or volume.is_topic_growing else evidence.now_ms - newest_ms
+
+
+def _is_limit_blocked(volume: FillingVolume, retention: RetentionRules) -> bool:
+    """Whether replicas are far above the size limit, and the excess is in active segments. The protocol shows no
+    segments, and a segment may be older than segment.bytes: a retention check that left the replica proves it too."""
+    largest_bytes = max(volume.replica_sizes, default=0)
+    if volume.is_topic_growing or not 0 <= retention.disk_limit_bytes < largest_bytes / 2:
+        return False
+    is_checked = retention.limit_age_ms > retention.check_interval_ms + _CHECK_MARGIN_MS
+    return is_checked or largest_bytes <= retention.segment_bytes
+
+
 def _budget_bytes(evidence: Evidence, volume: FillingVolume) -> float:
     """The space that the topic's replicas may take without the volume reaching the threshold."""
     others_bytes = volume.total_bytes - volume.free_bytes - volume.freeing_bytes - sum(volume.replica_sizes)
@@ -82,14 +123,31 @@ def _retention_remedy(evidence: Evidence, volume: FillingVolume) -> _Limit | Non
     level_bytes = _level_bytes(evidence, volume, retention)
     if evidence.view.topics[topic].internal or level_bytes is None:
         return None
-    idle_ms = 0 if retention.newest_ms is None or volume.topic_rate else evidence.now_ms - retention.newest_ms
-    if idle_ms >= _IDLE_MS and max(sizes) <= retention.segment_bytes:  # retention.bytes never deletes the last segment
-        if retention.local is not None:
-            return _local_age_limit(topic, retention.local, idle_ms)
-        settings = {"retention.ms": duration_setting(idle_ms)}
-        label = f"delete ALL records of topic {topic} ({size_text(sum(sizes))})"
-        return _Limit(change_remedy(label, "config set", topic=[topic], settings=settings), sum(sizes))
-    return _size_limit(topic, volume, retention, level_bytes, _keeps_all(evidence, volume, retention))
+    limit = _size_limit(topic, volume, retention, level_bytes, _keeps_all(evidence, volume, retention))
+    is_in_active_segments = max(sizes) <= retention.segment_bytes or _is_limit_blocked(volume, retention)
+    awaits_writes = is_in_active_segments or (limit is not None and 2 * limit.awaiting_bytes > limit.deleted_bytes)
+    if not awaits_writes or sum(sizes) <= _budget_bytes(evidence, volume):
+        return limit
+    idle_ms = _idle_ms(evidence, volume)
+    if retention.local is not None:
+        return _local_age_limit(topic, retention.local, idle_ms) if idle_ms >= _MIN_AGE_MS else limit
+    if limit is None or idle_ms >= _MIN_AGE_MS:
+        return _age_limit(topic, volume, retention, max(_MIN_AGE_MS, idle_ms), {})
+    by_age = _age_limit(topic, volume, retention, _MIN_AGE_MS, limit.remedy["arguments"]["settings"])
+    return by_age or (limit if volume.is_topic_growing else None)
+
+
+def _age_limit(
+    topic: str, volume: FillingVolume, retention: RetentionRules, age_ms: int, size_settings: dict[str, str]
+) -> _Limit | None:
+    """None if the present limit is as low already. With `size_settings`, a further write rolls the active segment,
+    which would otherwise stay young."""
+    if 0 <= retention.retention_ms <= age_ms:
+        return None
+    age, size_bytes = duration_setting(age_ms), sum(volume.replica_sizes)
+    label = f"delete ALL records of topic {topic} ({size_text(size_bytes)}) with retention.ms={age}, to be raised later"
+    settings = {"retention.ms": age, **size_settings}
+    return _Limit(change_remedy(label, "config set", topic=[topic], settings=settings), size_bytes)
 
 
 def _level_bytes(evidence: Evidence, volume: FillingVolume, retention: RetentionRules) -> float | None:
@@ -153,8 +211,10 @@ def _size_limit(
         return _local_limit(topic, f"{size_text(limit_bytes)} per partition", settings)
     deleted = sum(deleted_bytes(size_bytes, limit_bytes, retention.segment_bytes) for size_bytes in sizes)
     effect = f"deletes up to {size_text(deleted)} on this volume" if deleted else "deletes nothing now"
+    awaiting = sum(bytes_awaiting_writes(size_bytes, limit_bytes, retention.segment_bytes) for size_bytes in sizes)
+    effect += f", {size_text(awaiting)} of it only after further writes" if awaiting else ""
     label = f"limit topic {topic} to {size_text(limit_bytes)} per partition ({effect})"
-    return _Limit(change_remedy(label, "config set", topic=[topic], settings=settings), deleted)
+    return _Limit(change_remedy(label, "config set", topic=[topic], settings=settings), deleted, awaiting)
 
 
 def _local_age_limit(topic: str, local: LocalRetention, idle_ms: int) -> _Limit | None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from logctl.admin.causes.disk_remedies import disk_remedies, is_retention_late
+from logctl.admin.causes.disk_remedies import disk_remedies, is_retention_late, retention_obstacle
 from logctl.admin.causes.evidence import Evidence, LocalRetention, RetentionRules, Unexplained, effects_of, severity_of
 from logctl.admin.causes.model import Cause, brokers_text, cause
 from logctl.admin.causes.volumes import FillingVolume, filling_volumes
@@ -27,7 +27,8 @@ def disk_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Cause]
 def _disk_filling(evidence: Evidence, volume: FillingVolume, unexplained: Unexplained) -> Cause:
     paths = {(f"broker {entry.broker}", entry.path) for entry in volume.directories}
     found = unexplained.take(lambda finding: (finding.subject, finding.log_dir) in paths)
-    is_late = is_retention_late(evidence, volume)
+    is_late = is_retention_late(evidence, volume) and not volume.paused_s
+    obstacle = "" if _is_freeing(volume) else retention_obstacle(evidence, volume)
     late = "; at the current write rate, the disk fills before retention frees space" if is_late else ""
     retention = evidence.retention.get(volume.topic or "")
     if retention is not None and retention.local is not None and not retention.local.frees_space:
@@ -38,7 +39,7 @@ def _disk_filling(evidence: Evidence, volume: FillingVolume, unexplained: Unexpl
         "critical" if volume.left_s is not None and volume.left_s <= _IMMINENT_S else severity_of(found, "warning"),
         f"broker {volume.brokers[0]}",
         _title(volume),
-        f"{_culprit_text(volume)}{late}; {size_text(volume.free_bytes)} free on the broker's disk",
+        f"{obstacle or _culprit_text(volume)}{late}; {size_text(volume.free_bytes)} free on the broker's disk",
         hint=_hint(evidence, volume),
         effects=effects_of(found),
         remedies=disk_remedies(evidence, volume),
@@ -48,8 +49,10 @@ def _disk_filling(evidence: Evidence, volume: FillingVolume, unexplained: Unexpl
 
 def _title(volume: FillingVolume) -> str:
     state = f"Disk {volume.share:.0%} full" if volume.left_s is None else f"Disk full in {_left_text(volume.left_s)}"
+    state = f"Disk {volume.share:.0%} full, growth paused" if volume.paused_s else state
     title = f"{state} ({brokers_text(volume.brokers)})"
-    return title if len(title) <= _TITLE_CELLS else f"{state} ({len(volume.brokers)} brokers)"
+    is_shown_whole = len(title) <= _TITLE_CELLS or len(volume.brokers) == 1
+    return title if is_shown_whole else f"{state} ({len(volume.brokers)} brokers)"
 
 
 def _left_text(left_s: float) -> str:
@@ -69,6 +72,8 @@ def _culprit_text(volume: FillingVolume) -> str:
     freeing = f"disk space is being freed ({size_text(volume.freeing_bytes)} of deleted segments)"
     if volume.topic_rate:
         growing = f"topic {volume.topic} grows by {rate_text(volume.topic_rate)}"
+        if volume.paused_s:
+            growing = f"the growth of topic {volume.topic} paused {_left_text(volume.paused_s)} ago"
         return f"{growing}; {freeing}" if _is_freeing(volume) else growing
     if _is_freeing(volume):
         return freeing
@@ -84,7 +89,7 @@ def _knows_deletions(volume: FillingVolume) -> bool:
 
 
 def _hint(evidence: Evidence, volume: FillingVolume) -> str:
-    if _is_freeing(volume) and not volume.topic_rate:
+    if _is_freeing(volume) and not volume.is_topic_growing:
         return "wait: the broker removes deleted segments after file.delete.delay.ms"
     if volume.topic is None:
         wait = "if records were just deleted, their space returns after file.delete.delay.ms; otherwise "
@@ -97,6 +102,13 @@ def _hint(evidence: Evidence, volume: FillingVolume) -> str:
         )
     if retention is not None and retention.local is not None:
         return _tiered_hint(volume.topic, retention.local, is_late=is_retention_late(evidence, volume))
+    if retention_obstacle(evidence, volume):
+        return (
+            "without further writes, only retention.ms removes an active segment, and `topic trim` does not; "
+            "raise retention.ms again once the space is free"
+        )
+    if volume.paused_s:
+        return "the disk fills again if the producers resume: keep them stopped or slowed until space is free"
     quota = evidence.producer_quota
     if (
         quota

@@ -38,7 +38,8 @@ class LocalRetention(NamedTuple):
 
 class RetentionRules(NamedTuple):
     """The settings of a topic that decide when records are deleted; -1 is no limit. `newest_ms`: the timestamp of
-    the topic's newest record, where it was read. `local`: None unless the topic is tiered."""
+    the topic's newest record, where it was read. `local`: None unless the topic is tiered. `limit_age_ms`: for how long
+    a monitor has seen the present size limit."""
 
     deletes: bool = True
     retention_ms: int = -1
@@ -48,6 +49,7 @@ class RetentionRules(NamedTuple):
     check_interval_ms: int = 300_000
     newest_ms: int | None = None
     local: LocalRetention | None = None
+    limit_age_ms: int = 0
 
     @property
     def disk_limit_bytes(self) -> int:

@@ -39,13 +39,15 @@ class Shrink(NamedTuple):
 class Growth(NamedTuple):
     """Bytes per second of a log directory's volume, and of each topic that grows in the directory. `steady_s`: for how
     long the volume has grown in every interval or in bursts; 0 after a single burst, and once the growth has stopped.
-    `watched_s`: the time since the first sample."""
+    `watched_s`: the time since the first sample. `paused_s`: the time since the steady growth that the rates describe
+    has paused; 0 between regular bursts."""
 
     volume_rate: float
     topic_rates: Mapping[str, float]
     steady_s: float
     watched_s: float
     shrinks: Sequence[Shrink]
+    paused_s: float = 0.0
 
 
 def topic_sizes(directory: BrokerLogDir) -> Counter[str]:
@@ -98,13 +100,14 @@ class _History:
         self._steady_s = (self._steady_s or self._intervals[-1].span_s) + newest.span_s if is_steady else 0.0
         self._intervals.append(newest)
         bridged = self._across_pause(newest)
-        bursts = self._regular_bursts() or bridged
+        regular = self._regular_bursts()
+        bursts, paused_s = regular or bridged, self._pause_s if bridged and not regular else 0.0
         recent = bursts or self._at_newest_rate()
         span_s = sum(interval.span_s for interval in recent)
         grown = sum((interval.topic_bytes for interval in recent), Counter[str]())
         rates = {name: size_bytes / span_s for name, size_bytes in grown.items()}
         steady_s = span_s if bursts else self._steady_s
-        self.growth = Growth(_mean_rate(recent), rates, steady_s, watched_s, tuple(self._shrinks))
+        self.growth = Growth(_mean_rate(recent), rates, steady_s, watched_s, tuple(self._shrinks), paused_s)
 
     def _across_pause(self, newest: _Interval) -> list[_Interval]:
         """The pause or burst with the minute before it, if the logs grew steadily until then; else no intervals."""

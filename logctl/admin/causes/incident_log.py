@@ -9,7 +9,17 @@ from functools import partial
 from typing import Any, Final
 
 from logctl.admin.causes.evidence import Evidence
-from logctl.admin.causes.incidents import ACTIVE, RECOVERING, RESOLVED, HealthRound, Incident, MadeChange, advance
+from logctl.admin.causes.incidents import (
+    ACTIVE,
+    RECOVERING,
+    RESOLVED,
+    HealthRound,
+    Incident,
+    MadeChange,
+    advance,
+    meaning,
+    options_of,
+)
 from logctl.admin.causes.model import Cause
 from logctl.admin.causes.recovery import measure_recovery
 from logctl.admin.changes.history import DONE, HANDED_OVER, JournalledPlan, read_history
@@ -102,11 +112,21 @@ def _made_change(plan: JournalledPlan, actions: dict[str, set[str]]) -> MadeChan
         plan.title,
         frozenset(command for command, of_command in actions.items() if planned & of_command),
         tuple(sorted(resource.name for resource in resources)),
+        frozenset(
+            name
+            for _, before, after in content.changes
+            for part in ("configs", "limits")
+            for name, value in (after or {}).get(part, {}).items()
+            if value != (before or {}).get(part, {}).get(name)
+        ),
+        frozenset(options_of(plan.command)),
     )
 
 
 def incident_row(incident: Incident) -> dict[str, Any]:
-    """Return the cause with the incident's name, state, times, progress and steps, as JSON."""
+    """Return the cause with the incident's name, state, times, progress and steps, as JSON. A step that was never done
+    and no longer applies is left out. `meaning` changes when a key of the row may start another remedy."""
+    steps = [step for step in incident.steps if step.is_offered or step.done_by]
     cause, done = incident.cause, sorted(step.done_by for step in incident.steps if step.done_by)
     left = "" if incident.left_ms is None else f", {duration_text(max(1, incident.left_ms // 1000) * 1000)} left"
     return {
@@ -120,9 +140,9 @@ def incident_row(incident: Incident) -> dict[str, Any]:
         "progress": "cannot be checked now" if incident.is_unchecked else incident.progress + left,
         "resolved_by": list(dict.fromkeys(change.title for change in done)),
         "remedies": [
-            {**step.remedy, "is_offered": step.is_offered, "is_done": step.done_by is not None}
-            for step in incident.steps
+            {**step.remedy, "is_offered": step.is_offered, "is_done": step.done_by is not None} for step in steps
         ],
+        "meaning": [" ".join(meaning(step.remedy)) for step in steps if not step.done_by],
     }
 
 

@@ -6,8 +6,8 @@
 
 A cause that was never more than information is a note. A note ends without being resolved.
 
-The remedies of an incident are its steps. A step keeps its position for the life of the incident, so that a key
-for that position keeps its meaning.
+The remedies of an incident are its steps: first those that no longer apply, then the offered steps, the best first.
+A step that no longer applies is remembered, because a change may still be carrying it out.
 """
 
 from __future__ import annotations
@@ -41,12 +41,15 @@ _TARGET_ARGUMENTS: Final = (
 
 class MadeChange(NamedTuple):
     """A finished plan of the journal. `commands`: the changes that can plan its steps, such as 'node start'.
-    `resources`: the names of its resources."""
+    `resources`: the names of its resources. `settings`: the configs and quota limits that it changed. `options`: of its
+    command line, which only the dashboard journals."""
 
     at_ms: int
     title: str
     commands: frozenset[str]
     resources: tuple[str, ...]
+    settings: frozenset[str] = frozenset()
+    options: frozenset[str] = frozenset()
 
 
 class RemedyStep(NamedTuple):
@@ -125,11 +128,9 @@ def _new_name(identity: str, incidents: Sequence[Incident]) -> str:
 
 def _reported(incident: Incident, cause: Cause) -> Incident:
     offered = {meaning(remedy): remedy for remedy in cause["remedies"]}
-    steps = []
-    for step in incident.steps:
-        remedy = offered.pop(meaning(step.remedy), None)
-        steps.append(RemedyStep(remedy or step.remedy, remedy is not None, step.done_by))
-    steps += map(RemedyStep, offered.values())
+    known = {meaning(step.remedy): step for step in incident.steps}
+    steps = [step._replace(is_offered=False) for key, step in known.items() if key not in offered]
+    steps += (RemedyStep(remedy, True, known[key].done_by if key in known else None) for key, remedy in offered.items())
     if cause["since_ms"] is not None:  # a cause that returns has a new time
         cause = {**cause, "since_ms": min(cause["since_ms"], incident.cause["since_ms"] or incident.seen_ms)}
     is_note = incident.is_note and cause["severity"] == "info"
@@ -179,8 +180,18 @@ def _ticked(incident: Incident, health: HealthRound) -> Incident:
 def _carries_out(change: MadeChange, remedy: Remedy) -> bool:
     if remedy["change"] not in change.commands:
         return False
+    settings = [*remedy["arguments"].get("settings", ()), *remedy["arguments"].get("limits", ())]
+    if not change.settings.issuperset(settings[:1]):
+        return False
+    if remedy["change"] == "reassign execute":  # every goal is planned as the same moves
+        return options_of(remedy["command"])[0] in change.options
     patterns = [rf"(?<![\w.-]){re.escape(name)}(?![\w.-])" for name in _targets(remedy)]
     return all(any(re.search(pattern, name) for name in change.resources) for pattern in patterns)
+
+
+def options_of(command: str) -> list[str]:
+    """Return the long options of a command line, without their values."""
+    return re.findall(r"(?<!\S)--[\w-]+", command)
 
 
 def _is_kept(incident: Incident, now_ms: int) -> bool:

@@ -54,6 +54,8 @@ class CauseMonitor:
         self._backlogs: Sequence[Backlog] = ()
         self._retention: Mapping[str, RetentionRules] = {}
         self._tiered_sizes: Mapping[tuple[str, int], int] = {}
+        self._limits_seen_ms: dict[tuple[str, int], int] = {}
+        """By topic and size limit."""
         self._log_dirs: object = None
         self._log_dir_paths: set[str] = set()
         self._since_ms: dict[str, int | None] | None = None
@@ -74,7 +76,7 @@ class CauseMonitor:
         evidence = Evidence(view, report.findings, now_ms, self._limits, self._complete, self._backlogs)
         evidence = evidence._replace(growth=self._meter.growth, retention=self._retention, has_groups=self._has_groups)
         with suppress(LogctlError):
-            evidence = _with_volume_settings(cluster, evidence, _share_of(session.deadline))
+            evidence = self._with_limit_ages(_with_volume_settings(cluster, evidence, _share_of(session.deadline)))
         if self._complete and not down_brokers(view) & view.brokers.keys():
             with suppress(LogctlError):
                 quota = self._quotas.read(cluster, now_ms, _share_of(session.deadline))
@@ -97,6 +99,15 @@ class CauseMonitor:
             topics = {entry.topic for backlog in self._backlogs for entry, _ in backlog.partitions}
             self._retention = read_retention(cluster, topics, deadline)
             self._tiered_sizes = tiered_sizes(cluster, self._retention, deadline)
+
+    def _with_limit_ages(self, evidence: Evidence) -> Evidence:
+        retention, seen_ms = {}, {}
+        for topic, rules in evidence.retention.items():
+            key = topic, rules.disk_limit_bytes
+            seen_ms[key] = self._limits_seen_ms.get(key, evidence.now_ms)
+            retention[topic] = rules._replace(limit_age_ms=evidence.now_ms - seen_ms[key])
+        self._limits_seen_ms = seen_ms
+        return evidence._replace(retention=retention)
 
     def _with_nodes(self, session: Session, evidence: Evidence) -> Evidence:
         local = known_folders.nodes_of_cluster(evidence.view.cluster_id, sorted(self._log_dir_paths))

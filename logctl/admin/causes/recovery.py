@@ -14,6 +14,9 @@ from logctl.admin.wording import counted
 _CALM_MS: Final = 15_000
 """A cause must stay away for this long: a restarted task, for example, may fail again."""
 _DISK_CALM_MS: Final = 60_000
+_FAR_FROM_FULL: Final = 0.6
+"""Of the threshold. A volume that is this empty, and whose room lasts for `_ROOM_LASTS_S`, needs no calm period."""
+_ROOM_LASTS_S: Final = 6 * 3600
 _OPEN_LIMIT_MS: Final = 15 * 60_000
 """How long a volume that only a quota protects waits for the limit on its topic."""
 _CATCH_UP_MS: Final = 5 * 60_000
@@ -61,14 +64,18 @@ def _of_disk(evidence: Evidence, incident: Incident, broker: int, gone_for_ms: i
         return None
     growth = evidence.growth.get((broker, directory.path))
     progress = f"{directory.used_share:.0%} full"
+    is_safe = False
     if growth is not None:
+        rate = max(growth.volume_rate, sum(growth.topic_rates.values()))
+        is_far_from_full = directory.used_share <= _FAR_FROM_FULL * evidence.limits.full_share
+        is_safe = is_far_from_full and rate * _ROOM_LASTS_S <= (directory.usable_bytes or 0)
         is_growing = growth.steady_s and growth.volume_rate > 0
         progress += f", grows by {rate_text(growth.volume_rate)}" if is_growing else ", not growing"
     limits = [step for step in incident.steps if step.remedy["change"] == "config set"]
     lacks_limit = any(step.is_offered for step in limits) and not any(step.done_by for step in limits)
     if lacks_limit and evidence.producer_quota is not None and gone_for_ms < _OPEN_LIMIT_MS:
         return MeasuredRecovery(False, f"{progress}; only the producer quota protects the disk", needs_steps=True)
-    return MeasuredRecovery(gone_for_ms >= _DISK_CALM_MS, progress, needs_steps=lacks_limit)
+    return MeasuredRecovery(is_safe or gone_for_ms >= _DISK_CALM_MS, progress, needs_steps=lacks_limit)
 
 
 def _of_group(evidence: Evidence, group: str, gone_for_ms: int) -> MeasuredRecovery:

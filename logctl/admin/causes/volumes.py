@@ -22,7 +22,8 @@ _LOG_SHARE: Final = 0.25
 class FillingVolume(NamedTuple):
     """The log directories on one file system. `rate`: bytes per second, None without steady growth. `topic`: the topic
     that grows most, or else the largest; None if the logs do not fill the volume. `freeing`: deleted segments that
-    still wait for file.delete.delay.ms. `watched_s`: the time since the first sample."""
+    still wait for file.delete.delay.ms. `watched_s`: the time since the first sample. `paused_s`: the time since the
+    growth has paused; the rates then include the growth before the pause."""
 
     directories: tuple[BrokerLogDir, ...]
     share: float
@@ -32,6 +33,11 @@ class FillingVolume(NamedTuple):
     topic_rate: float
     freeing: tuple[Shrink, ...] = ()
     watched_s: float = 0.0
+    paused_s: float = 0.0
+
+    @property
+    def is_topic_growing(self) -> bool:
+        return bool(self.topic_rate) and not self.paused_s
 
     @property
     def total_bytes(self) -> int:
@@ -121,7 +127,7 @@ def _volume(evidence: Evidence, directories: list[BrokerLogDir]) -> FillingVolum
     is_soon = rate is not None and free_bytes / rate <= 24 * _SOON_S
     if rate is not None and is_soon and sum(rates.values()) >= _LOG_SHARE * rate:
         topic = max(rates, key=rates.__getitem__)
-        return volume._replace(topic=topic, topic_rate=rates[topic])
+        return volume._replace(topic=topic, topic_rate=rates[topic], paused_s=growths[0].paused_s)
     sizes = sum(map(topic_sizes, directories), Counter[str]())
     if rate is not None and is_soon and growths[0].steady_s >= _FOREIGN_SPAN_S:
         return volume

@@ -21,6 +21,7 @@ _KAFKA: Final = (
             "service_topics:of_service_topics",
             "deletions:of_deleted_topics",
             "retention:of_retention",
+            "retention:of_unused_retention",
             "retention:of_disabled_tiering",
             "topics:of_new_topics",
             "topics:of_write_tolerance",

@@ -102,6 +102,11 @@ def deleted_bytes(size_bytes: int, limit_bytes: float, segment_bytes: int) -> in
     return size_bytes if size_bytes <= segment_bytes else int(size_bytes - limit_bytes)
 
 
+def bytes_awaiting_writes(size_bytes: int, limit_bytes: float, segment_bytes: int) -> int:
+    """The part of `deleted_bytes` that stays without further writes: retention.bytes deletes no active segment."""
+    return size_bytes if limit_bytes < size_bytes <= segment_bytes else 0
+
+
 def losses(entity: Entity, before: Retention | None, after: Retention | None) -> list[str]:
     """A sentence for each way in which records go for good."""
     if before is None or after is None:

@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.changes.consequence import Consequence, Severity, note, notes_only, unknown, warning
 from logctl.admin.changes.operation import Plan, Risk
-from logctl.admin.configs.losses import deleted_bytes, inherited
+from logctl.admin.configs.losses import bytes_awaiting_writes, deleted_bytes, inherited
 from logctl.admin.consequences.readers import GroupPositions
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
@@ -31,15 +31,19 @@ from logctl.tier.names import TOPIC_SWITCH
 _LIMITS: Final = ("retention.bytes", "retention.ms")
 _POLICY: Final = "cleanup.policy"
 _TOPICS_ASSESSED: Final = 5
+_SOON_MS: Final = 300_000
+"""Records with a retention.ms up to the default interval of the retention checks count as deleted now."""
 
 
 class _Cut(NamedTuple):
-    """A partition of `size_bytes` loses `deleted_bytes`: the records from `first` up to `offset`."""
+    """A partition of `size_bytes` loses `deleted_bytes`: the records from `first` up to `offset`. It loses
+    `awaiting_bytes` of them only after further writes."""
 
     size_bytes: int
     deleted_bytes: int
     first: int
     offset: int
+    awaiting_bytes: int
 
 
 def of_retention(plan: Plan, session: Session) -> Iterator[Consequence]:
@@ -56,6 +60,31 @@ def of_retention(plan: Plan, session: Session) -> Iterator[Consequence]:
         yield unknown(f"what the new retention deletes of {listed(rest)} was not estimated", topics=rest)
 
 
+def of_unused_retention(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield a warning for the topics that get a retention limit, and whose policy is only `compact`."""
+    wanted = {
+        resource.name: (after["configs"], before is None)
+        for resource, before, after in plan.changes
+        if resource.kind == "topic" and after
+        if any(
+            str(value := after.get("configs", {}).get(name)).isdecimal()
+            and value != (before or {}).get("configs", {}).get(name)
+            for name in _LIMITS
+        )
+    }
+    existing = [Entity("topic", topic) for topic, (_, is_new) in wanted.items() if not is_new]
+    policies = {topic: configs.get(_POLICY) for topic, (configs, _) in wanted.items()}
+    for entity, described in describe_each(session.cluster, existing, session.deadline, [_POLICY]).answers.items():
+        for config in (config for config in described if config.name == _POLICY):
+            is_unset = _POLICY in wanted[entity.name][0]
+            policies[entity.name] = policies[entity.name] or (inherited(config) if is_unset else config.value)
+    if topics := sorted(topic for topic, policy in policies.items() if policy and "delete" not in policy):
+        named = f"{'topic' if len(topics) == 1 else 'topics'} {listed(topics)}"
+        message = f"retention.ms and retention.bytes have no effect on {named}: {_POLICY} does not include delete"
+        advice = f"set {_POLICY}=compact,delete to also delete old records, including the latest record of a key"
+        yield warning("retention-unused", message, advice, topics=topics)
+
+
 @notes_only
 def of_local_retention(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield what a shorter local retention moves off the disks."""
@@ -64,11 +93,13 @@ def of_local_retention(plan: Plan, session: Session) -> Iterator[Consequence]:
         try:
             sizes, tiered = _sizes(cluster, topic, deadline), _remote_parts(cluster, topic, deadline)
             starts = {place: partition.local_start_offset or 0 for place, partition in tiered.items()}
-            moved = sum(cut.deleted_bytes for cut in _cuts(cluster, topic, limits, sizes, starts, deadline).values())
+            cuts = _cuts(cluster, topic, limits, sizes, starts, deadline).values()
         except LogctlError as error:
             yield unknown(f"topic {topic}: cannot estimate how much data the local retention removes ({error.message})")
             continue
+        moved, awaiting_bytes = sum(cut.deleted_bytes for cut in cuts), sum(cut.awaiting_bytes for cut in cuts)
         effect = f"up to {size_text(moved)} are deleted locally, in whole segments, after upload to remote storage"
+        effect += f"; {_awaiting_text(awaiting_bytes)}" if awaiting_bytes else ""
         held = f"topic {topic} holds {size_text(sum(sizes.values()))} on disk, not counting replication"
         message = f"{held}; with the new local retention, {effect if moved else 'nothing is deleted locally yet'}"
         yield note("local-retention", message, topic=topic, removed_bytes=moved)
@@ -169,8 +200,16 @@ def _deletion(session: Session, topic: str, limits: Mapping[str, int], positions
     unread = positions.unread({place: (cut.first, cut.offset) for place, cut in cuts.items()})
     lost = counted(records, "record")
     lost = lost if lost_bytes is None else f"{size_text(lost_bytes)} (about {lost})"
-    message = f"{held}; the new retention deletes up to {lost}, in whole segments; {unread.text}"
+    message = f"{held}; the new retention deletes up to {lost}, in whole segments"
+    if lost_bytes and (awaiting_bytes := sum(cut.awaiting_bytes for cut in cuts.values())):
+        fields["after_writes_bytes"] = awaiting_bytes
+        message += f": {size_text(lost_bytes - awaiting_bytes)} now, and {_awaiting_text(awaiting_bytes)}"
+    message += f"; {unread.text}"
     return Consequence("records-deleted", Severity.WARNING, message, fields | {"unread": unread.by_group})
+
+
+def _awaiting_text(size_bytes: int) -> str:
+    return f"{size_text(size_bytes)} only after further writes, because a size limit deletes no active segment"
 
 
 def _cuts(
@@ -192,9 +231,13 @@ def _cuts(
         first = max(held[place].first, starts.get(place, 0))
         records = max(1, held[place].end - first)
         by_size = deleted_bytes(size_bytes, limits.get("retention.bytes", math.inf), segment_bytes)
-        expired = records if kept.get(place, first) < 0 else kept.get(place, first) - first
+        is_expired = kept.get(place, first) < 0 or limits.get("retention.ms", math.inf) <= _SOON_MS
+        expired = records if is_expired else kept.get(place, first) - first
         share = max(by_size / max(1, size_bytes), expired / records) if size_bytes else 0.0
-        cuts[place] = _Cut(size_bytes, round(share * size_bytes), first, first + round(share * records))
+        awaiting_bytes = bytes_awaiting_writes(size_bytes, limits.get("retention.bytes", math.inf), segment_bytes)
+        if is_expired:
+            awaiting_bytes = 0
+        cuts[place] = _Cut(size_bytes, round(share * size_bytes), first, first + round(share * records), awaiting_bytes)
     return cuts
 
 

@@ -74,9 +74,10 @@ def _checklist(incident: Item, is_read_only: bool) -> str:
     ticks = "[x] " * sum(remedy.get("is_done", False) for remedy in incident["remedies"])
     for key, remedy in _keyed(incident):
         is_usable = not is_read_only if remedy["change"] else not ticks
-        if is_usable and remedy.get("is_offered", True) and not remedy.get("is_done"):
-            return f"{ticks}[ ] {key or 'a'}: {remedy['label']}" if ticks else f"→ {remedy['label']}"
-    return f"{ticks}not resolved yet; d explains" if ticks and not incident["progress"] else ""
+        if is_usable and not remedy.get("is_done"):
+            step = remedy["label"] if key == REMEDY_KEYS[0] and not ticks else f"{key or 'a'}: {remedy['label']}"
+            return f"{ticks}[ ] {step}" if ticks else f"→ {step}"
+    return f"{ticks}not resolved: {incident['detail']}" if ticks and not incident["progress"] else ""
 
 
 def _mark(incident: Item) -> tuple[str, str]:
@@ -93,24 +94,17 @@ def _title_spans(text: str, role: str) -> Line:
 
 
 def _keyed(incident: Item) -> list[tuple[str, Item]]:
-    """Return each remedy with the key of its position. Later remedies have none, and are in the list of actions."""
-    return list(zip(chain(REMEDY_KEYS, repeat("")), incident["remedies"], strict=False))
+    """Return each remedy that applies with its key, the next step first. Later remedies have no key, and are in the
+    list of actions. Once a step is done, remedies that only show data follow the open changes."""
+    has_begun = any(remedy.get("is_done") for remedy in incident["remedies"])
+    offered = [remedy for remedy in incident["remedies"] if remedy.get("is_offered", True)]
+    offered.sort(key=lambda remedy: (remedy.get("is_done", False), has_begun and not remedy["change"]))
+    return list(zip(chain(REMEDY_KEYS, repeat("")), offered, strict=False))
 
 
 def remedy_actions(incident: Item) -> list[Action]:
-    """The key of a remedy that no longer applies says so, and never passes to another remedy."""
-    return [
-        (_remedy_action if remedy.get("is_offered", True) else _spent_action)(f"causes.remedy-{number}", key, remedy)
-        for number, (key, remedy) in enumerate(_keyed(incident), 1)
-        if key or remedy.get("is_offered", True)
-    ]
-
-
-def _spent_action(name: str, key: str, remedy: Item) -> Action:
-    title = f"{'done' if remedy['is_done'] else 'does not apply now'}: {remedy['label']}"
-    return Action(
-        name, title, lambda dashboard, items: dashboard.say(f"{title}; d shows all steps"), key, ONE, hint=False
-    )
+    keyed = enumerate(_keyed(incident), 1)
+    return [_remedy_action(f"causes.remedy-{number}", key, remedy) for number, (key, remedy) in keyed]
 
 
 def skip_actions(store: ReadingStore, topic: str, partition: int, offset: int) -> list[Action]:
@@ -181,13 +175,12 @@ class CausesView(ResourceView):
             lines = [[(outcome, _role(item))], [(f"last reported: {item['detail']}", MUTED)]]
         elif item["hint"]:
             lines.append([(self.store.advice(item["hint"]), "")])
+        ended = (remedy for remedy in item["remedies"] if remedy.get("is_done") and not remedy["is_offered"])
+        lines += [[(f"{'':6}[x] {remedy['label']}", GOOD)] for remedy in ended]
         for key, remedy in _keyed(item):
             box = "[x]" if remedy.get("is_done") else "[ ]" if remedy["change"] else ""
-            if remedy.get("is_offered", True):
-                command = self.store.advice(remedy["command"])
-                lines.append([(f"{key:6}", KEY), (f"{box:4}{remedy['label']}", STRONG), (f"  {command}", MUTED)])
-            elif remedy["is_done"]:
-                lines.append([(f"{'':6}{box} {remedy['label']}", GOOD)])
+            command = self.store.advice(remedy["command"])
+            lines.append([(f"{key:6}", KEY), (f"{box:4}{remedy['label']}", STRONG), (f"  {command}", MUTED)])
         if state == ACTIVE and (effects := item["effects"]):
             lines += [(), [(f"Effects ({len(effects):,})", MUTED)]]
             lines += [[(f"· {effect}", "")] for effect in effects[:_EFFECTS_SHOWN]]

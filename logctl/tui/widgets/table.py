@@ -198,11 +198,14 @@ class ItemTable(ScrollView, can_focus=True):
             self._marks &= {item["name"] for item in items}
         before = self.current
         self._arrange()
-        if before is not None and before["name"] != self._cursor_name and self._shows_cursor:
+        if before is None or not self._shows_cursor:
+            return
+        if before["name"] != self._cursor_name or before.get("meaning") != (self.current or {}).get("meaning"):
             self._left_item, self._left_s = before, time.monotonic()
 
     def take_left_item(self) -> Item | None:
-        """Return, once, the item that was selected until a snapshot has just put the cursor on another item."""
+        """Return, once, the item that was selected until a snapshot has just put the cursor on another item, or
+        has changed the item's `meaning`."""
         item, self._left_item = self._left_item, None
         return item if time.monotonic() - self._left_s < _NOTICE_S else None
 

@@ -61,6 +61,26 @@ def test_a_retention_that_is_set_inherited_or_switched_on_deletes_old_records(lo
     assert (deleted["severity"], deleted["fields"]["records"]) == ("warning", 3)
 
 
+def test_a_size_limit_deletes_an_active_segment_only_after_further_writes(logctl, topic):
+    logctl("record", "produce", topic, stdin=lines(range(40)))
+    fields = consequences(logctl, "config", "set", "--topic", topic, "retention.bytes=10")["records-deleted"]["fields"]
+    assert fields["after_writes_bytes"] == fields["size_bytes"] > 0
+    fields = consequences(logctl, "config", "set", "--topic", topic, "retention.ms=1m")["records-deleted"]["fields"]
+    assert (fields["records"], fields.get("after_writes_bytes")) == (40, None)
+
+
+def test_retention_has_no_effect_on_a_topic_that_is_only_compacted(logctl, name):
+    make_topic(logctl, name, "--config", "cleanup.policy=compact")
+    for words in (
+        ("topic", "alter", name, "--config", "retention.ms=30d"),
+        ("config", "set", "--topic", name, "retention.bytes=1GiB"),
+        ("topic", "create", f"{name}-new", "--config", "cleanup.policy=compact", "--config", "retention.ms=1d"),
+    ):
+        assert consequences(logctl, *words)["retention-unused"]["severity"] == "warning"
+    both = ("config", "set", "--topic", name, "retention.ms=30d", "cleanup.policy=compact,delete")
+    assert "retention-unused" not in consequences(logctl, *both)
+
+
 def test_the_share_of_keys_that_move_is_that_of_the_partitioner(logctl, name):
     make_topic(logctl, name, "--partitions", "4")
     logctl("record", "produce", name, stdin="no key\n")

@@ -275,7 +275,21 @@ def test_wrapped_text_fits_and_loses_nothing(texts, width, indent):
     assert neutral("".join(map(text_of, lines))).replace(" ", "") == neutral("".join(texts)).replace(" ", "")
 
 
-def test_enter_does_not_start_the_remedy_of_the_cause_that_took_the_selected_row(monkeypatch):
+def test_enter_starts_the_step_that_the_row_shows(store):
+    done = change_remedy("slow down", "quota set", limits={"producer_byte_rate": "1MiB"}, client_defaults=True)
+    limit = change_remedy("limit", "config set", topic=["orders"], settings={"retention.ms": "1m"})
+    remedies = [done | {"is_done": True, "is_offered": False}, read_remedy("show", ["logdir", "list"]), limit]
+    incident, view = DOWN | {"remedies": remedies, "progress": "", "detail": "the reason"}, Overview(store)
+    assert view.columns()[-1].text(incident) == "[x] [ ] enter: limit"
+    assert [(action.key, action.title) for action in view.actions_for(incident)[:2]] == [
+        ("enter", "limit"),
+        ("h", "show"),
+    ]
+    assert view.columns()[-1].text(incident | {"remedies": remedies[:2]}).endswith("the reason")
+
+
+@pytest.mark.parametrize("is_same_row", [False, True])
+def test_enter_does_not_start_the_remedy_that_took_the_place_of_another(monkeypatch, is_same_row):
     def health(*causes):
         store = ReadingStore()
         put_health(store, "critical", causes)
@@ -292,7 +306,7 @@ def test_enter_does_not_start_the_remedy_of_the_cause_that_took_the_selected_row
     dash.start()
     try:
         dash.wait_for("Broker 2 is down")
-        app.take(health(stalled))
+        app.take(health(stalled | {"name": down["name"], "meaning": ["delete"]} if is_same_row else stalled))
         dash.wait_until_gone("Broker 2 is down")
         dash.press("enter")
         dash.wait_for("press enter again for: delete the group")

@@ -407,8 +407,8 @@ def test_local_nodes_share_one_volume():
     ("rules", "position", "command", "effect"),
     [
         (RetentionRules(segment_bytes=10 * MIB), 0, "config set retention.bytes=715MiB", "85.0 MiB on this volume)"),
-        (RetentionRules(), 1, "config set retention.bytes=12MiB segment.bytes=90MiB", "900.0 MiB on this volume)"),
-        (RetentionRules(newest_ms=NOW_MS - 50 * HOUR_MS), 1, "config set retention.ms=2d", "topic orders (900.0 MiB)"),
+        (RetentionRules(), 1, "config set retention.ms=1m retention.bytes=12MiB segment.bytes=90MiB", "raised later"),
+        (RetentionRules(newest_ms=NOW_MS - 50 * HOUR_MS), 1, "config set retention.ms=2d", "to be raised later"),
         (RetentionRules(deletes=False), 0, "compact trigger orders", "compact orders"),
     ],
     ids=["small segments", "one large segment", "idle", "compacted"],
@@ -419,6 +419,47 @@ def test_a_full_volume_loses_as_little_as_its_segments_allow(rules, position, co
     assert cause["detail"].startswith("the largest topic is orders (900.0 MiB)")
     assert commands(cause)[position].startswith(command)
     assert labels(cause)[position].endswith(effect)
+
+
+def full_of_orders(rules, *sizes_mib):
+    """Return the cause for a volume of 1 GiB that the topic fills, from samples of its size."""
+    meter = GrowthMeter()
+    for number, size_mib in enumerate(sizes_mib):
+        log_dirs = {1: directory(1, {("orders", 0): size_mib * MIB}, GIB - size_mib * MIB, GIB)}
+        meter.add(5.0 * number, log_dirs)
+    [cause] = causes(SOUND._replace(log_dirs=log_dirs), growth=meter.growth, retention={"orders": rules})
+    return cause
+
+
+def test_a_growing_active_segment_is_rolled_and_expires_with_or_without_further_writes():
+    remedies = full_of_orders(RetentionRules(), 900, 920, 940, 960)["remedies"]
+    [settings] = [remedy["arguments"]["settings"] for remedy in remedies if remedy["change"] == "config set"]
+    assert list(settings) == ["retention.ms", "retention.bytes", "segment.bytes"]
+
+
+def test_a_pause_of_the_growth_replaces_the_forecast():
+    cause = full_of_orders(RetentionRules(), 900, 920, 940, 960, 960, 960)
+    assert cause["title"] == "Disk 94% full, growth paused (broker 1)"
+    assert "paused 10 s ago" in cause["detail"]
+
+
+LIMITED = RetentionRules(retention_bytes=MIB, segment_bytes=5 * MIB, newest_ms=NOW_MS - 480_000)
+
+
+@pytest.mark.parametrize(
+    ("rules", "reason", "changes"),
+    [
+        (LIMITED, "frees closed segments within 6 min", []),
+        (LIMITED._replace(limit_age_ms=400_000), "frees nothing", ["config set retention.ms=8m --topic orders"]),
+        (RetentionRules(retention_ms=60_000, newest_ms=NOW_MS - 9000), "waiting for retention.ms", []),
+        (RetentionRules(retention_ms=60_000, newest_ms=NOW_MS + HOUR_MS), "in the future", []),
+    ],
+    ids=["before the check", "after the check", "expiring", "never expiring"],
+)  # fmt: skip
+def test_a_limit_that_has_freed_nothing_says_why(rules, reason, changes):
+    cause = full_of_orders(rules, 960, 960)
+    assert reason in cause["detail"]
+    assert commands(cause) == ["logdir list", *changes]
 
 
 # -- groups ------------------------------------------------------------------------------------------------------------

@@ -7,7 +7,8 @@ import random
 import pytest
 
 from logctl.admin.causes.evidence import Evidence, ProducerQuota
-from logctl.admin.causes.incident_log import IncidentLog
+from logctl.admin.causes.growth import Growth
+from logctl.admin.causes.incident_log import IncidentLog, incident_row
 from logctl.admin.causes.incidents import (
     ACTIVE,
     RESOLVED,
@@ -29,6 +30,8 @@ from logctl.client.routing import ClusterBroker
 QUOTA = change_remedy("slow down", "quota set", limits={"producer_byte_rate": "1MiB"}, client_defaults=True)
 LIMIT = change_remedy("limit", "config set", topic=["clicks"], settings={"retention.bytes": "9MiB"})
 EMPTY = change_remedy("delete all", "config set", topic=["clicks"], settings={"retention.ms": "1m"})
+RATE, SIZE = frozenset({"producer_byte_rate"}), frozenset({"retention.bytes"})
+BALANCE = change_remedy("move", "reassign execute", balance="bytes")
 SHOW = read_remedy("show", ["logdir", "list"])
 UNSET = change_remedy("remove", "quota unset", limits=["producer_byte_rate"], client_defaults=True)
 THROTTLED = cause("throttle-left", "info", "cluster", "Throttled", "", remedies=[UNSET], variant="quota")
@@ -62,7 +65,7 @@ def test_any_rounds_keep_the_promises(seed):
         disk = filling(*chance.sample([QUOTA, LIMIT, EMPTY, SHOW], chance.randint(0, 4)))
         causes = [candidate for candidate in (disk, DOWN, STALLED, THROTTLED) if chance.random() < 0.4]
         recovery = chance.choice(outcomes)
-        changes = [MadeChange(now_ms, "set", frozenset({"quota set"}), ())] * (chance.random() < 0.1)
+        changes = [MadeChange(now_ms, "set", frozenset({"quota set"}), (), RATE)] * (chance.random() < 0.1)
         before = {incident.name: incident for incident in incidents}
         incidents = advance(incidents, HealthRound(now_ms, causes, lambda _, recovery=recovery: recovery, changes))
         after = {incident.name: incident for incident in incidents}
@@ -78,9 +81,8 @@ def test_any_rounds_keep_the_promises(seed):
                 assert after[name] == old
             else:
                 assert after[name].state != RESOLVED or recovery == MeasuredRecovery(True)
-                for step, new in zip(old.steps, after[name].steps[: len(old.steps)], strict=True):
-                    assert meaning(step.remedy) == meaning(new.remedy)
-                    assert new.done_by or not step.done_by
+                steps = {meaning(step.remedy): step for step in after[name].steps}
+                assert all(steps[meaning(step.remedy)].done_by or not step.done_by for step in old.steps)
         offered = [step.remedy for incident in incidents for step in incident.steps if step.is_offered]
         if any(incident.cause["kind"] == "disk-filling" and incident.state != RESOLVED for incident in incidents):
             assert UNSET not in offered
@@ -97,13 +99,48 @@ def test_a_disk_that_only_the_quota_protects_waits_for_its_limit():
         return [(incident.state, [step.remedy for step in incident.steps if step.is_offered]) for incident in incidents]
 
     steps_after(1, filling(QUOTA, LIMIT))
-    changes.append(MadeChange(2000, "set the quota", frozenset({"quota set"}), ("client-id=<default>",)))
-    changes.append(MadeChange(2000, "another topic", frozenset({"config set"}), ("clicks-2",)))
+    changes.append(MadeChange(2000, "set the quota", frozenset({"quota set"}), ("client-id=<default>",), RATE))
+    changes.append(MadeChange(2000, "another topic", frozenset({"config set"}), ("clicks-2",), SIZE))
     steps_after(5, THROTTLED)
     assert steps_after(300, THROTTLED) == [("recovering", [LIMIT]), ("active", [])]
-    changes.append(MadeChange(301_000, "limit clicks", frozenset({"config set"}), ("clicks",)))
+    changes.append(MadeChange(301_000, "limit clicks", frozenset({"config set"}), ("clicks",), SIZE))
     assert steps_after(305, THROTTLED) == [("active", [UNSET]), ("resolved", [])]
     assert [step.done_by.title for step in incidents[1].steps] == ["set the quota", "limit clicks"]
+
+
+def test_a_step_that_was_never_done_and_no_longer_applies_is_dropped():
+    incidents, rows = [], []
+    for cause_now in (filling(LIMIT, SHOW), filling(EMPTY, SHOW)):
+        incidents = advance(incidents, HealthRound(1000, [cause_now], lambda _: None))
+        rows.append(incident_row(incidents[0]))
+    assert [remedy["label"] for remedy in rows[1]["remedies"]] == ["delete all", "show"]
+    assert rows[0]["meaning"] != rows[1]["meaning"]
+
+
+@pytest.mark.parametrize(
+    ("command", "settings", "options", "done"),
+    [
+        ("reassign execute", (), ("--topic", "--to-brokers"), []),
+        ("reassign execute", (), ("--balance", "--throttle"), [BALANCE]),
+        ("config set", ("segment.ms",), (), []),
+        ("config set", SIZE, (), [LIMIT]),
+        ("quota set", ("consumer_byte_rate",), (), []),
+    ],
+)
+def test_a_change_ticks_only_the_step_that_it_carries_out(command, settings, options, done):
+    change = MadeChange(1000, "", frozenset({command}), ("clicks",), frozenset(settings), frozenset(options))
+    [incident] = advance([], HealthRound(1000, [filling(QUOTA, LIMIT, EMPTY, BALANCE)], lambda _: None, [change]))
+    assert [step.remedy for step in incident.steps if step.done_by] == done
+
+
+@pytest.mark.parametrize(
+    ("free_bytes", "topic_rate", "state"), [(99, 0.0, RESOLVED), (99, 1.0, "recovering"), (20, 0.0, "recovering")]
+)
+def test_a_disk_that_is_far_from_full_and_does_not_grow_is_resolved_at_once(free_bytes, topic_rate, state):
+    log, facts = IncidentLog(), evidence(5, growth={(1, "/data"): Growth(-9.0, {"clicks": topic_rate}, 0.0, 9.0, ())})
+    view = facts.view._replace(log_dirs={1: (BrokerLogDir(1, "/data", 100, free_bytes, False, ()),)})
+    log.add(evidence(1), [filling()])
+    assert [row["state"] for row in log.add(facts._replace(view=view), [])] == [state]
 
 
 def test_a_broker_recovers_until_its_replicas_are_in_sync():
