@@ -480,7 +480,7 @@ def delete_offsets(group: Group, *, topic: Topics = (), all_topics: AllTopics = 
     from logctl.admin.groups.reset_request import topics_of
     from logctl.admin.topics.dashed_names import for_partitions
 
-    return for_partitions(topic, lambda words: DeleteOffsets(group, topics_of(words, all_topics) or ()))
+    return for_partitions(topic, lambda words: DeleteOffsets(group, topics_of(words, all_topics) or ()), is_strict=True)
 
 
 @change(actions="member.remove", risk=Risk.DISRUPTIVE, example={"group": "billing", "everyone": True})

@@ -175,7 +175,9 @@ def elect(
     if path_to_json_file is not None:
         text = read_text(path_to_json_file, "--path-to-json-file")
         return Elect(kind, read_places(text, source_name(path_to_json_file)))
-    return for_partitions(partitions, lambda words: Elect(kind, None if everywhere else parse_places(words)))
+    return for_partitions(
+        partitions, lambda words: Elect(kind, None if everywhere else parse_places(words)), is_strict=not preferred
+    )
 
 
 @change(

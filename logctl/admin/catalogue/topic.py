@@ -546,7 +546,7 @@ def trim(
     if not topics:
         raise UsageError("no topic was named", "name the topics or partitions to delete records from")
     cut = cut_of(before_offset, before)
-    return for_partitions(topics, lambda words: TrimBefore(parse_places(words), cut))
+    return for_partitions(topics, lambda words: TrimBefore(parse_places(words), cut), is_strict=True)
 
 
 @change(actions="topic.delete", risk=Risk.DESTRUCTIVE, example={"topics": ["orders"]})

@@ -21,7 +21,7 @@ from logctl.admin.groups.reset import (
     parse_scope,
     prepare,
 )
-from logctl.admin.topics.dashed_names import partition_words
+from logctl.admin.topics.dashed_names import partition_words, refuse_dashed
 from logctl.client.positions import TopicPartition, parse_time_ms
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import UsageError
@@ -49,6 +49,8 @@ class ResetRequest(NamedTuple):
     def resolve(self, session: Session) -> ResetGroups:
         """Look up what the plan depends on. Raises OperationFailed for groups, topics and partitions that do not exist,
         UsageError for a file that does not fit."""
+        whole = [topic for topic, numbers in self.topics or () if numbers is None]
+        refuse_dashed(whole, partition_words(session, whole))
         names = self.chosen.find(session)
         if self.wait:
             wait_until_empty(session, names)
@@ -56,17 +58,10 @@ class ResetRequest(NamedTuple):
         if self.file is not None:
             filed = read_offsets_file(self.file, names)
             names = tuple(filed)
-        scope = ResetScope(names, self._partitions(session), skip_live=self.chosen.every)
+        scope = ResetScope(names, self.topics, skip_live=self.chosen.every)
         reset = prepare(session.cluster, scope, self.target, filed, session.deadline)
         existing = group_names(session.cluster, session.deadline)
         return reset._replace(existing=existing, remove_members=self.remove_members)
-
-    def _partitions(self, session: Session) -> tuple[tuple[str, tuple[int, ...] | None], ...] | None:
-        """Return `topics`, with 'orders-0' read as a partition unless a topic has that name."""
-        if self.topics is None:
-            return None
-        whole = partition_words(session, [topic for topic, numbers in self.topics if numbers is None])
-        return *parse_scope(whole), *(entry for entry in self.topics if entry[1] is not None)
 
 
 def read_offsets_file(path: str, names: tuple[str, ...]) -> dict[str, dict[TopicPartition, int]]:

@@ -1,4 +1,7 @@
-"""Accepts 'orders-0', as Apache's tools print a partition, for 'orders:0'. A topic of that name takes precedence."""
+"""Accepts 'orders-0', as Apache's tools print a partition, for 'orders:0'. A topic of that name takes precedence.
+
+Changes that delete records or move offsets refuse the spelling: a misspelt topic must not select another topic's data.
+"""
 
 from __future__ import annotations
 
@@ -9,6 +12,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from logctl.admin.changes.operation import Operation, Unresolved
 from logctl.admin.changes.snapshot import topics_of
 from logctl.admin.contexts.session import Session
+from logctl.common.errors import OperationFailed
 
 if TYPE_CHECKING:
     from logctl.admin.changes.history import JournalledPlan
@@ -37,11 +41,21 @@ def partition_words(session: Session, words: Sequence[str]) -> tuple[str, ...]:
     return tuple(undashed(word, partitions, {*topics, *failures}) for word in words)
 
 
+def refuse_dashed(words: Sequence[str], meanings: Sequence[str]) -> None:
+    """Raises OperationFailed for the first word that would be read as a partition."""
+    for given, meant in zip(words, meanings, strict=True):
+        if given != meant:
+            topic, _, number = meant.partition(":")
+            hint = f"for partition {number} of topic {topic}, write {meant}"
+            raise OperationFailed(f"topic {given} does not exist", hint)
+
+
 class WithDashedNames(NamedTuple):
     """The operation that `build` makes of the words, once the cluster has told which of them are partitions."""
 
     words: tuple[str, ...]
     build: Build
+    is_strict: bool = False
 
     def check(self) -> None:
         self.build(self.words).check()
@@ -53,6 +67,8 @@ class WithDashedNames(NamedTuple):
 
     def resolve(self, session: Session) -> Operation:
         words = partition_words(session, self.words)
+        if self.is_strict:
+            refuse_dashed(self.words, words)
         for given, meant in zip(self.words, words, strict=True):
             if given != meant:
                 session.front_end.note(f"there is no topic {given}, so the name is read as partition {meant}")
@@ -60,7 +76,8 @@ class WithDashedNames(NamedTuple):
         return operation.resolve(session) if isinstance(operation, Unresolved) else operation
 
 
-def for_partitions(words: tuple[str, ...], build: Build) -> Operation | Unresolved:
-    """Return the operation for arguments of the form TOPIC[:PARTITION,...]. Raises UsageError."""
+def for_partitions(words: tuple[str, ...], build: Build, *, is_strict: bool = False) -> Operation | Unresolved:
+    """Return the operation for arguments of the form TOPIC[:PARTITION,...]. `is_strict`: a dashed partition is
+    refused. Raises UsageError."""
     operation = build(words)
-    return WithDashedNames(words, build) if any(map(_DASHED.fullmatch, words)) else operation
+    return WithDashedNames(words, build, is_strict) if any(map(_DASHED.fullmatch, words)) else operation

@@ -9,7 +9,7 @@ from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import SnapshotRequest
 from logctl.admin.contexts.session import Session
-from logctl.admin.topics.dashed_names import undashed
+from logctl.admin.topics.dashed_names import refuse_dashed, undashed
 from logctl.admin.topics.partitions import parse_places, place_text
 from logctl.admin.wording import counted
 from logctl.client.deadline import Backoff
@@ -76,7 +76,8 @@ class ResumeMirror(NamedTuple):
         """The stops to accept, and notes. Raises OperationFailed if a named topic has only stops that need a repair."""
         control, stops, notes = mirror.control, {}, []
         topics = {topic for topic, _ in known}
-        for topic, numbers in parse_places([undashed(word, known, topics) for word in self.topics]).items():
+        refuse_dashed(self.topics, [undashed(word, known, topics) for word in self.topics])
+        for topic, numbers in parse_places(self.topics).items():
             partitions = _named_partitions(mirror.name, topic, numbers, known)
             found = {one: stop for one in partitions if (stop := control.stop_of(one))}
             repairs = [(one, stop) for one, stop in found.items() if stop.resumed is None]
