@@ -167,7 +167,17 @@ def plan_change(session: Session, operation: Operation | Unresolved, origin: Ori
         from logctl.admin.remote.removal import checked_removal
 
         plan = checked_removal(plan, session)
-    return ChangeRun(session, plan, origin)
+    run = ChangeRun(session, plan, origin)
+    return _with_checked_moves(run) if origin.undoes else run
+
+
+def _with_checked_moves(run: ChangeRun) -> ChangeRun:
+    """Return the run, unless its steps move replicas to a broker that has stopped since they were planned."""
+    if any(step.action == "replicas.move" for step in run.plan.steps):
+        from logctl.admin.moves.destinations import refuse_stopped_destinations
+
+        refuse_stopped_destinations(run.plan.steps, run.session, run.origin.undoes)
+    return run
 
 
 def take_up(session: Session, plan: Plan, source: str, origin: Origin = UNNAMED, done: Iterable[int] = ()) -> ChangeRun:
@@ -175,8 +185,12 @@ def take_up(session: Session, plan: Plan, source: str, origin: Origin = UNNAMED,
     in messages.
 
     Raises UsageError for a plan for another cluster, and StalePlan when something is neither as it was when it was
-    planned nor as the plan wants it.
+    planned nor as the plan wants it. Raises OperationFailed if replicas would move to a broker that is not running.
     """
+    return _with_checked_moves(_left_of(session, plan, source, origin, done))
+
+
+def _left_of(session: Session, plan: Plan, source: str, origin: Origin, done: Iterable[int]) -> ChangeRun:
     from logctl.admin.changes.plan_files import secrets_missing
 
     snapshot = observe(session, plan.wants)
@@ -199,10 +213,10 @@ def resumed_run(session: Session, record: JournalledPlan, origin: Origin) -> Cha
     from logctl.admin.changes.history import DONE
 
     plan, source = record.plan(), f"plan {record.plan_id}"
-    run = take_up(session, plan, source, origin, record.done)
+    run = _left_of(session, plan, source, origin, record.done)
     if record.outcome == DONE and run.plan.steps:
-        return take_up(session, plan._replace(steps=(), changes=()), source, origin)
-    return run
+        return _left_of(session, plan._replace(steps=(), changes=()), source, origin, ())
+    return _with_checked_moves(run)
 
 
 def run_health_checks(cluster: Cluster, names: Sequence[str], deadline: Deadline) -> tuple[str, ...]:

@@ -41,8 +41,12 @@ def health_gates(partitions: Sequence[HeldPartition], moves: Wave, running: Coll
     """Replicas that the moves remove do not count: replacing them is the cure."""
     after = {move.place: move.after for move in moves}
     kept = [(one, after.get(one.place, one.target)) for one in partitions]
-    if down := sorted({broker for _, replicas in kept for broker in replicas if broker not in running}):
+    if down := sorted({broker for replicas in after.values() for broker in replicas if broker not in running}):
         yield ClosedGate("broker-down", f"brokers in the target replica assignment are down: {listed(map(str, down))}")
+    unmoved = [one for one in partitions if one.place not in after and {*one.target}.difference(running)]
+    if others := sorted({broker for one in unmoved for broker in one.target if broker not in running} - {*down}):
+        sentence = f"brokers that hold partitions outside this reassignment are down: {listed(map(str, others))}"
+        yield ClosedGate("broker-down", f"{sentence} ({_names(unmoved)})")
     behind = [one for one, replicas in kept if any(broker in running and broker in replicas for broker in one.lagging)]
     if behind:
         yield ClosedGate("under-replicated", f"partitions are under-replicated: {_names(behind)}")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from logctl.admin import wording
@@ -57,9 +57,15 @@ def chosen_partitions(snapshot: Snapshot, places: Mapping[str, Sequence[int] | N
 def refuse_unknown(node: int, snapshot: Snapshot) -> None:
     """Raises OperationFailed for a broker that is not there, and what kept the cluster from being looked at."""
     snapshot.raise_any_failure()
-    if node not in snapshot.brokers:
-        known = ", ".join(map(str, sorted(snapshot.brokers)))
-        raise OperationFailed(f"broker {node} is not running or does not exist", f"running brokers: {known}")
+    refuse_stopped([node], snapshot.brokers)
+
+
+def refuse_stopped(brokers: Iterable[int], running: Collection[int]) -> None:
+    """Raises OperationFailed for the first of the brokers that is not running."""
+    for broker in brokers:
+        if broker not in running:
+            known = ", ".join(map(str, sorted(running)))
+            raise OperationFailed(f"broker {broker} is not running or does not exist", f"running brokers: {known}")
 
 
 def held_by(node: int, snapshot: Snapshot, moving: Moving) -> list[HeldPartition]:

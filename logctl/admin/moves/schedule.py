@@ -13,7 +13,7 @@ from logctl.admin.moves import gates
 from logctl.admin.moves.auto_throttle import lowest_rate
 from logctl.admin.moves.facts import DISKS, MIN_ISR, WRITE_RATES, MoveFacts, facts_of, room_bytes
 from logctl.admin.moves.gates import ClosedGate
-from logctl.admin.moves.held import HeldPartition, every_partition, listed, refuse_leaderless
+from logctl.admin.moves.held import HeldPartition, every_partition, listed, refuse_leaderless, refuse_stopped
 from logctl.admin.moves.leftovers import (
     CLAIMS,
     UNCLAIMED,
@@ -31,7 +31,7 @@ from logctl.admin.moves.throttles import RATES
 from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import counted
 from logctl.client.positions import by_topic
-from logctl.common.errors import OperationFailed, StalePlan
+from logctl.common.errors import StalePlan
 
 _NAMES_CELLS_MAX: Final = 100
 
@@ -168,8 +168,5 @@ def _move(one: HeldPartition, target: TargetReplicas, snapshot: Snapshot, facts:
     assert one.partition.leader is not None
     size, rate = facts.sizes.get(one.place, 0), facts.write_rates.get(one.place, 0)
     move = ReplicaMove(one.place, one.settled, target.replicas, one.partition.leader, size, rate)
-    for broker in move.adding:
-        if broker not in snapshot.brokers:
-            there = ", ".join(map(str, sorted(snapshot.brokers)))
-            raise OperationFailed(f"broker {broker} is not running or does not exist", f"running brokers: {there}")
+    refuse_stopped(move.adding, snapshot.brokers)
     return move

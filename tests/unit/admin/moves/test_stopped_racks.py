@@ -44,7 +44,10 @@ def test_a_new_broker_takes_replicas_only_from_its_rack(command, arguments, fenc
     plan = operation.plan(after_broker_7_died(fenced_racks))
     copying = [target for target in targets_of_plan(plan) if {*target.replicas} != {*target.origin}]
     assert [({*target.origin}, {*target.replicas}) for target in copying] == [({1, 2, 3}, {8, 2, 3})] * 6
-    assert plan.warnings == ("brokers in the target replica assignment are down: 7",)
+    [warning] = plan.warnings
+    is_target = any(7 in target.replicas for target in targets_of_plan(plan))
+    assert ("assignment are down: 7" if is_target else "outside this reassignment are down: 7 (t:1, t:3, ") in warning
+    assert ("target" in warning) == is_target
 
 
 @REPORTED_OR_NOT
