@@ -62,6 +62,11 @@ def open_claims(cluster: Cluster, deadline: Deadline) -> list[OpenClaim]:
     return found
 
 
+def is_throttling(cluster: Cluster) -> bool:
+    """Return whether a process is carrying out a plan that has set throttles and will remove them."""
+    return any(_unrestored(record for record in plans_of(cluster) if record.running))
+
+
 def _unrestored(records: Iterable[JournalledPlan]) -> Iterator[tuple[ThrottleClaim, bool]]:
     """Claims with the brokers that no step has restored, and whether other brokers were."""
     claims: dict[str, tuple[ThrottleClaim, bool]] = {}

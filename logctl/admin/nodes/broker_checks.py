@@ -125,7 +125,7 @@ def _what_holds_back(throttles: Throttles, topic: str) -> str:
 def forgotten_throttles(view: ClusterView, limits: HealthThresholds) -> Iterator[HealthFinding]:
     """A throttle belongs to a reassignment. One that is left slows later ones, and brokers that catch up."""
     topics, brokers, every_broker = view.throttles
-    if view.moves:
+    if view.moves or view.is_between_waves:
         return
     # A rate without throttled replicas has no effect, nor have these without a rate.
     severity = FindingSeverity.WARNING if topics and (brokers or every_broker) else FindingSeverity.INFO

@@ -36,10 +36,12 @@ from __future__ import annotations
 import math
 import time
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Topic, topics_of
+from logctl.admin.moves.reassignments import partitions_now
 from logctl.admin.moves.throttles import NO_THROTTLES, Throttles, replication_throttles
 from logctl.admin.nodes.damage import StorageFaults, read_storage_faults
 from logctl.admin.nodes.open_listeners import open_listeners
@@ -119,6 +121,8 @@ class ClusterView(NamedTuple):
     """The settings of tiered topics; None for a topic whose settings cannot be read."""
     storage_faults: StorageFaults = StorageFaults()
     fenced_addresses: Mapping[int, Address] = MappingProxyType({})
+    is_between_waves: bool = False
+    """Nothing moves, but the throttles belong to a reassignment that is still running or has only just ended."""
 
 
 _EXPIRING_DAYS: Final = 30
@@ -214,7 +218,48 @@ def look(
         except LogctlError as error:
             unseen[part] = error
     view = view._replace(unseen=unseen)
+    if "moves" in wanted and "moves" not in unseen:
+        with suppress(LogctlError):
+            limit = deadline.at_most(min(_PATIENCE_S, deadline.left_s / 2))
+            view = _without_ended_moves(cluster, view, limit)
+            view = _with_throttle_owner(cluster, view, earlier, limit)
     return view._replace(moves=_watched(view, earlier))
+
+
+def _without_ended_moves(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
+    """Read again the partitions that lag on running brokers and do not move. The moves are listed after the metadata,
+    so the new replicas of a move that has ended in between would count as out of sync."""
+    lagging = {
+        (name, partition.number)
+        for name, topic in view.topics.items()
+        for partition in topic.partitions
+        if len(partition.isr) < len(partition.replicas)
+        and (name, partition.number) not in view.moves
+        and not view.brokers.keys().isdisjoint(missing(partition))
+    }
+    if not lagging or view.silent:
+        return view
+    current, topics = partitions_now(cluster, lagging, deadline)[0], dict(view.topics)
+    for name in {name for name, _ in current}:
+        partitions = (current.get((name, partition.number), partition) for partition in topics[name].partitions)
+        topics[name] = topics[name]._replace(partitions=tuple(partitions))
+    return view._replace(topics=topics)
+
+
+def _with_throttle_owner(
+    cluster: Cluster, view: ClusterView, earlier: ClusterView | None, deadline: Deadline
+) -> ClusterView:
+    """Tell the throttles of a running reassignment from those that are left over. Only this machine's journal knows of
+    further waves; a reassignment from elsewhere has until the next look."""
+    if view.moves or not any(view.throttles):
+        return view
+    from logctl.admin.moves.leftovers import is_throttling
+
+    if (earlier is not None and earlier.moves) or is_throttling(cluster):
+        return view._replace(is_between_waves=True)
+    if view.silent:
+        return view
+    return view._replace(throttles=replication_throttles(cluster, view.throttles.topics, deadline))  # may be gone now
 
 
 def _still_holds(part: str, earlier: ClusterView, view: ClusterView) -> bool:
