@@ -15,12 +15,14 @@ from logctl.admin.plugins import load
 
 
 class PreviewTable(NamedTuple):
-    """`covers`: the changes that the rows show. `legend`: the meaning of the symbols in the cells."""
+    """`covers`: the changes that the rows show. `legend`: the meaning of the symbols in the cells. `for_width`:
+    returns the same rows laid out for so many cells, if the table has a layout of its own."""
 
     columns: Sequence[Column]
     rows: Sequence[Mapping[str, Any]]
     covers: Sequence[Change]
     legend: str = ""
+    for_width: Callable[[int], PreviewTable] | None = None
 
 
 def tables_of(changes: Iterable[Change]) -> list[PreviewTable]:

@@ -16,6 +16,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.listings.columns import Column
 
+GRID_CELLS: Final = 76
 _GAP_CELLS: Final = 2
 _UNFOLDED_ROWS: Final = 20
 _TOPIC_CELLS_MIN: Final = 12
@@ -50,17 +51,24 @@ class ReplicaGrid(NamedTuple):
 
 
 def replica_grid(
-    moves: Sequence[GridMove], width: int = 76, copied: Mapping[tuple[str, int], float] = MappingProxyType({})
+    moves: Sequence[GridMove],
+    width: int = GRID_CELLS,
+    copied: Mapping[tuple[str, int], float] = MappingProxyType({}),
+    leaders: Mapping[tuple[str, int], int | None] | None = None,
 ) -> ReplicaGrid:
     """Return the grid for `width` cells. `copied`: the share, from 0 to 1, of each partition whose move has begun;
-    partitions that are being copied come first. In a long grid, partitions of a topic that move alike share a row."""
+    partitions that are being copied come first. In a long grid, partitions of a topic that move alike share a row.
+    `leaders`: the current leaders, for moves whose `before` is in no known order."""
+    if leaders is None:
+        leaders = {move.place: move.before[0] for move in moves if move.before}
     is_folded = len(moves) > _UNFOLDED_ROWS
     groups: dict[object, list[GridMove]] = {}
     for move in sorted(moves, key=lambda move: (is_folded and _stage(copied.get(move.place)), move.place)):
         share = copied.get(move.place)
         is_alone = not is_folded or share not in (None, 1)
-        groups.setdefault(move.place if is_alone else (move.place[0], move.before, move.after, share), []).append(move)
-    rows = [_row(group, copied.get(group[0].place)) for group in groups.values()]
+        alike = move.place[0], move.before, move.after, share, leaders.get(move.place)
+        groups.setdefault(move.place if is_alone else alike, []).append(move)
+    rows = [_row(group, copied.get(group[0].place), leaders.get(group[0].place)) for group in groups.values()]
     counts = [Column("COUNT", lambda row: f"{row['count']:,}", number=True)] * (len(rows) < len(moves))
     brokers = sorted({broker for move in moves for broker in (*move.before, *move.after)})
     columns = [*counts, *map(_broker_column, brokers)]
@@ -89,14 +97,14 @@ def _stage(share: float | None) -> int:
     return 1 if share is None else 2 if share == 1 else 0
 
 
-def _row(group: Sequence[GridMove], share: float | None) -> dict[str, Any]:
+def _row(group: Sequence[GridMove], share: float | None, leader: int | None) -> dict[str, Any]:
     (topic, _), before, after = group[0]
     numbers = ",".join(str(move.place[1]) for move in group[:3]) + ",…" * (len(group) > 3)
     percent = "" if share is None else f"{share:.0%}"
     cells = dict.fromkeys(before, "-") | {broker: "" if broker in before else percent or "+" for broker in after}
     cells[after[0]] += "L"
-    if before and before[0] != after[0]:
-        cells[before[0]] += "l"
+    if leader is not None and leader != after[0] and leader in cells:
+        cells[leader] += "l"
     return {
         "name": f"{topic}:{numbers}",
         "count": len(group),

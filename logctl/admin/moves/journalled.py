@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import os
+from functools import partial
 from typing import NamedTuple
 
 from logctl.admin.changes.history import History, JournalledPlan
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.preview_tables import PreviewTable
-from logctl.admin.moves.grid import GridMove, replica_grid
+from logctl.admin.moves.grid import GRID_CELLS, GridMove, replica_grid
 from logctl.admin.moves.leftovers import plans_of
 from logctl.admin.moves.reassignment_files import read_reassignment
 from logctl.admin.moves.reassignments import TargetReplicas, held, targets_in
@@ -53,16 +54,16 @@ def grid_moves(plan: Plan) -> list[GridMove]:
     moves = []
     for place, after, origin, _ in targets_of_plan(plan):
         brokers = (states.get(held(place)) or {}).get("brokers", origin)
-        moves.append(GridMove(place, origin if {*origin} == {*brokers} else tuple(brokers), after))
+        before = next((order for order in (origin, after) if {*order} == {*brokers}), tuple(brokers))
+        moves.append(GridMove(place, before, after))
     return moves
 
 
-def grid_table(plan: Plan) -> PreviewTable:
+def grid_table(plan: Plan, width: int = GRID_CELLS) -> PreviewTable:
     """Return the grid of partitions by brokers for the plan's preview."""
-    columns, rows, legend = replica_grid(grid_moves(plan))
-    return PreviewTable(
-        columns, rows, [change for change in plan.changes if change.resource.kind == "replicas"], legend
-    )
+    columns, rows, legend = replica_grid(grid_moves(plan), width)
+    covered = [change for change in plan.changes if change.resource.kind == "replicas"]
+    return PreviewTable(columns, rows, covered, legend, partial(grid_table, plan))
 
 
 def find_reassignment(source: str, cluster: Cluster, deadline: Deadline) -> NamedReassignment:

@@ -87,7 +87,9 @@ class MoveMonitor:
     def _measured(
         self, place: TopicPartition, one: PartitionReassignment, seen: _SeenReplicas, throttles: Throttles
     ) -> RunningMove:
-        before, after = (tuple(sorted({*one.replicas} - {*others})) for others in (one.adding, one.removing))
+        # The cluster lists the target's replicas first, in their order; the former order is lost.
+        before = tuple(sorted({*one.replicas} - {*one.adding}))
+        after = tuple(broker for broker in one.replicas if broker not in one.removing)
         rest = ReplicaMove(place, before, after, seen.leader(place))
         throttle = throttles.between(rest.leader, rest.adding) if place[0] in throttles.topics else None
         size = seen.size(place, rest.leader)

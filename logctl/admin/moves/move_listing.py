@@ -53,7 +53,7 @@ def listed(one: RunningMove) -> ListedMove:
         "name": f"{topic}:{number}",
         "topic": topic,
         "partition": number,
-        "adding": one.rest.adding,
+        "adding": sorted(one.rest.adding),
         "removing": one.rest.removing,
         "replicas_before": list(one.rest.before),
         "replicas_after": list(one.rest.after),

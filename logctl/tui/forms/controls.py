@@ -6,14 +6,19 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from rich.cells import cell_len
+from rich.segment import Segment
+from rich.text import Text
 from textual import events
 from textual.app import ComposeResult
 from textual.containers import Container, Horizontal
 from textual.content import Content
+from textual.geometry import Region
 from textual.message import Message
+from textual.strip import Strip
 from textual.widget import Widget
 from textual.widgets import Checkbox, Input, RadioButton, RadioSet
 
+from logctl.admin.listings.short_names import NameRoom
 from logctl.admin.listings.text import neutral
 from logctl.tui.dialogs.panel import InertInput
 from logctl.tui.forms.fields import FieldKind, FormField, mask_secrets
@@ -50,6 +55,19 @@ class TextControl(InertInput):
 
     def update_field(self, field: FormField) -> None:
         self.field, self.placeholder = field, neutral(field.placeholder)
+
+    def render_line(self, y: int) -> Strip:
+        """Without the focus, a long value loses its middle: names often differ only at their end."""
+        room = NameRoom(self.scrollable_content_region.width, measure=cell_len)
+        if y or self.has_focus or self.password or self.highlighter is None or room.fits(self.value):
+            return super().render_line(y)
+        text = room.without_middle(self.highlighter(Text(self.value)).plain)
+        return Strip([Segment(text)]).extend_cell_length(room.width + 1).apply_style(self.rich_style)
+
+    def on_resize(self) -> None:
+        """Textual does not scroll to the cursor of a preset value."""
+        cursor = Region(cell_len(self.value[: self.cursor_position]), 0, 1, 1)
+        self.scroll_to_region(cursor, force=True, animate=False)
 
     def matches(self) -> list[str]:
         word = self.field.last_word(self.value)

@@ -32,6 +32,7 @@ _THROTTLE: Final = FormField(
     placeholder="auto",
     names="throttle",
 )
+_TYPE_IDS: Final = "Type the ids, such as 2,3, and press enter."
 _GRID_ROWS: Final = 8
 _GOALS: Final = {
     "bytes": "size",
@@ -89,7 +90,7 @@ class TopicMoveForm(_GridForm):
 
     def fields(self, values: FieldValues) -> Sequence[FormField]:
         topics = "The topics to move: names, or shell patterns such as order*."
-        brokers = "Replicas and leaders are spread evenly over these brokers and their racks."
+        brokers = f"{_TYPE_IDS} Replicas and leaders are spread evenly over these brokers and their racks."
         factor = "The number of replicas of each partition. Without brokers, any broker may get a replica."
         options = _broker_options(self.facts.get("broker", ()), self._given_brokers)
         return [
@@ -122,7 +123,7 @@ class MoveForm(_GridForm):
     def fields(self, values: FieldValues) -> Sequence[FormField]:
         partitions = "The topics or partitions to move, such as orders or orders:0,1."
         brokers = (
-            "Each partition gets a replica on every chosen broker. The broker you pick first is the preferred leader."
+            f"{_TYPE_IDS} Each partition gets a replica on every chosen broker; the first is the preferred leader."
         )
         options = _broker_options(self.facts.get("broker", ()), self._given_brokers)
         return [
@@ -154,7 +155,7 @@ class RebalanceForm(_GridForm):
         drains = values["goal"] == "drain"
         goals = {"balance": "balance", "drain": "drain"}
         about = "Balance the load across brokers, or move all replicas off some brokers."
-        drained = "Move all replicas off the selected brokers."
+        drained = f"{_TYPE_IDS} All replicas move off these brokers."
         brokers = _broker_options(self.facts.get("node", ()), self._given_brokers)
         return [
             FormField("goal", "Goal", FieldKind.CHOICE, about, options=goals),

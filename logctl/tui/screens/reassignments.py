@@ -33,7 +33,11 @@ def _moves(session: Session, visible: Sequence[str]) -> ReadItems:
     if progress is None:
         return ReadItems(())
     totals = {name: value for name, value in progress.items() if not isinstance(value, list)}
-    return ReadItems([dict(move) for move in progress["moves"]], facts=totals)
+    moves: list[Item] = []
+    for move in progress["moves"]:
+        leader = session.cluster.leaders.get((move["topic"], move["partition"]))
+        moves.append({**move, "leader": None if leader is None else leader.node_id})
+    return ReadItems(moves, facts=totals)
 
 
 def _throttles(session: Session, visible: Sequence[str]) -> ReadItems:
@@ -117,7 +121,8 @@ class Reassignments(ResourceView):
             GridMove(place, tuple(row["replicas_before"]), tuple(row["replicas_after"])) for place, row in rows.items()
         ]
         copied = {place: copied_share(row["copied_bytes"], row["total_bytes"]) for place, row in rows.items()}
-        return Detail(item["topic"], grid_lines(moves, width, _GRID_ROWS, copied))
+        leaders = {place: row.get("leader") for place, row in rows.items()}
+        return Detail(item["topic"], grid_lines(moves, width, _GRID_ROWS, copied, leaders))
 
     def faulty(self, item: Item) -> bool:
         return bool(_rate_style(item))

@@ -2,13 +2,23 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 from support.clusters.real_cluster import running_nodes
 from support.command_runner import run_command
 from support.dashboard import dashboard
 from support.waiting import wait_until
 
+from logctl.admin.changes.events import Progressed, StepStarted
 from logctl.admin.changes.registry import find
+from logctl.admin.contexts.session import open_session
+from logctl.admin.contexts.target import ClusterTarget
+from logctl.admin.moves.throttles import REPLICAS
+from logctl.admin.nodes.checks import judge, parts_of
+from logctl.admin.nodes.health import look
+from logctl.admin.runner import Answer, plan_change
+from logctl.client.admin.partitions import under_way
 from logctl.tui.data.collect import Reading, ReadItems
 from logctl.tui.data.store import ReadingStore
 from logctl.tui.screens.brokers import BROKERS, LOAD, Brokers
@@ -82,9 +92,75 @@ def test_a_topic_is_moved_from_its_row_and_keeps_its_replication_factor(nodes):
         assert "is now on broker 3" in screen
     done = run_command("reassign", "move", "zebra-0", "--to", "3,1", "-y", "-b", nodes[1].address)
     assert "partition zebra:0 is now on brokers 3, 1" in done.err
+    for words in (
+        ("topic", "trim", "zebra-1", "--to-latest"),
+        ("group", "reset", "g", "--topic", "zebra-1", "--to-earliest"),
+        ("group", "delete-offsets", "g", "--topic", "zebra-1"),
+        ("partition", "elect", "zebra-1", "--unclean"),
+    ):
+        refused = run_command(*words, "-y", "-b", nodes[1].address)
+        assert (refused.code, "write zebra:1" in refused.err) == (1, True), words
     done = run_command("partition", "move", "zebra:0", "--to", "1", "-y", "-b", nodes[1].address)
     assert "replication factor 2 -> 1" in done.err
     run(nodes, "topic", "delete", "zebra", "-y")
+
+
+def test_a_long_name_keeps_its_end_and_the_grids_keep_their_columns_and_leaders(nodes):
+    topic = "com.acme.payments.settlement.eu-west-1.transactions.authorized.v1"
+    run(nodes, "topic", "create", topic, "--replica-assignment", "3:2")
+    run(nodes, "record", "perf", "produce", "--topic", topic, "-n", "3000", "--size", "1000", "-y")
+    with dashboard(nodes[1].address, "topics", size=(80, 24)) as dash:
+        dash.wait_for("authorized.v1")
+        dash.press("g", "M")
+        dash.wait_for("□ 3")
+        assert re.search(r"Topics +com\.acme.*….*authorized\.v1", dash.wait_for("Type the ids"))
+        dash.type("1,2")
+        dash.press("tab", "tab")
+        dash.type("20KiB")
+        dash.wait_for("--throttle 20KiB")
+        dash.press("enter")
+        planned = re.search(r"\.v1:0 +\+(L?) +(\S) +-l ", dash.wait_for("y go ahead"))
+        assert planned
+        dash.press("y")
+        dash.wait_for("% copied")
+        dash.press("escape", "colon", "r", "a", "enter")
+        dash.wait_for("0 of 1 partition")
+        dash.resize(140, 40)
+        assert re.search(rf"\.v1:0 +\d+%{planned[1]} +{re.escape(planned[2])} +-l ", dash.wait_for("l former leader"))
+        run(nodes, "reassign", "cancel", "-y")
+        wait_until(lambda: dash.app.jobs[0].state.over, "the job to remove its throttle")
+    run(nodes, "topic", "delete", topic, "-y")
+
+
+def test_a_healthy_move_is_no_fault_between_its_waves_nor_when_it_ends_during_a_look(nodes):
+    run(nodes, "topic", "create", "waves", "--replica-assignment", "1,1", "--config", "min.insync.replicas=1")
+    big = b"".join(b"%d\n" % 10**999 for _ in range(3000))
+    for number in "01":
+        assert run_command("record", "produce", "waves", "-p", number, "-b", nodes[1].address, stdin=big).code == 0
+    names, looks = ("under-replicated", "forgotten-throttles"), []
+    move = find("reassign", "move").operation({"partitions": ["waves"], "to": "3", "throttle": "20KiB", "batch": 1})
+    with open_session(ClusterTarget(bootstrap=nodes[1].address), timeout_s=60) as session:
+        cluster, deadline = session.cluster, session.deadline
+
+        def end_the_wave():
+            """A look reads its clock right after the metadata."""
+            run(nodes, "config", "unset", "--topic", "waves", *REPLICAS, "-y")
+            wait_until(lambda: not under_way(cluster, None, deadline), "the wave to end")
+            wait_until(lambda: replicas_of_moved() == [(3,)] * (len(looks) // 2 + 1), "the new metadata")
+            return 0.0
+
+        def replicas_of_moved():
+            partitions = look(cluster, deadline, ["topics"]).topics["waves"].partitions
+            return [partition.replicas for partition in partitions if 3 in partition.replicas]
+
+        for event in plan_change(session, move).events(Answer(yes=True)):
+            if isinstance(event, StepStarted) and event.step.action == "replicas.move":
+                looks.append(look(cluster, deadline, parts_of(names)))
+            elif isinstance(event, Progressed) and len(looks) % 2:
+                wait_until(lambda: len(replicas_of_moved()) > len(looks) // 2, "the wave to begin")
+                looks.append(look(cluster, deadline, parts_of(names), clock=end_the_wave))
+    assert [(any(view.throttles), judge(view, names)) for view in looks] == [(True, [])] * 4
+    run(nodes, "topic", "delete", "waves", "-y")
 
 
 def test_a_goal_is_previewed_and_runs_with_the_time_left(nodes):
@@ -157,7 +233,12 @@ def test_a_throttle_that_is_left_is_removed(nodes):
         dash.wait_until_gone("a throttle is still set")
 
 
-def test_a_broker_that_has_gone_is_shown_and_its_partitions_are_faulty(nodes):
+def test_a_broker_that_has_gone_is_shown_and_its_partitions_are_faulty(nodes, tmp_path):
+    run(nodes, "topic", "create", "back", "--replica-assignment", "1:2")
+    run(nodes, "reassign", "move", "back:0", "--to", "1,3", "-y")
+    moved = run_command("audit", "list", "-o", "name").out.split()[-1]
+    saved = run_command("reassign", "move", "back:0", "--to", "1,2", "--dry-run", "-o", "json", "-b", nodes[1].address)
+    (tmp_path / "plan.json").write_text(saved.out)
     with dashboard(nodes[1].address, "brokers", size=(80, 24)) as dash:
         dash.wait_for("2.9 MiB")
         dash.press("D")
@@ -170,6 +251,14 @@ def test_a_broker_that_has_gone_is_shown_and_its_partitions_are_faulty(nodes):
         dash.press("j", "enter")
         dash.wait_for("Partitions broker=2")
         dash.wait_for("at-min-isr")
+    for words in (
+        ("audit", "undo", moved, "--dry-run"),
+        ("audit", "undo", moved, "-y"),
+        ("reassign", "move", "--plan", str(tmp_path / "plan.json"), "-y"),
+        ("reassign", "rollback", moved, "-y"),
+    ):
+        refused = run_command(*words, "-b", nodes[1].address)
+        assert (refused.code, "broker 2 is not running" in refused.err) == (1, True), words
     with dashboard(nodes[1].address, "messages", "single", size=(80, 24)) as dash:
         assert "still readable" in dash.wait_for("1 offline partition not read; all readable records")
 

@@ -160,6 +160,12 @@ def test_the_grid_shows_leaders_and_what_stays_comes_and_goes():
     ]
 
 
+def test_the_grid_of_a_running_move_marks_only_leaders_that_are_known():
+    moves = [GridMove(("a", number), (2, 3), (1, 2)) for number in range(2)]
+    rows = replica_grid(moves, leaders={("a", 0): 3, ("a", 1): None}).rows
+    assert [row["cells"] for row in rows] == [{1: "+L", 2: ".", 3: "-l"}, {1: "+L", 2: ".", 3: "-"}]
+
+
 @pytest.mark.parametrize("broker_count", [4, 12, 30])
 def test_the_grid_of_a_large_move_fits_and_keeps_names_apart(broker_count):
     chance, brokers = random.Random(broker_count), range(101, 101 + broker_count)
