@@ -21,6 +21,7 @@ import pytest
 from support.fakes.scripted import ScriptedCluster
 from support.generators.cli_page import whole_app
 
+from logctl.admin.command_nesting import unnested
 from logctl.cli.main import main
 from logctl.cli.shell.exits import Exit
 from logctl.local.jvm.flink_jars import FLINK_VERSION
@@ -104,7 +105,7 @@ def _examples(text: str, words: tuple[str, ...]) -> Iterator[tuple[str, ...]]:
     for line in text.splitlines():
         said = shlex.split(line) if line.strip().startswith("logctl ") else []
         ends = [at for at, word in enumerate(said) if word in ("|", ">", "<", "&&", "#")]
-        if tuple(said[1 : 1 + len(words)]) == words:
+        if tuple(unnested(said[1:])[: len(words)]) == words:
             yield _once(said[1 : min(ends, default=len(said))])
 
 

@@ -128,8 +128,8 @@ def test_the_guide_prints_what_it_shows(site: SshSite) -> None:
         site.add(node["node_id"], rack=node["rack"])
 
     class SiteShell(Shell):
-        def run(self, script: str) -> subprocess.CompletedProcess[str]:
-            return super().run(script.replace("--executable dist/logctl", shlex.join(site.flags)))
+        def run(self, script: str, stderr: int = subprocess.STDOUT) -> subprocess.CompletedProcess[str]:
+            return super().run(script.replace("--executable dist/logctl", shlex.join(site.flags)), stderr)
 
     shell = SiteShell(site.folder / "operator")
     shell.environment["XDG_CONFIG_HOME"] = str(path().parents[1])
