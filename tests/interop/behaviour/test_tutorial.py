@@ -21,8 +21,8 @@ class ShellOnCluster(Shell):
         (self.folder / "tutorial/tls").mkdir(parents=True)
         (self.folder / "tutorial/tls/admin.properties").touch()
 
-    def run(self, script: str) -> subprocess.CompletedProcess[str]:
-        return super().run(re.sub(r"(?m)^logctl (up|down|context remove) .*$", "", script))
+    def run(self, script: str, stderr: int = subprocess.STDOUT) -> subprocess.CompletedProcess[str]:
+        return super().run(re.sub(r"(?m)^logctl (up|down|context remove) .*$", "", script), stderr)
 
     def with_free_ports(self, text: str) -> str:
         return text.replace("127.0.0.1:9092", self._bootstrap)
