@@ -20,7 +20,7 @@ PAGE = (Path(__file__).parents[3] / "docs/reference/apache-scripts.md").read_tex
 ELSEWHERE: Final = (
     "--version", "up", "down", "node", "record perf", "cluster quorum-add", "cluster quorum-remove", "cluster feature-",
     "config set --broker 1", "partition elect --election-type unclean", "apache kafka-dump-log",
-    "token ", "reassign execute", "reassign verify", "connect run", "mirror run",
+    "token ", "reassign execute", "reassign verify", "service connect run", "mirror run",
 )  # fmt: skip
 NOTHING_THERE: Final = {
     "txn abort": "no transaction begins at offset 42",
@@ -31,6 +31,8 @@ NOTHING_THERE: Final = {
 """Lines about something that a cluster has only for a moment -> what they then say."""
 CHANGES: Final = re.compile(r" (create|alter|add-partitions|delete|reset|delete-offsets|trim|verify|produce)\b")
 """What makes it necessary to prepare the next line, and the line itself."""
+NEEDS_NEW_TOPIC: Final = re.compile("--broker-id|--key-format long")
+"""Lines that need replicas on every broker, or a topic without the keys of earlier lines."""
 
 
 def lines() -> Iterator[Any]:
@@ -76,7 +78,7 @@ def prepare(cluster: MatrixCluster, line: str) -> None:
     made_by_it = re.match(r"logctl (topic create|topic alter|topic add-partitions|record verify) orders", line)
     if made_by_it:
         run("logctl topic delete orders --if-exists -y", cluster)
-    if "--broker-id" in line:  # replicas on every broker
+    if NEEDS_NEW_TOPIC.search(line):
         run("logctl topic delete orders --if-exists -y", cluster)
     if not made_by_it or made_by_it[1] != "topic create":
         size = "--partitions 3 --replication-factor 3"
@@ -101,7 +103,7 @@ def test_lines_of_the_page_work_as_they_stand(
     wrong = []
     before = ""
     for line in said:
-        if not before or "alice" in line or "--broker-id" in line or CHANGES.search(before + line):
+        if not before or "alice" in line or NEEDS_NEW_TOPIC.search(line) or CHANGES.search(before + line):
             prepare(cluster, line)
         before = line
         done = run(line, cluster)
