@@ -104,12 +104,12 @@ class Trim(NamedTuple):
             else:
                 cuts[place] = offset, state
         trims = {topic: _step(topic, cuts) for topic in dict.fromkeys(topic for topic, _ in cuts)}
-        compacted = {name: topic.own for name, topic in self.compacted.items() if name in trims or topic.is_left_open}
-        steps = [_with_policy(step, compacted[name]) if name in compacted else step for name, step in trims.items()]
+        compacted = {name: topic for name, topic in self.compacted.items() if name in trims or topic.is_left_open}
+        steps = [_with_policy(step, compacted[name].own) if name in compacted else step for name, step in trims.items()]
         return Plan(
             title,
             tuple(Change(_log(place), {"start": seen["start"]}, {"start": cut}) for place, (cut, seen) in cuts.items()),
-            (*steps, *(restoring_step(name, own) for name, own in compacted.items())),
+            (*steps, *(restoring_step(name, topic) for name, topic in compacted.items())),
             tuple(so)
             if len(so) <= _NAMED_AT_MOST
             else (f"the logs of {len(so)} partitions already start at or after the requested offset",),

@@ -21,6 +21,7 @@ from logctl.admin.contexts.session import Session
 from logctl.client.admin.configs import Config, Entity, describe_each, describe_settings
 from logctl.client.deadline import Backoff, Deadline
 from logctl.common.errors import DeadlineExceeded, StalePlan
+from logctl.wire.primitives import uuid_text
 
 _POLICY: Final = "cleanup.policy"
 _TEMPORARY: Final = {_POLICY: "compact,delete", "retention.ms": "-1", "retention.bytes": "-1"}
@@ -33,13 +34,15 @@ OwnSettings = Mapping[str, str | None]
 
 class PolicyArguments(TypedDict):
     name: str
+    id: str
     own: OwnSettings
     implied: bool
 
 
 class CompactedTopic(NamedTuple):
-    """`is_left_open`: the topic has the temporary settings of a killed trim in place of `own`."""
+    """`is_left_open`: the topic has temporary settings of a killed trim in place of `own`."""
 
+    topic_id: str
     own: OwnSettings
     is_left_open: bool = False
 
@@ -50,23 +53,24 @@ def compacted_topics(session: Session, topics: Iterable[str]) -> dict[str, Compa
     entities = [Entity("topic", topic) for topic in topics if not topic.startswith("__")]
     compacted = {}
     for (_, topic), configs in describe_each(session.cluster, entities, session.deadline, _TEMPORARY).answers.items():
-        if any(config.name == _POLICY and entries_of(config.value or "") == ["compact"] for config in configs):
-            compacted[topic] = CompactedTopic(_own(configs))
-        elif _own(configs) == _TEMPORARY and (own := _unrestored(session, topic)):
-            compacted[topic] = CompactedTopic(own, is_left_open=True)
+        present = _own(configs)
+        if earlier := _unrestored(session, topic, present):
+            compacted[topic] = CompactedTopic(_topic_id(session, topic), earlier, is_left_open=True)
+        elif any(config.name == _POLICY and entries_of(config.value or "") == ["compact"] for config in configs):
+            compacted[topic] = CompactedTopic(_topic_id(session, topic), present)
     return compacted
 
 
-def restoring_step(topic: str, own: OwnSettings) -> Step:
+def restoring_step(topic: str, compacted: CompactedTopic) -> Step:
     """Return the step that follows the trim of a compacted topic."""
-    arguments: PolicyArguments = {"name": topic, "own": dict(own), IMPLIED: True}
+    arguments: PolicyArguments = {"name": topic, "id": compacted.topic_id, "own": dict(compacted.own), IMPLIED: True}
     sentence = f"restore {_POLICY}=compact and the retention of topic {topic}"
     return Step(_RESTORE, sentence, arguments, about=(Resource("topic", topic),))
 
 
 def check_policy_change(session: Session, topic: str, own: OwnSettings) -> None:
     """Raise StalePlan if the settings are no longer those of the plan, or the refusal to alter them."""
-    if _read_own(session, topic) not in (own, _TEMPORARY):
+    if _without_temporary(_read_own(session, topic), own) != own:
         hint = f"check the settings with `logctl config list --topic {topic}`, and repeat the command"
         raise StalePlan(f"{_POLICY} or the retention of topic {topic} has changed since the plan was made", hint)
     _alter(session, topic, _TEMPORARY, dry=True)
@@ -79,13 +83,19 @@ def deletion_allowed(session: Session, topic: str, own: OwnSettings) -> Iterator
     try:
         _alter(session, topic, _TEMPORARY)
         yield
+    except KeyboardInterrupt:
+        session.cluster.client.close()  # a response may be half read
+        session.cluster.refresh(Deadline(_RESTORE_TIMEOUT_S), [topic])
+        raise
     finally:
-        _restore(session._replace(deadline=Deadline(_RESTORE_TIMEOUT_S)), topic, own)
+        _restore(session.until(Deadline(_RESTORE_TIMEOUT_S)), topic, own)
 
 
 def restore_policy(session: Session, arguments: PolicyArguments, dry: bool) -> dict[Any, Any]:
     """Restore the settings that still have their temporary values."""
     topic, outcomes = arguments["name"], ExplainedOutcomes()
+    if _topic_id(session, topic) != arguments["id"]:
+        raise StalePlan(f"topic {topic} was created again since the plan was made", "repeat the command")
     if not dry:
         _restore(session, topic, arguments["own"])
         outcomes[Resource("topic", topic)] = None
@@ -93,18 +103,28 @@ def restore_policy(session: Session, arguments: PolicyArguments, dry: bool) -> d
     return outcomes
 
 
-def _unrestored(session: Session, topic: str) -> OwnSettings | None:
-    """Return the topic's own settings from its last trim in the journal, if that trim did not restore them."""
+def _unrestored(session: Session, topic: str, present: OwnSettings) -> OwnSettings | None:
+    """Return the topic's own settings, if its last trim in the journal has left temporary values behind."""
+    if not present.items() & _TEMPORARY.items():
+        return None
     from logctl.admin.changes.history import DONE, read_history
     from logctl.admin.changes.journal import Journal
 
-    own = None
+    own, topic_id = present, _topic_id(session, topic)
     for record in read_history(Journal()).records:
         for number, step in enumerate(record.document.get("steps", ())):
-            is_meant = step.get("action") == _RESTORE and step["arguments"]["name"] == topic
+            arguments = step["arguments"] if step.get("action") == _RESTORE else {}
+            is_meant = (arguments.get("name"), arguments.get("id")) == (topic, topic_id)
             if is_meant and record.cluster_id == session.cluster.cluster_id:
-                own = None if record.step(number).state == DONE else step["arguments"]["own"]
-    return own
+                # A run that wrote its end has tried to restore, and has failed only if no value is back.
+                is_open = record.step(number).state != DONE and (record.outcome is None or present == _TEMPORARY)
+                own = _without_temporary(present, arguments["own"]) if is_open else present
+    return None if own == present else own
+
+
+def _topic_id(session: Session, topic: str) -> str:
+    [described] = session.cluster.refresh(session.deadline, [topic]).topics
+    return uuid_text(described.topic_id)
 
 
 def _own(configs: Iterable[Config]) -> OwnSettings:

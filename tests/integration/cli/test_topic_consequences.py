@@ -9,6 +9,7 @@ import pytest
 from confluent_kafka import Producer
 from support.fixtures.cli import lines, make_topic
 
+from logctl.admin.changes import executor
 from logctl.admin.topics import delete_records, trim_policy
 from logctl.client.partitioner import murmur2
 
@@ -182,11 +183,14 @@ def interrupt_trim(logctl, topic, monkeypatch, *, after_deletion, restores):
         patch.setattr(delete_records, "delete_records", interrupted)
         if not restores:
             patch.setattr(trim_policy, "_restore", lambda *arguments: None)
+            patch.setattr(executor._Run, "_end", lambda run, *arguments: run._recorder._let_go(False))
         assert logctl("topic", "trim", topic, "--to-latest", "-y").code == 130
 
 
 @pytest.mark.parametrize("after_deletion", [False, True])
-@pytest.mark.parametrize("way_on", ["ctrl-c", "again", "resume", "resume after a new retention"])
+@pytest.mark.parametrize(
+    "way_on", ["ctrl-c", "again", "again after a new retention", "resume", "resume after a new retention"]
+)
 def test_an_interrupted_trim_of_a_compacted_topic_ends_with_its_settings(
     logctl, name, monkeypatch, way_on, after_deletion
 ):
@@ -199,7 +203,19 @@ def test_an_interrupted_trim_of_a_compacted_topic_ends_with_its_settings(
     if way_on.endswith("retention"):
         settings["retention.ms"] = str(30 * DAY_MS)
         logctl("config", "set", "--topic", name, "retention.ms=30d", "-y")
-    words = ("topic", "trim", name, "--to-latest") if way_on == "again" else ("audit", "resume", plan_id)
+    words = ("topic", "trim", name, "--to-latest") if way_on.startswith("again") else ("audit", "resume", plan_id)
     done = logctl(*words, "-y")
     assert done.code == 0, done.err
     assert (own_settings(logctl, name), logctl("record", "consume", name, "--count").out) == (settings, "0\n")
+
+
+def test_a_killed_trim_does_not_change_a_later_topic_of_its_name(logctl, name, monkeypatch):
+    make_topic(logctl, name, "--config", "cleanup.policy=compact")
+    logctl("record", "produce", name, "-K", ":", stdin="a:1\n")
+    interrupt_trim(logctl, name, monkeypatch, after_deletion=False, restores=False)
+    settings = own_settings(logctl, name)
+    logctl("topic", "delete", name, "-y")
+    make_topic(logctl, name, *(f"--config={setting}={value}" for setting, value in settings.items()))
+    logctl("record", "produce", name, "-K", ":", stdin="a:1\n")
+    assert logctl("topic", "trim", name, "--to-latest", "-y").code == 0
+    assert own_settings(logctl, name) == settings
