@@ -179,9 +179,9 @@ def test_a_folder_changes_engines_and_an_orphan_is_found(data: Path) -> None:
 @pytest.mark.timeout(400)
 def test_the_guide_prints_what_it_shows(tmp_path: Path) -> None:
     jar = Path(classpath().split(os.pathsep)[0])
-    installed = next(folder for folder in jar.parents if folder.parts[-2:] == ("logctl", "apache"))
+    installed = next(folder for folder in jar.parents if folder.parts[-3:-1] == ("logctl", "apache"))
     with new_user(tmp_path) as shell:
-        (folder := Path(shell.environment["XDG_DATA_HOME"], "logctl")).mkdir(parents=True)
-        (folder / "apache").symlink_to(installed)
+        (folder := Path(shell.environment["XDG_DATA_HOME"], "logctl", "apache")).mkdir(parents=True)
+        (folder / installed.name).symlink_to(installed)  # only the release: the node's files are written beside it
         shell.environment |= quick_environment()
         shell.follow("guides/apache-kafka.md")
