@@ -95,8 +95,9 @@ def lines_text(lines: Iterable[PreviewLine], width: int | None = None, indent: s
     return "".join(f"{piece}\n" for piece in pieces)
 
 
-def preview(plan: Plan, *, verbose: bool = False, hint: str = SHELL_HINT) -> Preview:
-    """Return the preview. `hint`: how the front end gets to the verbose preview."""
+def preview(plan: Plan, *, verbose: bool = False, hint: str = SHELL_HINT, shows_title: bool = True) -> Preview:
+    """Return the preview. `hint`: how the front end gets to the verbose preview. `shows_title`: whether the front end
+    shows the plan's title, which then replaces a single step with the same words."""
     more = None if verbose else hint
     changes = [change for change in plan.changes if _has_visible_states(change)]
     tables = [*tables_of(changes), *step_tables(plan)]
@@ -106,7 +107,7 @@ def preview(plan: Plan, *, verbose: bool = False, hint: str = SHELL_HINT) -> Pre
     steps = [
         *map(PreviewLine, (*service_lines(plan), *plan.summary)),
         *_cut(notes, "note", more),
-        *_step_lines(plan, unlisted, more),
+        *_step_lines(plan, unlisted, more, shows_title=shows_title),
     ]
     return Preview(
         plan.title,
@@ -218,9 +219,11 @@ def _shown_table(table: PreviewTable, more: str | None) -> tuple[PreviewTable, l
     return table._replace(rows=rows), [*_rest(len(table.rows) - len(rows), "row", more), *legend]
 
 
-def _step_lines(plan: Plan, unlisted: dict[Resource, Change], more: str | None) -> list[PreviewLine]:
+def _step_lines(
+    plan: Plan, unlisted: dict[Resource, Change], more: str | None, *, shows_title: bool
+) -> list[PreviewLine]:
     """Return the steps, each with those of its `unlisted` resources that its sentence only counts. The riskiest step
-    is never cut, and a single step that says no more than the title is left out."""
+    is never cut, and a single step that says no more than a shown title is left out."""
     steps = list(plan.steps)
     if more is not None and len(steps) > _SHOWN + 1:
         riskiest = max(steps, key=lambda step: step.risk)
@@ -231,7 +234,7 @@ def _step_lines(plan: Plan, unlisted: dict[Resource, Change], more: str | None) 
         changes = [unlisted.pop(resource) for resource in resources if resource in unlisted]
         unnamed = [change for change in changes if len(changes) > 1 and change.resource.name not in step.sentence]
         line = _step_line(step, is_marked=len(plan.steps) > 1)
-        lines += [] if len(plan.steps) == 1 and line.text == plan.title else [line]
+        lines += [] if shows_title and len(plan.steps) == 1 and line.text == plan.title else [line]
         lines += [*_cut([_resource_line(change) for change in unnamed], "change", more), *_texts(step)]
     return [*lines, *_rest(len(plan.steps) - len(steps), "step", more)]
 

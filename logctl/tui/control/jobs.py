@@ -178,7 +178,7 @@ class Job:
 
     @property
     def verbose_preview(self) -> Preview | None:
-        return None if self.plan is None else preview(self.plan, verbose=True)
+        return None if self.plan is None else preview(self.plan, verbose=True, shows_title=False)
 
     @property
     def moves_replicas(self) -> bool:
@@ -261,7 +261,7 @@ class Job:
     def _plan_and_run(self, session: Session) -> None:
         run = self._make(session)
         run.rehearse()
-        self.plan, self.preview = run.plan, preview(run.plan, hint="the key for details shows all")
+        self.plan, self.preview = run.plan, preview(run.plan, hint="the key for details shows all", shows_title=False)
         self.can_be_undone = isinstance(run, ChangeRun) and has_undo(run.plan)
         if isinstance(run, ChecklistRun):
             self.checklist, run.approve = run.checklist, self._approve

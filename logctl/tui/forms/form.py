@@ -85,7 +85,7 @@ class HandMadeForm(FormModel):
         from logctl.admin.changes.preview import preview
         from logctl.tui.dialogs.preview_text import detail_blocks
 
-        steps, *tables, _ = detail_blocks(preview(plan, hint=_MORE), width)
+        steps, *tables, _ = detail_blocks(preview(plan, hint=_MORE, shows_title=False), width)
         return [line for table in tables for line in table] or ([] if plan.consequences else steps)
 
 

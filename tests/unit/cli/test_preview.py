@@ -111,3 +111,9 @@ def test_settings_have_units_and_the_raw_difference_needs_verbose() -> None:
     ]
     raw = "topic orders\n  ~ partitions: 1 -> 3\n  - configs.a: 1\n  + configs.retention.ms: 2592000000\n"
     assert raw in plan_text(plan, verbose=True)
+
+
+@pytest.mark.parametrize(("shows_title", "sentences"), [(True, []), (False, ["delete orders"])])
+def test_a_step_with_the_words_of_the_title_is_left_out_only_below_it(shows_title: bool, sentences: list[str]) -> None:
+    plan = Plan("delete orders", steps=(step("delete orders"),))
+    assert [line.text for line in preview(plan, shows_title=shows_title).steps] == sentences
