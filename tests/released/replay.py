@@ -32,6 +32,9 @@ def replayed_rows(recording: Path, view: str) -> list[dict[str, str]]:
     dash.start()
     try:
         dash.wait_for(VIEWS[view])
+        if view == "compaction":  # the release listed internal topics there without the key
+            dash.press("i")
+            dash.wait_for("__consumer_offsets")
         table = dash.app.table
         return [{column.title: column.text(item) for column in table.columns} for item in table.shown]
     finally:
