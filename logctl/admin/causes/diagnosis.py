@@ -6,6 +6,7 @@ from logctl.admin.causes import findings
 from logctl.admin.causes.balance import balance_causes
 from logctl.admin.causes.brokers import broker_causes, down_brokers, quorum_causes
 from logctl.admin.causes.disks import disk_causes
+from logctl.admin.causes.emergency_limits import emergency_limit_causes
 from logctl.admin.causes.evidence import Evidence, Unexplained, finding_text, severity_of
 from logctl.admin.causes.groups import group_causes
 from logctl.admin.causes.model import KINDS, LEVELS, Cause
@@ -30,6 +31,7 @@ def causes_of(evidence: Evidence) -> list[Cause]:
         *findings.certificate_causes(evidence, unexplained),
         *findings.throttle_causes(evidence, unexplained),
         *quota_causes(evidence),
+        *emergency_limit_causes(evidence),
         *balance_causes(evidence, down, unexplained),
         *findings.other_causes(evidence, unexplained),
     ]

@@ -16,6 +16,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
+from logctl.admin.causes.emergency_limits import MIN_AGE_MS
 from logctl.admin.causes.evidence import Evidence, LocalRetention, RetentionRules
 from logctl.admin.causes.model import Remedy, change_remedy, read_remedy
 from logctl.admin.causes.settings import duration_setting, limit_setting, size_setting
@@ -24,8 +25,6 @@ from logctl.admin.causes.volumes import FillingVolume
 from logctl.admin.configs.losses import bytes_awaiting_writes, deleted_bytes
 from logctl.admin.listings.units import duration_text, size_text
 
-_MIN_AGE_MS: Final = 60_000
-"""The lowest retention.ms that is offered."""
 _CHECK_MARGIN_MS: Final = 15_000
 """The time in which the effect of a retention check shows in the sizes of the logs."""
 _MIN_SEGMENT_BYTES: Final = 1 << 20
@@ -75,8 +74,8 @@ def retention_obstacle(evidence: Evidence, volume: FillingVolume) -> str:
     if retention is None or not retention.deletes or retention.local is not None or volume.is_topic_growing:
         return ""
     topic, delay = f"topic {volume.topic}", duration_text(retention.delay_ms)
-    if retention.newest_ms is not None and 0 <= retention.retention_ms <= max(_MIN_AGE_MS, _idle_ms(evidence, volume)):
-        if retention.newest_ms > evidence.now_ms + _MIN_AGE_MS:
+    if retention.newest_ms is not None and 0 <= retention.retention_ms <= max(MIN_AGE_MS, _idle_ms(evidence, volume)):
+        if retention.newest_ms > evidence.now_ms + MIN_AGE_MS:
             return f"retention.ms cannot delete records of {topic} whose timestamps are in the future"
         return f"waiting for retention.ms to empty {topic}, which frees the space within {delay} of the records' expiry"
     if _is_limit_blocked(volume, retention):
@@ -130,10 +129,13 @@ def _retention_remedy(evidence: Evidence, volume: FillingVolume) -> _Limit | Non
         return limit
     idle_ms = _idle_ms(evidence, volume)
     if retention.local is not None:
-        return _local_age_limit(topic, retention.local, idle_ms) if idle_ms >= _MIN_AGE_MS else limit
-    if limit is None or idle_ms >= _MIN_AGE_MS:
-        return _age_limit(topic, volume, retention, max(_MIN_AGE_MS, idle_ms), {})
-    by_age = _age_limit(topic, volume, retention, _MIN_AGE_MS, limit.remedy["arguments"]["settings"])
+        return _local_age_limit(topic, retention.local, idle_ms) if idle_ms >= MIN_AGE_MS else limit
+    if limit is None or idle_ms >= MIN_AGE_MS:
+        return _age_limit(topic, volume, retention, max(MIN_AGE_MS, idle_ms), {})
+    settings = limit.remedy["arguments"]["settings"]
+    if not volume.is_topic_growing:  # a second limit that deletes records is needed only against growth
+        settings = {name: value for name, value in settings.items() if name != "retention.bytes"}
+    by_age = _age_limit(topic, volume, retention, MIN_AGE_MS, settings)
     return by_age or (limit if volume.is_topic_growing else None)
 
 
@@ -145,8 +147,11 @@ def _age_limit(
     if 0 <= retention.retention_ms <= age_ms:
         return None
     age, size_bytes = duration_setting(age_ms), sum(volume.replica_sizes)
-    label = f"delete ALL records of topic {topic} ({size_text(size_bytes)}) with retention.ms={age}, to be raised later"
     settings = {"retention.ms": age, **size_settings}
+    label = (
+        f"delete ALL records of topic {topic} ({size_text(size_bytes)}), and new records too "
+        f"until `logctl audit undo` restores {', '.join(settings)}"
+    )
     return _Limit(change_remedy(label, "config set", topic=[topic], settings=settings), size_bytes)
 
 

@@ -105,7 +105,8 @@ def _hint(evidence: Evidence, volume: FillingVolume) -> str:
     if retention_obstacle(evidence, volume):
         return (
             "without further writes, only retention.ms removes an active segment, and `topic trim` does not; "
-            "raise retention.ms again once the space is free"
+            "a lowered retention.ms or retention.bytes keeps deleting new records: once the space is free, restore "
+            "both and segment.bytes with `logctl audit undo ID` (`logctl audit list` shows the id)"
         )
     if volume.paused_s:
         return "the disk fills again if the producers resume: keep them stopped or slowed until space is free"

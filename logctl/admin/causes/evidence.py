@@ -80,6 +80,14 @@ class ProducerQuota(NamedTuple):
     set_ms: int | None = None
 
 
+class EmergencyLimits(NamedTuple):
+    """A short retention that this machine set on a topic. `former`: the values before; None for an inherited value."""
+
+    set_ms: int
+    settings: Mapping[str, str]
+    former: Mapping[str, str | None]
+
+
 class Evidence(NamedTuple):
     """`complete`: all health checks ran, so causes without a check are wanted too. `growth`: by broker and log
     directory. `local`: the cluster's nodes on this machine, and `faults`: why they are down; `machines`: the node ids
@@ -102,6 +110,7 @@ class Evidence(NamedTuple):
     producer_quota: ProducerQuota | None = None
     emptied: Mapping[int, LocalNode] = MappingProxyType({})
     has_groups: bool = True
+    emergency_limits: Mapping[str, EmergencyLimits] = MappingProxyType({})
 
 
 class Unexplained:

@@ -5,9 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from logctl.admin.causes.emergency_limits import restoring_remedies
 from logctl.admin.causes.evidence import Backlog, Evidence, RetentionRules
 from logctl.admin.causes.model import LEVELS, Cause, Remedy, cause, change_remedy, read_remedy
 from logctl.admin.causes.settings import duration_setting, size_setting
+from logctl.admin.configs.losses import SHORT_RETENTION_MS
 from logctl.admin.groups.lag_words import MORE_CONSUMERS
 from logctl.admin.listings.units import duration_text, rate_count_text, size_text
 from logctl.admin.plugins import hooks
@@ -276,6 +278,13 @@ def _about_to_lose(evidence: Evidence, backlog: Backlog) -> Cause | None:
     if not found:
         return None
     topic, left_ms, limit, longer = found[0]
+    for threat in found:
+        longer = threat.longer | longer if threat.topic == topic else longer
+    if 0 <= evidence.retention[topic].retention_ms < SHORT_RETENTION_MS:
+        longer.setdefault("retention.ms", duration_setting(SHORT_RETENTION_MS))
+    remedies = [change_remedy(f"extend the retention of {topic}", "config set", topic=[topic], settings=longer)]
+    if topic in evidence.emergency_limits:
+        remedies = restoring_remedies(topic, evidence.emergency_limits[topic])
     when = "soon" if left_ms is None else f"in {duration_text(left_ms)}" if left_ms >= 1000 else "at any time"
     return cause(
         "group-losing-records",
@@ -285,7 +294,7 @@ def _about_to_lose(evidence: Evidence, backlog: Backlog) -> Cause | None:
         f"retention ({limit}) may delete unread records of topic {topic} {when}",
         hint=f"extend the retention of topic {topic}, then {'add' if backlog.members else 'start the'} consumers",
         effects=_partition_effects([judged for judged in backlog.partitions if judged[0].topic == topic]),
-        remedies=[change_remedy(f"extend the retention of {topic}", "config set", topic=[topic], settings=longer)],
+        remedies=remedies,
     )
 
 

@@ -10,6 +10,7 @@ from typing import Final
 from logctl.admin.causes.backlogs import BacklogReader
 from logctl.admin.causes.brokers import down_brokers
 from logctl.admin.causes.diagnosis import causes_of
+from logctl.admin.causes.emergency_limits import EmergencyLimitReader
 from logctl.admin.causes.evidence import Backlog, Evidence, RetentionRules
 from logctl.admin.causes.growth import GrowthMeter
 from logctl.admin.causes.model import Cause
@@ -50,6 +51,7 @@ class CauseMonitor:
         self._meter = GrowthMeter()
         self._reader = BacklogReader()
         self._quotas = QuotaReader()
+        self._emergency_limits = EmergencyLimitReader()
         self._reuse = Reuse()
         self._backlogs: Sequence[Backlog] = ()
         self._retention: Mapping[str, RetentionRules] = {}
@@ -81,6 +83,9 @@ class CauseMonitor:
             with suppress(LogctlError):
                 quota = self._quotas.read(cluster, now_ms, _share_of(session.deadline))
                 evidence = evidence._replace(producer_quota=quota)
+            with suppress(LogctlError, OSError):
+                limits = self._emergency_limits.read(cluster, now_ms, _share_of(session.deadline))
+                evidence = evidence._replace(emergency_limits=limits)
         if any(finding.serious for finding in report.findings) or view.certificate_days:
             evidence = self._with_nodes(session, evidence)
         self.evidence = _with_partition_sizes(evidence, self._tiered_sizes)

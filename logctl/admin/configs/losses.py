@@ -11,9 +11,12 @@ from collections.abc import Mapping
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.config_values import entries_of
+from logctl.admin.listings.units import duration_text, size_text
 from logctl.client.admin.configs import Config, Entity, Layer
 from logctl.tier.names import TOPIC_SWITCH
 
+SHORT_RETENTION_MS: Final = 3_600_000
+"""Below this retention.ms, a short outage of a consumer loses records."""
 _UNLIMITED: Final = float("inf")
 _LIMITS: Final = ("retention.ms", "retention.bytes")
 _POLICY: Final = "cleanup.policy"
@@ -132,3 +135,10 @@ def losses(entity: Entity, before: Retention | None, after: Retention | None) ->
             f"switching {TOPIC_SWITCH} off permanently deletes the records of {entity} that are only in remote storage"
         )
     return found
+
+
+def future_loss_text(limits: Mapping[str, int]) -> str:
+    """Return when the limits delete a record: 'after 1 min or beyond 1.0 MiB per partition'."""
+    ages = [f"after {duration_text(limits['retention.ms'])}"] if "retention.ms" in limits else []
+    sizes = [f"beyond {size_text(limits['retention.bytes'])} per partition"] if "retention.bytes" in limits else []
+    return " or ".join(ages + sizes)

@@ -14,7 +14,13 @@ from typing import Final, NamedTuple
 
 from logctl.admin.changes.consequence import Consequence, Severity, note, notes_only, unknown, warning
 from logctl.admin.changes.operation import Plan, Risk
-from logctl.admin.configs.losses import bytes_awaiting_writes, deleted_bytes, inherited
+from logctl.admin.configs.losses import (
+    SHORT_RETENTION_MS,
+    bytes_awaiting_writes,
+    deleted_bytes,
+    future_loss_text,
+    inherited,
+)
 from logctl.admin.consequences.readers import GroupPositions
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import size_text
@@ -31,6 +37,8 @@ from logctl.tier.names import TOPIC_SWITCH
 _LIMITS: Final = ("retention.bytes", "retention.ms")
 _POLICY: Final = "cleanup.policy"
 _TOPICS_ASSESSED: Final = 5
+_LOW_LIMITS: Final = {"retention.ms": SHORT_RETENTION_MS, "retention.bytes": 100 << 20}
+"""Below these values, a preview says that new records are deleted too."""
 _SOON_MS: Final = 300_000
 """Records with a retention.ms up to the default interval of the retention checks count as deleted now."""
 
@@ -195,8 +203,11 @@ def _deletion(session: Session, topic: str, limits: Mapping[str, int], positions
     held = f"topic {topic} holds {size_text(sum(whole.values()))}"
     held += "" if has_sizes else " on disk (its size in remote storage is unknown)"
     fields = {"topic": topic, "records": records, "size_bytes": lost_bytes, "unread": {}}
+    is_low = any(limit < _LOW_LIMITS[name] for name, limit in limits.items())
+    later = f"; from now on, new records are deleted too, {future_loss_text(limits)}" if is_low else ""
     if not (records or lost_bytes):
-        return Consequence("records-deleted", Severity.NOTE, f"{held}; the new retention deletes nothing now", fields)
+        message = f"{held}; the new retention deletes nothing now{later}"
+        return Consequence("records-deleted", Severity.NOTE, message, fields)
     unread = positions.unread({place: (cut.first, cut.offset) for place, cut in cuts.items()})
     lost = counted(records, "record")
     lost = lost if lost_bytes is None else f"{size_text(lost_bytes)} (about {lost})"
@@ -204,7 +215,7 @@ def _deletion(session: Session, topic: str, limits: Mapping[str, int], positions
     if lost_bytes and (awaiting_bytes := sum(cut.awaiting_bytes for cut in cuts.values())):
         fields["after_writes_bytes"] = awaiting_bytes
         message += f": {size_text(lost_bytes - awaiting_bytes)} now, and {_awaiting_text(awaiting_bytes)}"
-    message += f"; {unread.text}"
+    message += f"; {unread.text}{later}"
     return Consequence("records-deleted", Severity.WARNING, message, fields | {"unread": unread.by_group})
 
 

@@ -53,7 +53,7 @@ def test_a_trial_changes_nothing(logctl: Logctl, topic: str) -> None:
     tried = logctl("config", "set", "--topic", topic, "retention.ms=5", "--dry-run", "--exit-code")
     assert tried.code == 3
     assert tried.out.splitlines()[0].endswith("destructive, undo does not restore data")
-    assert f"topic {topic} holds 0 B; the new retention deletes nothing now\n" in tried.out
+    assert f"topic {topic} holds 0 B; the new retention deletes nothing now; from now on, new records" in tried.out
     assert tried.out.splitlines()[-1].split() == ["retention.ms", "(default)", "5"]
     assert logctl("config", "list", "--topic", topic, "--no-headers").out == ""
 

@@ -70,6 +70,16 @@ def test_a_size_limit_deletes_an_active_segment_only_after_further_writes(logctl
     assert (fields["records"], fields.get("after_writes_bytes")) == (40, None)
 
 
+def test_a_short_retention_is_named_until_no_limit_deletes_new_records(logctl, topic):
+    change = "config", "set", "--topic", topic
+    limits = "retention.ms=1m", "retention.bytes=1MiB", "segment.bytes=3MiB"
+    assert "new records" in consequences(logctl, *change, *limits)["records-deleted"]["message"]
+    assert logctl(*change, *limits, "-y").code == logctl(*change, "retention.ms=7d", "-y").code == 0
+    assert f"logctl config unset retention.bytes segment.bytes --topic {topic}" in logctl("cluster", "health").out
+    assert logctl("config", "unset", "retention.bytes", "--topic", topic, "-y").code == 0
+    assert f"Topic {topic} keeps" not in logctl("cluster", "health").out
+
+
 def test_retention_has_no_effect_on_a_topic_that_is_only_compacted(logctl, name):
     make_topic(logctl, name, "--config", "cleanup.policy=compact")
     for words in (

@@ -8,7 +8,7 @@ from itertools import accumulate
 import pytest
 
 from logctl.admin.causes.diagnosis import causes_of
-from logctl.admin.causes.evidence import Backlog, Evidence, ProducerQuota, RetentionRules
+from logctl.admin.causes.evidence import Backlog, EmergencyLimits, Evidence, ProducerQuota, RetentionRules
 from logctl.admin.causes.growth import GrowthMeter
 from logctl.admin.causes.listing import HEALTH, folded, health_item
 from logctl.admin.causes.services import ServiceCode
@@ -407,8 +407,8 @@ def test_local_nodes_share_one_volume():
     ("rules", "position", "command", "effect"),
     [
         (RetentionRules(segment_bytes=10 * MIB), 0, "config set retention.bytes=715MiB", "85.0 MiB on this volume)"),
-        (RetentionRules(), 1, "config set retention.ms=1m retention.bytes=12MiB segment.bytes=90MiB", "raised later"),
-        (RetentionRules(newest_ms=NOW_MS - 50 * HOUR_MS), 1, "config set retention.ms=2d", "to be raised later"),
+        (RetentionRules(), 1, "config set retention.ms=1m segment.bytes=90MiB", "retention.ms, segment.bytes"),
+        (RetentionRules(newest_ms=NOW_MS - 50 * HOUR_MS), 1, "config set retention.ms=2d", "restores retention.ms"),
         (RetentionRules(deletes=False), 0, "compact trigger orders", "compact orders"),
     ],
     ids=["small segments", "one large segment", "idle", "compacted"],
@@ -435,6 +435,7 @@ def test_a_growing_active_segment_is_rolled_and_expires_with_or_without_further_
     remedies = full_of_orders(RetentionRules(), 900, 920, 940, 960)["remedies"]
     [settings] = [remedy["arguments"]["settings"] for remedy in remedies if remedy["change"] == "config set"]
     assert list(settings) == ["retention.ms", "retention.bytes", "segment.bytes"]
+    assert any(remedy["label"].endswith(", ".join(settings)) for remedy in remedies)
 
 
 def test_a_pause_of_the_growth_replaces_the_forecast():
@@ -539,6 +540,18 @@ def test_a_group_is_about_to_lose_records(rules, rates, detail, setting):
     [cause] = causes(backlogs=[group], retention={"orders": rules}, partition_bytes={("orders", 1): 6078 * KIB})
     assert cause["detail"].endswith(detail)
     assert commands(cause) == [f"config set retention.{setting} --topic orders"]
+
+
+def test_the_remedy_for_a_group_leaves_no_short_retention_in_place():
+    rules = RetentionRules(retention_ms=60_000, retention_bytes=MIB)
+    group, sizes = backlog("behind", age_ms=1000, rates=(0.0, 4.0)), {("orders", 1): 6078 * KIB}
+    evidence = {"backlogs": [group], "retention": {"orders": rules}, "partition_bytes": sizes}
+    [cause] = causes(**evidence)
+    assert commands(cause) == ["config set retention.bytes=3MiB retention.ms=1h --topic orders"]
+    limits = EmergencyLimits(77, {"retention.ms": "60000", "retention.bytes": str(MIB)}, {"retention.ms": "-1"})
+    cause, note = causes(**evidence, emergency_limits={"orders": limits})
+    restoring = ["config set retention.ms=-1 --topic orders", "config unset retention.bytes --topic orders"]
+    assert commands(cause) == commands(note) == restoring
 
 
 def test_a_group_that_gains_on_retention_loses_nothing():
