@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator
+from functools import partial
+from pathlib import Path
 
 import pytest
-from support.fixtures.cli import Logctl, make_topic
+from support.clusters.engines import started
+from support.fixtures.cli import Logctl, make_topic, run_in_process
 
 
 def test_a_setting_is_set_shown_and_put_back(logctl: Logctl, topic: str) -> None:
@@ -59,14 +62,14 @@ def test_a_trial_changes_nothing(logctl: Logctl, topic: str) -> None:
 
 
 @pytest.fixture
-def broker_left_as_it_was(logctl: Logctl) -> Iterator[None]:
-    yield
-    for entity in (("--broker", "1"), ("--broker-defaults",)):
-        logctl("config", "unset", *entity, "log.retention.ms")
+def own_node(tmp_path: Path) -> Iterator[Logctl]:
+    """A node without the topics of other tests, which would inherit the settings of brokers."""
+    with started("logctl", tmp_path, {}) as node:
+        yield partial(run_in_process, bootstrap=node.address)
 
 
-@pytest.mark.usefixtures("broker_left_as_it_was")
-def test_a_broker_s_setting_comes_before_that_of_all_brokers(logctl: Logctl) -> None:
+def test_a_broker_s_setting_comes_before_that_of_all_brokers(own_node: Logctl) -> None:
+    logctl = own_node
     assert logctl("config", "set", "--broker-defaults", "log.retention.ms=7000", "-y").err == (
         "warning: a lower log.retention.ms permanently deletes records of all brokers beyond the new limit\n"
         "changed all brokers: log.retention.ms=7000\n"
