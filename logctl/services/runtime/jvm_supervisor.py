@@ -61,17 +61,23 @@ class JvmSupervisor:
     def run(
         self, command: Sequence[str], take_line: Callable[[str], None], watch: Callable[[subprocess.Popen[bytes]], None]
     ) -> tuple[int, str]:
-        """Start the JVM, and stop it when `watch` returns. Returns the exit code and the end of the output."""
+        """Start the JVM, and stop it when `watch` returns; kill it when `watch` raises. Returns the exit code and the
+        end of the output."""
         process = start_watched(command)
         self.restarts += self._process is not None
         self.status_url, self._process, self._started_s = None, process, time.monotonic()
         assert process.stdin is not None
         assert process.stdout is not None
         with process.stdin:
-            self._service.log("start", f"Started {self._name} (process {process.pid})", pid=process.pid)
-            relay = OutputRelay(process.stdout, take_line)
-            watch(process)
-            code = self._stop(process)
+            try:
+                self._service.log("start", f"Started {self._name} (process {process.pid})", pid=process.pid)
+                relay = OutputRelay(process.stdout, take_line)
+                watch(process)
+                code = self._stop(process)
+            except BaseException:
+                process.kill()
+                process.wait()
+                raise
         return code, relay.drain()
 
     def keeps_running(self, pause_s: float = _POLL_S) -> bool:
