@@ -170,8 +170,9 @@ class RecordRun(NamedTuple):
 
 def read_header(buffer: Buffer, position: int = 0) -> BatchHeader:
     """The header at `position`, unchecked. The buffer must hold its 61 bytes."""
-    offset, length, *rest = HEADER.unpack_from(buffer, position)
-    return BatchHeader(offset, length + LENGTH_PREFIX_BYTES, *rest)
+    fields = list(HEADER.unpack_from(buffer, position))
+    fields[1] += LENGTH_PREFIX_BYTES
+    return tuple.__new__(BatchHeader, fields)  # in half the time of the constructor
 
 
 def check_batch(buffer: Buffer, position: int = 0, end: int | None = None) -> BatchHeader:
