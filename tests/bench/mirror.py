@@ -117,8 +117,8 @@ def verdicts_of(part: str, rounds: dict[str, list[Round]], memory_mib: float) ->
     ours, theirs = (Round(*map(statistics.median, zip(*rounds[name], strict=True))) for name in (OURS, THEIRS))
     is_large = part in ("large", "lz4")
     lines = [verdict(f"{part}: CPU / MirrorMaker's", ours.cpu_s_per_gb / theirs.cpu_s_per_gb, 0.1 if is_large else 1)]
-    if is_large:
-        lines.append(verdict(f"{part}: time / MirrorMaker's", theirs.mb_per_s / ours.mb_per_s, 0.5))
+    if part != "steady":
+        lines.append(verdict(f"{part}: time / MirrorMaker's", theirs.mb_per_s / ours.mb_per_s, 0.5 if is_large else 1))
     return [*lines, verdict(f"{part}: peak MiB", memory_mib, 150)]
 
 

@@ -56,6 +56,8 @@ _MAX_RUNS: Final = 50_000
 _PARTITIONS_PER_INTERVAL: Final = 200
 """A commit costs a marker and a position for each partition, so each 200 partitions add one commit interval."""
 _MAX_INTERVALS: Final = 5
+_BACKLOG_RECORDS: Final = 100
+"""With so many records for each partition that cost is small, and a copied backlog is committed after one interval."""
 _FIRST_RETRY_S: Final = 0.05
 _MAX_RETRY_S: Final = 1.0
 _CLOSE_S: Final = 2.0
@@ -357,8 +359,16 @@ class Copier:
             return 0.0
         if self._began_s is None:
             return math.inf
+        open_s, interval_s = time.monotonic() - self._began_s, self._limits.commit_interval_s
+        if open_s >= interval_s and self._has_copied_backlog():
+            return 0.0
         intervals = min(_MAX_INTERVALS, 1 + len(self._changed) / _PARTITIONS_PER_INTERVAL)
-        return max(0.0, self._began_s + intervals * self._limits.commit_interval_s - time.monotonic())
+        return max(0.0, intervals * interval_s - open_s)
+
+    def _has_copied_backlog(self) -> bool:
+        if self._writer.queued_bytes or self._open_records < _BACKLOG_RECORDS * len(self._changed):
+            return False
+        return all(part.read_offset >= part.source_end for part in self._parts.values() if part.is_reading)
 
     def _end_transaction(self) -> bool:
         """False while responses are awaited."""

@@ -19,7 +19,7 @@ from logctl.client.producer import ProduceOptions, Producer
 from logctl.client.transaction_requests import VERSION_1
 from logctl.client.transactions import TransactionalProducer
 from logctl.services.mirror.model.progress import StopCause
-from logctl.services.mirror.server import target_transaction
+from logctl.services.mirror.server import copier, target_transaction
 from logctl.services.mirror.server.copier_types import CopierLost
 from logctl.wire import errors
 from logctl.wire.records import NewRecord
@@ -191,6 +191,16 @@ def test_finish_commits_and_close_aborts_the_open_transaction(pair):
         run.commits_each_step = True
         run.catch_up()
         pair.wait_until_equal(name)
+
+
+def test_a_copied_backlog_is_committed_without_the_wait_for_many_partitions(pair, monkeypatch):
+    monkeypatch.setattr(copier, "_PARTITIONS_PER_INTERVAL", 1e-9)
+    monkeypatch.setattr(copier, "_MAX_INTERVALS", 1e9)
+    name = new_topic(pair, 2)
+    pair.source.fill(name, 400)
+    with driven_copier(pair, name) as run:
+        run.catch_up()
+        assert run.copier.progress().records == 400
 
 
 def test_foreign_records_at_the_start_stop_their_partition_until_they_are_accepted(pair):
