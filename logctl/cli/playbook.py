@@ -333,7 +333,7 @@ def _values(playbook: Playbook, pairs: list[str] | None) -> dict[str, Any]:
 
 
 def _takes_edit(record: PlaybookRecord, call: CommonOptions) -> bool:
-    """Return whether the operator wants to continue with an edited file. Where nobody can be asked, warn instead."""
+    """Return whether the operator wants to continue with an edited file. Without a terminal, warn instead."""
     from logctl.admin.playbooks.edits import is_edited
     from logctl.cli.shell.confirm import approved, can_ask
 

@@ -63,7 +63,7 @@ def of_tokens(plan: Plan, session: Session) -> Iterator[Consequence]:
     for step in plan.steps:
         if step.action == "token.create":
             owner = step.arguments["owner"] or session.cluster.client.principal
-            message = f"whoever reads {step.arguments['path']} can log in with all access of {owner or 'your login'}"
+            message = f"the file {step.arguments['path']} allows a login with all access of {owner or 'your login'}"
             yield note("token-access", message, owner=owner)
         elif step.action == "token.expire":
             message = "clients that use the token cannot log in once it has expired; the owner's other logins stay"

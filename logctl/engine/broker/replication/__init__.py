@@ -1,1 +1,1 @@
-"""Copying partitions, and who is in sync."""
+"""Replication of partitions, and the in-sync replicas."""
