@@ -17,10 +17,11 @@ from logctl.client.deadline import Deadline
 from logctl.client.fetch_session import FetchCursor
 from logctl.client.last_records import last_records_start
 from logctl.client.names import check_name, is_internal, unknown_topics
-from logctl.client.positions import BEGINNING, END, Position, PositionKind, Range, TopicPartition, ranges, resolve
+from logctl.client.positions import BEGINNING, END, Position, PositionKind, Range, TopicPartition, ranges
 from logctl.client.read_errors import TopicCreatedAgain, partition_text
 from logctl.client.routing import METADATA_MAX_AGE_S, Cluster, refusal
 from logctl.client.span_reader import Notice, Portion, PositionMoved, SpanReader, deleted_text, fetch_options
+from logctl.client.time_search import resolve
 from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable, UsageError
 from logctl.wire import errors
 from logctl.wire.records import Record
@@ -119,7 +120,13 @@ class Consumer(SpanReader):
             }
         stops: dict[TopicPartition, int] = {}
         if options.stop is not None:
-            stops = {**self._resolve(options.stop, held, deadline), **(until or {})}
+            searched = held
+            if (
+                options.start.kind is options.stop.kind is PositionKind.TIME
+                and options.start.value <= options.stop.value
+            ):
+                searched = {partition: Range(starts[partition], found.end) for partition, found in held.items()}
+            stops = {**self._resolve(options.stop, searched, deadline), **(until or {})}
         written = held
         if options.committed and any(offsets.get(at, starts[at]) > held[at].end for at in held):
             written = ranges(self._cluster, partitions, False, deadline)

@@ -1,15 +1,15 @@
 """Where in a partition: the positions that --from and --to name, and the offsets they turn out to be.
 
-A position is the beginning, the end, an offset, N records before the end, or a moment in time. `resolve` asks each
-leader once (ListOffsets) and answers offsets; a partition it could not ask is an error, because a consumer that
-silently leaves one out is worse than none.
+A position is the beginning, the end, an offset, N records before the end, or a moment in time; `time_search.py`
+resolves it. A partition whose leader cannot be asked (ListOffsets) is an error, because a consumer that silently
+leaves one out is worse than none.
 """
 
 from __future__ import annotations
 
 import re
 import time
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from enum import Enum
 from typing import Any, Final, NamedTuple
 
@@ -135,27 +135,11 @@ def ranges(
     return {partition: Range(firsts[partition], ends[partition]) for partition in wanted}
 
 
-def resolve(
-    cluster: Cluster, position: Position, held: Mapping[TopicPartition, Range], committed: bool, deadline: Deadline
-) -> dict[TopicPartition, int]:
-    """The offset that `position` means in each partition of `held`. Offsets before the first or behind the end are
-    returned unchanged; the caller handles them. BEFORE_END counts offsets here; a consumer counts records."""
-    if position.kind is PositionKind.TIME:
-        at = list_offsets(cluster, dict.fromkeys(held, position.value), committed, deadline)
-        return {partition: at[partition] if at[partition] >= 0 else held[partition].end for partition in held}
-    choose: dict[PositionKind, Callable[[Range], int]] = {
-        PositionKind.BEGINNING: lambda held: held.first,
-        PositionKind.END: lambda held: held.end,
-        PositionKind.OFFSET: lambda held: position.value,
-        PositionKind.BEFORE_END: lambda held: max(held.first, held.end - position.value),
-    }
-    return {partition: choose[position.kind](found) for partition, found in held.items()}
-
-
 def list_offsets(
     cluster: Cluster, timestamps: Mapping[TopicPartition, int], committed: bool, deadline: Deadline
 ) -> dict[TopicPartition, int]:
     """The offset of the first record at or after each timestamp (ms), or of ListOffsets' special values; -1 for none.
+    Markers and aborted records count as records here; `time_search.py` passes over them.
 
     Moved leaders are followed, and a partition without one is given a few seconds to get it. Raises OperationFailed for
     a partition without an answer.

@@ -14,6 +14,7 @@ leader is asked once.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import AbstractContextManager, nullcontext
 from enum import Enum
 from functools import lru_cache
 from typing import Any, Final, NamedTuple
@@ -133,12 +134,14 @@ def item_codes(field: str) -> Callable[[Any], Iterable[int]]:
 class Cluster:
     """A cluster as a caller sees it: ask, and the right broker answers.
 
-    `warn_operator` shows a warning; a session shows each warning once.
+    `warn_operator` shows a warning; a session shows each warning once. `progress` is entered during a long search,
+    and gives a function that shows a line.
     """
 
     def __init__(self, client: Client) -> None:
         self.client = client
         self.warn_operator: Callable[[str], None] = lambda message: None
+        self.progress: Callable[[], AbstractContextManager[Callable[[str], None]]] = lambda: nullcontext(lambda _: None)
         self.cluster_id: str | None = None
         self.controller_id = -1
         self.brokers: dict[int, ClusterBroker] = {}

@@ -230,7 +230,7 @@ class SpanReader(PartitionFetcher[FetchCursor]):
         """Returns the batches with records, and all batches. A broker sends as much as fits, also behind the stop."""
         batches, walked, stop = [], [], cursor.stop
         try:
-            for entry in batches_read(answer, _header):
+            for entry in batches_read(answer, header_of):
                 batch, header, is_read = entry
                 walked.append(entry)
                 if stop is not None and header.base_offset >= stop:
@@ -316,7 +316,7 @@ def deleted_text(partition: TopicPartition, wanted: int, first: int) -> str:
     return f"{partition_text(partition)} begins at offset {first}: offsets {wanted} to {first - 1} have been deleted"
 
 
-def _header(batch: memoryview) -> BatchHeader:
+def header_of(batch: memoryview) -> BatchHeader:
     """The header of a batch in the current format; the check reports any other."""
     if len(batch) < HEADER_BYTES or batch[16] != MAGIC:
         return check_batch(batch)

@@ -73,7 +73,7 @@ def offsets(
 
     Replaces kafka-get-offsets.
     """
-    from logctl.admin.records.offsets import by_name, default_when, look_up, parse_when
+    from logctl.admin.records.offsets import by_name, look_up, parse_when
     from logctl.admin.topics.topics import list_topics, selection_of
 
     when = None if time is None else parse_when(time)
@@ -84,8 +84,6 @@ def offsets(
     places = [place for place in places if not wanted or place[1] in wanted]
     if not places and wanted:
         raise UsageError(f"no selected topic has partition {', '.join(map(str, sorted(wanted)))}")
-    if when is None:
-        when = default_when(session.cluster, session.deadline)
     looked_up, failures = look_up(session.cluster, places, when, session.deadline)
     items = [_item(place, offsets) for place, offsets in looked_up.items()]
     return OFFSETS.view(items, {**found.failures, **by_name(failures)}, cluster_id=found.cluster_id)

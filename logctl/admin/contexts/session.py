@@ -118,6 +118,7 @@ def session_with(
         client.on_throttle = front_end.on_throttle
         cluster, deadline = Cluster(client), Deadline(timeout_s, clock_s)
         cluster.warn_operator = cache(front_end.warn)  # each warning once
+        cluster.progress = front_end.progress
         session = Session(
             cluster, deadline, timeout_s, {}, target=target, connection_settings=found, front_end=front_end
         )

@@ -1,7 +1,7 @@
 """First and last offsets of partitions, the offset of the newest record, and the offset at a time: `record offsets`.
 
-Each leader gets three or four ListOffsets requests, each for all of its partitions. A partition without an answer is
-reported with the reason, beside the others.
+Each leader gets four ListOffsets requests, each for all of its partitions, and a record's offset is then checked by
+reading (`client/time_search.py`). A partition without an answer is reported with the reason, beside the others.
 """
 
 from __future__ import annotations
@@ -12,8 +12,9 @@ from typing import Final, NamedTuple
 from logctl.client.admin.partition_offsets import OffsetAndTimestamp, spots_at
 from logctl.client.coordinators import newest
 from logctl.client.deadline import Deadline
-from logctl.client.positions import TopicPartition, parse_time_ms
+from logctl.client.positions import Range, TopicPartition, parse_time_ms
 from logctl.client.routing import Cluster
+from logctl.client.time_search import newest_records, records_at_time
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire.special_timestamps import EARLIEST, LATEST, MAX_TIMESTAMP
 
@@ -54,21 +55,32 @@ class LogOffsets(NamedTuple):
 
 
 def look_up(
-    cluster: Cluster, places: Iterable[TopicPartition], when: int, deadline: Deadline
+    cluster: Cluster, places: Iterable[TopicPartition], when: int | None, deadline: Deadline
 ) -> tuple[dict[TopicPartition, LogOffsets], dict[TopicPartition, LogctlError]]:
     """Beginning, end, last stable offset and the spot at `when` of each partition, and why others cannot be determined.
+    Without `when`, the newest record is found without a long search.
 
     Raises NotOffered for a special time that the cluster does not know.
     """
     asked = list(places)
-    _check_known(cluster, when, deadline)
+    timestamp = default_when(cluster, deadline) if when is None else when
+    _check_known(cluster, timestamp, deadline)
     failures: dict[TopicPartition, LogctlError] = {}
     looks: list[dict[TopicPartition, OffsetAndTimestamp]] = []
-    for timestamp, committed in ((EARLIEST, False), (LATEST, False), (LATEST, True), (when, False)):
-        spots = spots_at(cluster, [place for place in asked if place not in failures], timestamp, committed, deadline)
+    for edge, committed in ((EARLIEST, False), (LATEST, False), (LATEST, True)):
+        spots = spots_at(cluster, [place for place in asked if place not in failures], edge, committed, deadline)
         failures.update(spots.failures)
         looks.append(spots.found)
-    earliest, latest, stable, wanted = looks
+    earliest, latest, stable = looks
+    held = {place: Range(earliest[place].offset, latest[place].offset) for place in asked if place not in failures}
+    if timestamp >= 0:
+        spots = records_at_time(cluster, held, timestamp, deadline)
+    elif timestamp == MAX_TIMESTAMP:
+        spots = newest_records(cluster, held, deadline, is_exhaustive=when is not None)
+    else:
+        spots = spots_at(cluster, held, timestamp, False, deadline)
+    failures.update(spots.failures)
+    wanted = spots.found
     whole = {
         place: LogOffsets(earliest[place].offset, latest[place].offset, stable[place].offset, wanted[place])
         for place in asked

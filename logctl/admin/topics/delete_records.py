@@ -48,9 +48,9 @@ from logctl.client.positions import (
     TopicPartition,
     list_offsets,
     parse_time_ms,
-    resolve,
 )
 from logctl.client.routing import Cluster, refusal
+from logctl.client.time_search import offsets_at_time, resolve
 from logctl.common.durations import span_ms
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
@@ -228,6 +228,9 @@ def trim_before(cluster: Cluster, wanted: Wanted, cut: Position, deadline: Deadl
         if cluster.leaders[place].node_id < 0:
             raise no_leader(place)
     ends = list_offsets(cluster, dict.fromkeys(places, LATEST), False, deadline)
+    if cut.kind is PositionKind.TIME:
+        offsets = offsets_at_time(cluster, places, cut.value, deadline)
+        return Trim({place: ends[place] if offsets[place] < 0 else offsets[place] for place in places})
     held = {place: Range(0, ends[place]) for place in places}
     return Trim(resolve(cluster, cut, held, False, deadline))
 

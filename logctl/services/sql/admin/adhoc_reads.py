@@ -15,9 +15,10 @@ from logctl.admin.contexts.session import Session
 from logctl.client.chunk_reader import ChunkReader
 from logctl.client.deadline import Deadline
 from logctl.client.names import check_name, near_names, unknown_topics
-from logctl.client.positions import Position, PositionKind, Range, TopicPartition, list_offsets, ranges, resolve
+from logctl.client.positions import Position, PositionKind, Range, TopicPartition, list_offsets, ranges
 from logctl.client.read_errors import OffsetsGone
 from logctl.client.routing import refusal
+from logctl.client.time_search import resolve
 from logctl.common.errors import Cancelled, OperationFailed
 from logctl.services.sql.admin.answer import SqlOptions
 from logctl.services.sql.admin.masking import chunk_masker
