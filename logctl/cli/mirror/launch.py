@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
@@ -21,7 +21,7 @@ from logctl.cli.service.run_command import PreparedService, ServiceCall, Service
 from logctl.cli.shell import output
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.common.errors import Declined, OperationFailed, PartialFailure, UsageError
+from logctl.common.errors import Declined, LogctlError, OperationFailed, PartialFailure, UsageError
 from logctl.services.mirror.model.control import read_control
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.group_rules import GroupVerdict
@@ -65,7 +65,9 @@ def prepare_mirror(
         with _registries(source, target) as schemas:
             settings = MirrorSettings(requested, _mirror_source(source), timing, rate, schemas)
             if once:
-                _summarize(requested.name, copy_once(service, settings))
+                result = copy_once(service, settings)
+                _warn_of_transactions(source, result, launch.timeout_s)
+                _summarize(requested.name, result)
             else:
                 serve(service, settings)
 
@@ -151,7 +153,7 @@ def _summarize(mirror: str, result: PassResult) -> None:
     """Raises OperationFailed if something was not copied."""
     from logctl.services.mirror.server.status_report import stop_sentences
 
-    done = result.partitions - len(result.stops)
+    done = result.partitions - len(result.stops) - len(result.held)
     output.write(
         f"mirror {mirror} copied {counted(result.records, 'record')} ({size_text(result.size_bytes)}); {done:,} of "
         f"{counted(result.partitions, 'partition')} in {counted(result.topics, 'topic')} reached the source's end "
@@ -170,6 +172,28 @@ def _summarize(mirror: str, result: PassResult) -> None:
         raise OperationFailed(
             f"mirror {mirror} is incomplete: {found}", f"`logctl mirror status {mirror}` shows the mirror's state"
         )
+
+
+def _warn_of_transactions(source: ServiceCall, result: PassResult, timeout_s: float) -> None:
+    """Name the open transactions at which partitions have ended."""
+    if not result.held:
+        return
+    from logctl.admin.topics.partitions import place_text
+    from logctl.admin.transactions.open import oldest_open
+
+    with source.connection_settings.client() as client:
+        cluster, deadline, transactions = Cluster(client), Deadline(timeout_s), {}
+        with suppress(LogctlError):  # the warning then names no transaction
+            cluster.refresh(deadline, {topic for topic, _ in result.held})
+            transactions = oldest_open(cluster, result.held, deadline)
+    places: dict[str, list[str]] = {}
+    for partition, (offset, end) in sorted(result.held.items()):
+        transaction = transactions.get(partition)
+        name = str(transaction) if transaction and transaction.offset < end else "a transaction"
+        places.setdefault(name, []).append(f"{place_text(partition)} (offsets {offset} to {end - 1})")
+    for name, labels in list(places.items())[:_SHOWN_FAILURES]:
+        output.warn(neutral(f"not copied, because {name} was open on the source cluster: {listed(labels, 10)}"))
+    output.note("run the mirror again after the transactions have ended; `logctl txn producers --open` shows them")
 
 
 def _summarize_groups(result: PassResult) -> None:

@@ -24,6 +24,7 @@ from logctl.services.mirror.admin.partition_progress import (
     read_source_logs,
     running_statuses,
     source_fault,
+    with_purges,
 )
 from logctl.services.mirror.model.control import ControlReader, MirrorControl, running_instances
 from logctl.services.mirror.model.group_offsets import named_groups
@@ -100,6 +101,7 @@ class CatchUp:
             raise failure
         firsts = {one: first for one, first in logs.first_positions.items() if not first.source_only.records}
         positions = {**firsts, **positions}  # the other first positions count only after `mirror resume`
+        logs = with_purges(self._source, logs, positions, deadline)
         is_running = not is_fenced and bool(
             running_statuses(control) or running_instances(self._target, mirror.name, deadline)
         )
@@ -209,4 +211,6 @@ class CatchUp:
                     raise self.refusal(f"the target cluster has lost records copied to partition {label}", hint)
             elif copy is None:
                 pending = pending or f"partition {label} does not exist on the target cluster"
+            if not pending and logs[topic, number].deleted_uncopied(position):
+                pending = f"the mirror has not reached the source's first offset in partition {label}"
         return pending

@@ -18,6 +18,7 @@ from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.failback import first_positions, is_reversal, opposite_mirrors
 from logctl.services.mirror.model.instance_status import InstanceStatus
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause
+from logctl.services.mirror.model.repartitions import purged_partitions
 from logctl.services.mirror.model.selection import is_selected
 from logctl.services.mirror.model.topic_records import stored_topics
 
@@ -25,12 +26,19 @@ Positions = Mapping[TopicPartition, CopyPosition]
 
 
 class LogBounds(NamedTuple):
-    """A partition's first offset, last stable offset and high watermark."""
+    """A partition's first offset, last stable offset and high watermark. `is_purged`: see `with_purges`."""
 
     topic_id: bytes
     first: int
     stable: int
     end: int
+    is_purged: bool = False
+
+    def deleted_uncopied(self, position: CopyPosition | None) -> int:
+        """The number of offsets that this log has deleted before they were copied."""
+        if position is None or position.source_topic_id != self.topic_id:
+            return 0
+        return max(0, self.first - position.source_offset)
 
     def copy_start(self, position: CopyPosition | None) -> int:
         """The first offset of this log that is not copied."""
@@ -105,6 +113,17 @@ def read_source_logs(
     return SourceLogs(bounds, failures, deleted, firsts, is_reversed)
 
 
+def with_purges(source: Cluster, logs: SourceLogs, positions: Positions, deadline: Deadline) -> SourceLogs:
+    """Mark the partitions of repartition topics whose deleted records were not copied, and are not needed."""
+    overtaken = {
+        partition: bounds.first
+        for partition, bounds in logs.bounds.items()
+        if bounds.deleted_uncopied(positions.get(partition))
+    }
+    purged = purged_partitions(source, overtaken, deadline)
+    return logs._replace(bounds=logs.bounds | {place: logs.bounds[place]._replace(is_purged=True) for place in purged})
+
+
 def read_lost_copies(
     target: Cluster, mirror: FoundMirror, positions: Positions, deadline: Deadline
 ) -> dict[TopicPartition, PartitionStop]:
@@ -148,7 +167,7 @@ def source_fault(partition: TopicPartition, position: CopyPosition | None, bound
         problem = (
             f"partition {label} ends at offset {bounds.end} on the source cluster, but was copied up to offset {offset}"
         )
-    elif offset < bounds.first:
+    elif offset < bounds.first and not bounds.is_purged:
         cause = StopCause.RECORDS_EXPIRED
         problem = (
             f"the source cluster deleted offsets {offset} to {bounds.first - 1} of partition {label} before they "

@@ -43,3 +43,5 @@ class MirroredTopic(NamedTuple):
     """The target topic's max.message.bytes."""
     delete_retention_ms: int | None = None
     """For how long a compacted source keeps tombstones. None if the source is not compacted."""
+    may_be_repartition: bool = False
+    """The source has the name and the settings of a repartition topic of Kafka Streams."""

@@ -93,9 +93,10 @@ class RunTree(NamedTuple):
         return RunTree(self.generation + 1, floor, levels)
 
     def without_expired(self, log_start: int) -> RunTree:
-        """Without the oldest links whose records all lie below the target's log start."""
+        """Without the oldest links whose records all lie below the target's log start. The link before the first
+        record stays: it translates the offsets of the source's markers that precede this record."""
         tree = self
-        while len(links := tree.links()) > 1 and links[1][1].target_offset <= log_start:
+        while len(links := tree.links()) > 1 and links[1][1].target_offset < log_start:
             top, levels = links[0][0], list(tree.levels)
             levels[top] = levels[top]._replace(links=levels[top].links[1:])
             for number in range(top + 1):

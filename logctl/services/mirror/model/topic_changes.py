@@ -14,6 +14,7 @@ from logctl.services.mirror.model import topic_stops
 from logctl.services.mirror.model.control import ControlWriter
 from logctl.services.mirror.model.definition import MirroredTopic
 from logctl.services.mirror.model.progress import PartitionStop
+from logctl.services.mirror.model.repartitions import may_be_repartition
 from logctl.services.mirror.model.topic_plan import CANNOT_CHANGE, CANNOT_CREATE, PlannedTopic, TopicsPlan
 from logctl.services.mirror.model.topic_records import StoredTopic, topic_entry
 from logctl.services.mirror.model.topic_settings import (
@@ -143,4 +144,5 @@ def _mirrored(topic: PlannedTopic) -> MirroredTopic:
         partitions=topic.partitions,
         max_batch_bytes=int(topic.target_settings.values.get(MAX_BATCH_BYTES, _DEFAULT_BATCH_BYTES)),
         delete_retention_ms=tombstone_retention_ms(topic.source_settings.values),
+        may_be_repartition=may_be_repartition(topic.source, topic.source_settings.values),
     )

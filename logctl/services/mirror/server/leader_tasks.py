@@ -15,6 +15,7 @@ from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.group_rules import GroupVerdict
 from logctl.services.mirror.model.instance_status import MirrorProblem
 from logctl.services.mirror.server.group_follower import GroupFollower
+from logctl.services.mirror.server.repartition_trimmer import RepartitionTrimmer
 from logctl.services.mirror.server.shared_control import PublishedTopic, PublishedTopics, SharedControl
 from logctl.services.mirror.server.start import explained
 from logctl.services.mirror.server.topic_follower import TopicFollower
@@ -95,17 +96,24 @@ class TopicPublisher:
 
 
 class GroupMover:
-    """The round of groups."""
+    """The round of groups, after which the copies of repartition topics are trimmed."""
 
-    def __init__(self, source: Cluster, target: Cluster, may_move: Callable[[], bool]) -> None:
+    def __init__(
+        self, source: Cluster, target: Cluster, may_move: Callable[[], bool], trimmer: RepartitionTrimmer
+    ) -> None:
         self._clusters = source, target
+        self._trimmer = trimmer
         self._may_move = may_move
         self._follower: tuple[MirrorDefinition, GroupFollower] | None = None
 
     def move(self, definition: MirrorDefinition, deadline: Deadline) -> Sequence[MirrorProblem]:
         if self._follower is None or self._follower[0] != definition:
             self._follower = definition, GroupFollower(*self._clusters, definition, self._may_move)
-        return self._follower[1].run_once(deadline)
+        problems = self._follower[1].run_once(deadline)
+        plan = self._follower[1].plan
+        if plan.read_ms is not None and self._may_move():
+            self._trimmer.trim(plan.translations, deadline)
+        return problems
 
     def unmoved(self) -> Sequence[MirrorProblem]:
         """Of the last round. Any thread may call it."""

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Final, NamedTuple
 
 from logctl.client.deadline import Deadline
-from logctl.client.positions import Range, TopicPartition, ranges
+from logctl.client.positions import Range, TopicPartition, list_offsets, ranges
 from logctl.client.routing import Cluster
 from logctl.services.mirror.model.definition import MirroredTopic
 from logctl.services.mirror.model.group_rules import GroupVerdict
@@ -16,6 +16,7 @@ from logctl.services.mirror.model.progress import PartitionStop
 from logctl.services.mirror.server.copier_types import CopiedProgress, CopierProgress
 from logctl.services.mirror.server.membership import SlotAssignment
 from logctl.services.mirror.server.shared_control import SharedControl
+from logctl.wire.special_timestamps import LATEST
 
 _POSITIONS_INTERVAL_S: Final = 0.5
 
@@ -30,14 +31,18 @@ class PassResult(NamedTuple):
     groups: Mapping[str, set[GroupVerdict]]
     stops: Mapping[TopicPartition, PartitionStop]
     problems: list[MirrorProblem]
+    held: Mapping[TopicPartition, Range]
+    """As in PassProgress."""
 
 
 class PassProgress(NamedTuple):
-    """`offsets_left` includes transaction markers and the gaps of compaction."""
+    """`offsets_left` includes transaction markers and the gaps of compaction. `held`: the offsets that the source had
+    at the start, and that an open transaction has kept from being copied."""
 
     partitions_left: int
     offsets_left: int
     stops: dict[TopicPartition, PartitionStop]
+    held: dict[TopicPartition, Range]
 
 
 class SinglePass:
@@ -47,6 +52,7 @@ class SinglePass:
         self._shared = shared
         partitions = shared.published.copied()
         source.refresh(deadline, {topic for topic, _ in partitions})
+        self._watermarks = list_offsets(source, dict.fromkeys(partitions, LATEST), False, deadline)
         self._ends = ranges(source, partitions, True, deadline)
         self._others: dict[TopicPartition, CopiedProgress] = {}
         self._others_age = Deadline(0)
@@ -57,16 +63,20 @@ class SinglePass:
             self._others, self._others_age = self._read_others(assignment, deadline), Deadline(_POSITIONS_INTERVAL_S)
         published, acceptances = self._shared.published, self._shared.control.acceptances
         copied, stops, left = published.copied(), published.stopped(), []
+        held = {}
         for partition in self._ends.keys() & copied.keys():
             seen = (own.partitions if assignment.owns(partition) else self._others).get(partition, CopiedProgress())
             if seen.stop is None:
                 if (offsets := _offsets_left(copied[partition], self._ends[partition], seen)) is not None:
                     left.append(offsets)
+                reached = max(self._ends[partition].end, seen.position.source_offset if seen.position else 0)
+                if reached < self._watermarks[partition]:
+                    held[partition] = Range(reached, self._watermarks[partition])
             elif _is_accepted(seen.stop, acceptances.get(partition)):
                 left.append(0)
             else:
                 stops[partition] = seen.stop
-        return PassProgress(len(left), sum(left), stops)
+        return PassProgress(len(left), sum(left), stops, held)
 
     def _read_others(self, assignment: SlotAssignment, deadline: Deadline) -> dict[TopicPartition, CopiedProgress]:
         control = self._shared.control

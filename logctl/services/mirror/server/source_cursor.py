@@ -99,6 +99,11 @@ class SourceCursor(FetchCursor):
                 return source_stops.replaced(self.partition, self.position, header.base_offset)
         return None
 
+    def pass_to(self, offset: int) -> None:
+        """Continue behind purged records. The next response is reported, also if it has no batch."""
+        self.offset, self.is_in_doubt = offset, False
+        self.epoch = self.checksum = self.stable_offset = -1
+
     def note_end(self, requested_ms: int) -> None:
         """A response to a request sent at this time has confirmed `stable_offset`, and has been read."""
         if self._seen_end is not None and self.offset >= self._seen_end.offset:

@@ -7,7 +7,8 @@ The responses of all leaders together are limited to a third of `memory_bytes`, 
 and the next response exist at the same time. A broker exceeds its share for one batch.
 
 A loss stops its partition. Other errors are retried without a time limit, and shown in `away`. The position moves only
-over batches that were received: an empty response never counts as a gap.
+over batches that were received: an empty response never counts as a gap. The exception is a repartition topic, whose
+purged records are passed over (model/repartitions.py).
 """
 
 from __future__ import annotations
@@ -24,6 +25,7 @@ from logctl.client.routing import METADATA_MAX_AGE_S, Cluster, Metadata, leaderl
 from logctl.common.errors import LogctlError
 from logctl.services.mirror.model.definition import MirroredTopic
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop
+from logctl.services.mirror.model.repartitions import read_readers
 from logctl.services.mirror.server import source_stops
 from logctl.services.mirror.server.batches import OutgoingBatch
 from logctl.services.mirror.server.batches_rewriter import BatchRewriter
@@ -39,6 +41,8 @@ _MOST_FETCH_BYTES: Final = 3584 << 10
 _MAX_WAIT_MS: Final = 250
 _LINGER_S: Final = 0.05
 """The least time between Fetch requests to a leader that has no backlog: a trickle of records costs few requests."""
+_GROUPS_S: Final = 15.0
+"""The time for reading the offsets of all groups, during which a transaction of the copier may be open."""
 _MISSING_S: Final = 1.0
 """For how long a topic must be unknown to count as deleted. A broker may be behind with its metadata."""
 
@@ -93,6 +97,8 @@ class SourceReader(PartitionFetcher[SourceCursor]):
         self._memory_bytes = memory_bytes
         self._topics: dict[str, MirroredTopic] = {}
         self._events: list[SourceBatches | SourceStopped] = []
+        self._overtaken: dict[SourceCursor, int] = {}
+        """Cursors in repartition topics that lie before the log's first offset, with that offset."""
         self.assign(partitions)
 
     @property
@@ -138,6 +144,8 @@ class SourceReader(PartitionFetcher[SourceCursor]):
         while True:
             self._send()
             self._receive(0.0 if self._events else wait.left_s)
+            if self._overtaken:
+                self._pass_purged()
             if self._events or wait.expired:
                 self._dispatch()
                 events, self._events = self._events, []
@@ -231,8 +239,30 @@ class SourceReader(PartitionFetcher[SourceCursor]):
             cursor.is_in_doubt = False
         elif cursor.is_new:
             cursor.offset = first_offset
+        elif cursor.topic.may_be_repartition:
+            self._overtaken[cursor] = first_offset
         else:
             self._stop(cursor, source_stops.records_expired(cursor.partition, cursor.position, first_offset))
+
+    def _pass_purged(self) -> None:
+        """Move the overtaken cursors behind the purged records, and stop those whose records a group has not read."""
+        overtaken, self._overtaken = self._overtaken, {}
+        firsts = {cursor.partition: first_offset for cursor, first_offset in overtaken.items()}
+        try:
+            readers = read_readers(self._cluster, firsts, Deadline(_GROUPS_S))
+        except LogctlError as error:
+            self._delay(overtaken, error)
+            return
+        for cursor, first_offset in overtaken.items():
+            if not self._is_current(cursor) or not self._confirm_topic(cursor):
+                continue
+            if readers[cursor.partition].have_purged(first_offset):
+                cursor.pass_to(first_offset)
+            else:
+                groups = readers[cursor.partition].behind(first_offset)
+                self._stop(
+                    cursor, source_stops.records_expired(cursor.partition, cursor.position, first_offset, groups)
+                )
 
     def _on_truncated(self, cursor: SourceCursor, end_offset: int, *, is_exact: bool) -> None:
         self._stop(cursor, source_stops.truncated(cursor.partition, cursor.position, end_offset, is_exact=is_exact))

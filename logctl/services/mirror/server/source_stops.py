@@ -5,10 +5,12 @@ A stop has the same text for as long as its loss is the same: an operator's acce
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from typing import Final
 
 from logctl.client.positions import TopicPartition
 from logctl.services.mirror.model.definition import MirroredTopic
+from logctl.services.mirror.model.group_offsets import named_groups
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause, UnmatchedRecords
 from logctl.services.mirror.server.batches_rewriter import DamagedRecords, OversizedRecord
 
@@ -16,12 +18,21 @@ TOMBSTONES_GIVEN_UP: Final = 0
 """As `caught_up_ms`: the operator has accepted the loss of tombstones, until the copy reaches the source's end."""
 
 
-def records_expired(partition: TopicPartition, position: CopyPosition, first_offset: int) -> PartitionStop:
+def records_expired(
+    partition: TopicPartition, position: CopyPosition, first_offset: int, unread_by: Collection[str] = ()
+) -> PartitionStop:
+    """`unread_by`: in a repartition topic, the groups that have not read the records."""
+    remedy = "raise the source topic's retention, then"
+    if unread_by:
+        remedy = (
+            f"{named_groups(unread_by)} had not read these records of a repartition topic: delete the offsets of "
+            "groups that are no longer used on the source cluster, or"
+        )
     return PartitionStop(
         StopCause.RECORDS_EXPIRED,
         f"the source cluster deleted {_offsets(position.source_offset, first_offset)} of {_named(partition)} "
         "before the mirror had read that far",
-        f"raise the source topic's retention, then {_resume(partition)} to continue at offset {first_offset}",
+        f"{remedy} {_resume(partition)} to continue at offset {first_offset}",
         _skipped_to(position, first_offset, -1),
     )
 

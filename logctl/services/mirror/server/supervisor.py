@@ -28,6 +28,7 @@ from logctl.services.mirror.model.state_topics import check_state_topics, record
 from logctl.services.mirror.server.copy_worker import CopyWorker
 from logctl.services.mirror.server.leader_tasks import ROUND_TIMEOUT_S, GroupMover, LeaderTask, TopicPublisher
 from logctl.services.mirror.server.membership import MirrorMembership, SlotAssignment
+from logctl.services.mirror.server.repartition_trimmer import RepartitionTrimmer
 from logctl.services.mirror.server.settings import MirrorSettings
 from logctl.services.mirror.server.shared_control import SharedControl
 from logctl.services.mirror.server.single_pass import PassProgress, PassResult, SinglePass
@@ -116,7 +117,9 @@ class MirrorSupervisor:
         source, target = self._clusters()
         follower = TopicFollower(source, target, mirror, settings.schemas.copy, partial(service.log, "topics"))
         publisher = TopicPublisher(target, follower, shared)
-        self._mover = GroupMover(*self._clusters(), self._may_move)
+        source, target = self._clusters()
+        trimmer = RepartitionTrimmer(source, target, shared, partial(service.log, "groups"))
+        self._mover = GroupMover(source, target, self._may_move, trimmer)
         self._topics = LeaderTask("topics", publisher.publish, timing.topic_interval_s, shared)
         self._groups = LeaderTask("groups", self._mover.move, timing.group_interval_s, shared)
         self._assignment: SlotAssignment | None = None
@@ -258,7 +261,8 @@ class MirrorSupervisor:
         partitions = len(published.copied()) + len(published.stopped())
         problems = [*self._topics.problems, *self._groups.problems]
         topics, groups = len(published.topics), self._mover.verdicts()
-        return PassResult(topics, partitions, copied.records, copied.size_bytes, groups, progress.stops, problems)
+        totals = copied.records, copied.size_bytes
+        return PassResult(topics, partitions, *totals, groups, progress.stops, problems, progress.held)
 
     def _wait_for_pass(self, single: SinglePass) -> PassProgress:
         turn_due, log_due = Deadline(0), Deadline(_PASS_LOG_INTERVAL_S)

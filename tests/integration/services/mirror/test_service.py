@@ -97,6 +97,26 @@ def test_a_single_pass_copies_to_the_ends_moves_groups_and_continues_later(pair)
     assert not [topic for topic in pair.source.topics() if topic.startswith("__mirror")]
 
 
+def test_a_single_pass_names_the_open_transaction_at_which_it_ends(pair):
+    pair.source.create("held", 2)
+    pair.source.fill("held", 3, 1)
+    with pair.source.cluster() as cluster:
+        producer = TransactionalProducer(cluster, "slow-writer", ProduceOptions(), now_ms)
+        producer.init(Deadline(PATIENCE_S))
+        producer.begin()
+        producer.topic("held", Deadline(PATIENCE_S)).add(NewRecord(b"k", b"v"), 1, 1)
+        producer.flush()
+        pair.source.fill("held", 4, 1)
+        first = pair.run_once(*only("held"))
+        assert "1 of 2 partitions" in first.out
+        assert "transaction slow-writer" in first.err
+        assert "held:1 (offsets 3 to 7)" in first.err
+        producer.commit()
+    wait_until(lambda: len(pair.source.records("held")[1]) == 8, "the transaction's marker", PATIENCE_S)
+    assert "2 of 2 partitions" in pair.run_once(*only("held")).out
+    pair.assert_equal("held")
+
+
 def test_a_single_pass_fails_for_a_stopped_partition_and_copies_the_others(pair):
     for side in pair:
         side.create("stop", 2)
