@@ -1,0 +1,165 @@
+"""The account of a mirror's source: every topic, group, ACL, user, quota and schema subject in exactly one class.
+
+source_inventory.py reads the items, account_rules.py classifies them, and account_records.py stores the result.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Mapping
+from enum import StrEnum
+from types import MappingProxyType
+from typing import Final, NamedTuple
+
+
+class AccountKind(StrEnum):
+    TOPIC = "topic"
+    GROUP = "group"
+    ACL = "acl"
+    USER = "user"
+    QUOTA = "quota"
+    SUBJECT = "subject"
+
+
+class AccountClass(StrEnum):
+    COPIED = "copied"
+    """The mirror follows the item. `mirror status` and `mirror groups` show how far the copy is behind."""
+    EXCLUDED = "excluded"
+    LEFT_BEHIND = "left_behind"
+
+
+class AccountReason(StrEnum):
+    """Why an item is not copied. The first three are the operator's rules."""
+
+    RULE = "rule"
+    TOPICS_EXCLUDED = "topics_excluded"
+    LEFT_AT_FAILOVER = "left_at_failover"
+
+    INTERNAL = "internal"
+    """Kafka's own topics, and the topics and groups of logctl's mirrors."""
+    SERVICE_TOPIC = "service_topic"
+    LOOP = "loop"
+    """The topic's records came from the target."""
+    PREFIXED_COPY = "prefixed_copy"
+    """The topic is named like a copy of the target's topic, but may have records of its own."""
+    RESERVED_NAME = "reserved_name"
+    TOPICS_LEFT_BEHIND = "topics_left_behind"
+    ACTIVE_ON_TARGET = "active_on_target"
+    NO_OFFSETS = "no_offsets"
+    OTHER_PROTOCOL = "other_protocol"
+    NOT_REQUESTED = "not_requested"
+    NOT_SUPPORTED = "not_supported"
+    AFTER_FAILOVER = "after_failover"
+
+    NOT_YET = "not_yet"
+    STOPPED = "stopped"
+    NOT_MOVED = "not_moved"
+    UNREADABLE = "unreadable"
+
+
+_RULES: Final = (AccountReason.RULE, AccountReason.TOPICS_EXCLUDED, AccountReason.LEFT_AT_FAILOVER)
+_OUTSTANDING: Final = (AccountReason.NOT_YET, AccountReason.STOPPED, AccountReason.NOT_MOVED, AccountReason.UNREADABLE)
+
+ItemKey = tuple[AccountKind, str]
+
+
+class AccountItem(NamedTuple):
+    """`reason` is None for a copied item. `detail`: the rule of an excluded item, or a sentence that replaces the
+    reason's usual sentence. `holds_data`: whether a topic has records, or a group has offsets; None if that is unknown,
+    and for the other kinds.
+
+    Of a group: `group_type` is classic, consumer, share, streams, or another protocol's name, such as connect. The
+    group has offsets in the `uncopied_topics`, and in mirrored topics if it `reads_mirrored_topics`. `next_reason`
+    applies once the uncopied topics are decided."""
+
+    kind: AccountKind
+    name: str
+    reason: AccountReason | None = None
+    detail: str = ""
+    is_selected: bool = True
+    holds_data: bool | None = None
+    group_type: str | None = None
+    uncopied_topics: tuple[str, ...] = ()
+    reads_mirrored_topics: bool = False
+    next_reason: AccountReason | None = None
+
+    @property
+    def key(self) -> ItemKey:
+        return self.kind, self.name
+
+    @property
+    def label(self) -> str:
+        """The item as `mirror failover --leave` names it."""
+        return f"{self.kind}:{self.name}"
+
+    @property
+    def account_class(self) -> AccountClass:
+        if self.reason is None:
+            return AccountClass.COPIED
+        return AccountClass.EXCLUDED if self.reason in _RULES else AccountClass.LEFT_BEHIND
+
+    @property
+    def is_missing(self) -> bool:
+        """Whether the target lacks records or offsets that the operator selected. Unknown contents count."""
+        may_hold_data = self.kind in (AccountKind.TOPIC, AccountKind.GROUP) and self.holds_data is not False
+        return self.account_class is AccountClass.LEFT_BEHIND and self.is_selected and may_hold_data
+
+    @property
+    def is_outstanding(self) -> bool:
+        """Whether the mirror still tries to copy the item. A planned failover waits for such an item, or refuses."""
+        return self.reason in _OUTSTANDING
+
+    @property
+    def needs_decision(self) -> bool:
+        """Whether a failover refuses until `--leave` names the item."""
+        return self.is_missing and not self.is_outstanding
+
+
+class SourceAccount(NamedTuple):
+    """`items` are in the order of kinds and names. `unlisted`: by kind, why the source may have further items.
+
+    `stored_ms` is None if the source was read just now. A stored account has only the items that reports name;
+    `omitted` counts the others, and `omitted_missing` those of them that are missing."""
+
+    items: tuple[AccountItem, ...]
+    unlisted: Mapping[AccountKind, str] = MappingProxyType({})
+    stored_ms: int | None = None
+    omitted: Mapping[tuple[AccountKind, AccountClass], int] = MappingProxyType({})
+    omitted_missing: int = 0
+
+    def counts(self) -> Counter[tuple[AccountKind, AccountClass]]:
+        return Counter((item.kind, item.account_class) for item in self.items) + Counter(self.omitted)
+
+    def missing(self) -> list[AccountItem]:
+        """While the result has an item, no report may say that the target is equal, or that nothing would be lost."""
+        return [item for item in self.items if item.is_missing]
+
+    def undecided(self) -> list[AccountItem]:
+        return [item for item in self.items if item.needs_decision]
+
+    def leaving(self, left: Collection[ItemKey]) -> SourceAccount:
+        """The account after the operator's decision to leave these items. The groups' offsets in a topic are left with
+        the topic."""
+        if not left:
+            return self
+        undecided = {
+            item.name
+            for item in self.items
+            if item.kind is AccountKind.TOPIC and item.account_class is AccountClass.LEFT_BEHIND
+            if item.is_selected and item.key not in left
+        }
+
+        def decided(item: AccountItem) -> AccountItem:
+            if item.account_class is not AccountClass.LEFT_BEHIND:
+                return item
+            if item.key in left:
+                return item._replace(reason=AccountReason.LEFT_AT_FAILOVER, detail=f"--leave {item.label}")
+            topics = [topic for topic in item.uncopied_topics if (AccountKind.TOPIC, topic) in left]
+            is_decided = topics and undecided.isdisjoint(item.uncopied_topics)
+            if item.reason is not AccountReason.TOPICS_LEFT_BEHIND or not is_decided:
+                return item
+            if item.reads_mirrored_topics:
+                return item._replace(reason=item.next_reason)
+            return item._replace(reason=AccountReason.TOPICS_EXCLUDED, detail=f"--leave topic:{topics[0]}")
+
+        return self._replace(items=tuple(map(decided, self.items)))

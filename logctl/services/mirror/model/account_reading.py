@@ -1,0 +1,96 @@
+"""Reads the account of a source's topics, groups, ACLs, users and quotas from both clusters."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from types import MappingProxyType
+
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.services.mirror.model.account import AccountReason, SourceAccount
+from logctl.services.mirror.model.account_rules import MirrorCoverage, classify
+from logctl.services.mirror.model.control import MirrorControl
+from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.failback import OppositeMirror, opposite_mirrors
+from logctl.services.mirror.model.group_offsets import group_states, has_members
+from logctl.services.mirror.model.group_records import group_records
+from logctl.services.mirror.model.names import HEARTBEATS_TOPIC, checkpoints_topic
+from logctl.services.mirror.model.progress import StopCause
+from logctl.services.mirror.model.selection import is_requested, skip_reason
+from logctl.services.mirror.model.source_inventory import read_inventory
+from logctl.services.mirror.model.topic_plan import TopicsPlan
+from logctl.services.mirror.model.topic_records import stored_topics
+
+
+def read_account(
+    source: Cluster,
+    target: Cluster,
+    definition: MirrorDefinition,
+    control: MirrorControl,
+    deadline: Deadline,
+    *,
+    plan: TopicsPlan | None = None,
+    known: Mapping[str, bool | None] = MappingProxyType({}),
+) -> SourceAccount:
+    """The account without schema subjects, and without the decisions of a failover. With `plan`, the account of a
+    mirror that has carried out that plan. `known` as for `read_inventory`. Raises the errors of a cluster that does
+    not answer."""
+    inventory = read_inventory(source, deadline, known)
+    opposite, _ = opposite_mirrors(source, inventory.topics, target.refresh(deadline).cluster_id, deadline)
+    states = group_states(target, inventory.groups.__contains__, {}, deadline) if inventory.groups else {}
+    stops = {topic: (AccountReason.STOPPED, problem) for topic, problem in _stops(control, plan).items()}
+    coverage = MirrorCoverage(
+        topics=stored_topics(control).keys() if plan is None else plan.topics.keys(),
+        uncopied=stops | _skipped(definition, inventory.topics, opposite),
+        group_records=group_records(control),
+        moves_all_groups=plan is not None or any(mirror.failed_over_ms is None for mirror in opposite),
+        active_on_target={group for group, state in states.items() if has_members(state)},
+        moved_groups=control.phase.groups.keys(),
+        is_failed_over=control.phase.is_failed_over,
+    )
+    return classify(definition, inventory, coverage)
+
+
+def _stops(control: MirrorControl, plan: TopicsPlan | None) -> dict[str, str]:
+    """By topic, the problem of a stopped partition."""
+    if plan is None:
+        reported = {} if control.phase.is_failed_over else control.partitions
+        stops = {topic: status.stop for (topic, _), status in sorted(reported.items(), reverse=True) if status.stop}
+    else:
+        stops = plan.stops
+    problems = {topic: stop.problem for topic, stop in stops.items() if stop.cause is not StopCause.SOURCE_DELETED}
+    for topic in plan.topics.values() if plan else ():
+        if topic.has_other_records:
+            problems[topic.source] = f"topic {topic.target} on the target has records that the mirror did not write"
+    return problems
+
+
+def _skipped(
+    definition: MirrorDefinition, topics: Collection[str], opposite: Collection[OppositeMirror]
+) -> dict[str, tuple[AccountReason, str]]:
+    """The requested topics that the mirror skips. Applications may write to the copies of a failed-over mirror."""
+    copied_by = {
+        name: mirror
+        for mirror in opposite
+        if mirror.definition.has_prefix or (definition.has_prefix and mirror.failed_over_ms is None)
+        for name in mirror.copies
+    }
+    aliases = [mirror.definition.source_alias for mirror in opposite]
+    written = {
+        name
+        for alias in aliases
+        for name in (HEARTBEATS_TOPIC, f"{alias}.{HEARTBEATS_TOPIC}", checkpoints_topic(alias))
+    }
+    skipped = {}
+    for name in (name for name in topics if is_requested(definition, name)):
+        if (mirror := copied_by.get(name)) is not None:
+            skipped[name] = AccountReason.LOOP if mirror.failed_over_ms is None else AccountReason.PREFIXED_COPY, ""
+        elif (sentence := skip_reason(definition, name)) is None:
+            continue
+        elif name in written:
+            skipped[name] = AccountReason.INTERNAL, ""
+        elif definition.has_prefix and f".{definition.target_alias}." in f".{name}":
+            skipped[name] = AccountReason.PREFIXED_COPY, ""
+        else:
+            skipped[name] = AccountReason.SERVICE_TOPIC, sentence
+    return skipped

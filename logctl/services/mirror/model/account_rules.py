@@ -1,0 +1,159 @@
+"""Puts each item of a source's inventory into its class of the account. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Final
+
+from logctl.client.admin.group_kinds import SHARE
+from logctl.client.names import matches
+from logctl.client.positions import TopicPartition
+from logctl.services.mirror.model.account import AccountClass, AccountItem, AccountKind, AccountReason, SourceAccount
+from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.group_records import GroupPartition, GroupRecord
+from logctl.services.mirror.model.group_rules import is_followed, original_topic
+from logctl.services.mirror.model.names import GROUP_PREFIX
+from logctl.services.mirror.model.selection import is_never_copied
+from logctl.services.mirror.model.source_inventory import InventoryGroup, SourceInventory
+
+_WITH_OFFSETS: Final = ("classic", "consumer", "streams", SHARE)
+
+
+@dataclass
+class MirrorCoverage:
+    """What a mirror does with the topics and groups that its patterns select. Topics have the source's names.
+
+    `topics` are copied. `uncopied`: the reason and the sentence of topics that are skipped or stopped. The mirror has
+    not found the remaining topics yet. `group_records` as stored; `moves_all_groups` counts a group without a record
+    as copied, as in a dry run. `moved_groups` were moved by the failover."""
+
+    topics: Collection[str] = ()
+    uncopied: Mapping[str, tuple[AccountReason, str]] = field(default_factory=dict)
+    group_records: Mapping[GroupPartition, GroupRecord] = field(default_factory=dict)
+    moves_all_groups: bool = False
+    active_on_target: Collection[str] = ()
+    moved_groups: Collection[str] = ()
+    is_failed_over: bool = False
+
+    @property
+    def reason_of_new_item(self) -> AccountReason:
+        return AccountReason.AFTER_FAILOVER if self.is_failed_over else AccountReason.NOT_YET
+
+
+def classify(definition: MirrorDefinition, inventory: SourceInventory, coverage: MirrorCoverage) -> SourceAccount:
+    """The account of the topics, groups, users and quotas. `with_items` adds ACLs and schema subjects."""
+    topics = {name: topic_item(definition, name, holds, coverage) for name, holds in inventory.topics.items()}
+    for name in coverage.uncopied.keys() - topics.keys():  # named by --topic, and hidden from the user
+        if coverage.uncopied[name][0] is AccountReason.STOPPED:
+            topics[name] = topic_item(definition, name, None, coverage)
+    groups = [_group_item(definition, name, group, topics, coverage) for name, group in inventory.groups.items()]
+    others = [
+        AccountItem(kind, name, AccountReason.NOT_SUPPORTED, is_selected=False)
+        for kind, names in ((AccountKind.USER, inventory.users), (AccountKind.QUOTA, inventory.quotas))
+        for name in names
+    ]
+    return with_items(SourceAccount((), dict(inventory.unlisted)), [*topics.values(), *groups, *others])
+
+
+def with_items(account: SourceAccount, items: Iterable[AccountItem]) -> SourceAccount:
+    order = {kind: number for number, kind in enumerate(AccountKind)}
+    merged = sorted((*account.items, *items), key=lambda item: (order[item.kind], item.name))
+    return account._replace(items=tuple(merged))
+
+
+def topic_rule(definition: MirrorDefinition, topic: str) -> str | None:
+    """The operator's rule that excludes the topic."""
+    if pattern := next((pattern for pattern in definition.excluded_topics if matches(topic, (pattern,))), None):
+        return f"--exclude {pattern}"
+    return None if matches(topic, definition.topics) else "not matched by --topic"
+
+
+def group_rule(definition: MirrorDefinition, group: str) -> str | None:
+    """The operator's rule that excludes the group. A group's name may contain the characters of a pattern."""
+
+    def matching(patterns: Sequence[str]) -> list[str]:
+        return [pattern for pattern in patterns if pattern == group or matches(group, (pattern,))]
+
+    if patterns := matching(definition.excluded_groups):
+        return f"--exclude-group {patterns[0]}"
+    return None if matching(definition.groups) else "not matched by --group"
+
+
+def topic_item(definition: MirrorDefinition, name: str, holds: bool | None, coverage: MirrorCoverage) -> AccountItem:
+    item = AccountItem(AccountKind.TOPIC, name, holds_data=holds)
+    reason, sentence = coverage.uncopied.get(name, (None, ""))
+    if is_never_copied(name) or reason is AccountReason.INTERNAL:
+        return item._replace(reason=AccountReason.INTERNAL, is_selected=False)
+    if rule := topic_rule(definition, name):
+        return item._replace(reason=AccountReason.RULE, detail=rule, is_selected=False)
+    if reason is not None:
+        return item._replace(reason=reason, detail=sentence, is_selected=reason is not AccountReason.LOOP)
+    return item if name in coverage.topics else item._replace(reason=coverage.reason_of_new_item)
+
+
+def _group_item(
+    definition: MirrorDefinition,
+    name: str,
+    group: InventoryGroup,
+    topics: Mapping[str, AccountItem],
+    coverage: MirrorCoverage,
+) -> AccountItem:
+    """Offsets in a topic that the source does not list belong to a topic that was deleted meanwhile."""
+    offsets = {partition: offset for partition, offset in (group.offsets or {}).items() if partition[0] in topics}
+    read = [topics[topic] for topic in sorted({topic for topic, _ in offsets})]
+    mirrored = {
+        topic.name
+        for topic in read
+        if topic.reason is None or topic.is_outstanding or original_topic(definition, topic.name)
+    }
+    uncopied = [topic for topic in read if topic.name not in mirrored]
+    item = AccountItem(
+        AccountKind.GROUP,
+        name,
+        holds_data=None if group.offsets is None else bool(offsets),
+        group_type=group.group_type,
+        uncopied_topics=tuple(topic.name for topic in uncopied),
+        reads_mirrored_topics=bool(mirrored),
+    )
+    if name.startswith(GROUP_PREFIX):
+        return item._replace(reason=AccountReason.INTERNAL, is_selected=False)
+    if rule := group_rule(definition, name):
+        return item._replace(reason=AccountReason.RULE, detail=rule, is_selected=False)
+    if group.offsets is None:
+        reason = AccountReason.UNREADABLE if is_followed(definition, name) else AccountReason.RESERVED_NAME
+        return item._replace(reason=reason, detail=group.problem if reason is AccountReason.UNREADABLE else "")
+    if not offsets:
+        is_consumer = group.group_type in _WITH_OFFSETS
+        return item._replace(reason=AccountReason.NO_OFFSETS if is_consumer else AccountReason.OTHER_PROTOCOL)
+    left = [topic for topic in uncopied if topic.is_selected]
+    if not mirrored and not left:
+        if excluded := [topic for topic in uncopied if topic.account_class is AccountClass.EXCLUDED]:
+            return item._replace(reason=AccountReason.TOPICS_EXCLUDED, detail=excluded[0].detail, is_selected=False)
+        return item._replace(reason=AccountReason.TOPICS_LEFT_BEHIND, is_selected=False)
+    if mirrored and not is_followed(definition, name):
+        return item._replace(reason=AccountReason.RESERVED_NAME)
+    if mirrored and group.group_type == SHARE:
+        return item._replace(reason=AccountReason.NOT_SUPPORTED)
+    unmoved = _unmoved(name, {place: offset for place, offset in offsets.items() if place[0] in mirrored}, coverage)
+    if unmoved is None and any(topic.is_outstanding for topic in read):
+        unmoved = AccountReason.NOT_MOVED
+    if left and unmoved is not AccountReason.ACTIVE_ON_TARGET:
+        return item._replace(reason=AccountReason.TOPICS_LEFT_BEHIND, next_reason=unmoved)
+    return item._replace(reason=unmoved)
+
+
+def _unmoved(group: str, offsets: Mapping[TopicPartition, int], coverage: MirrorCoverage) -> AccountReason | None:
+    """Why the group's offsets in mirrored topics are not on the target. A later commit on the source is only lag."""
+    if group in coverage.moved_groups:
+        return None
+    records = {partition: coverage.group_records.get((group, partition)) for partition in offsets}
+    if group in coverage.active_on_target:
+        is_carried = all(record and record.carried == offsets[partition] for partition, record in records.items())
+        return None if is_carried else AccountReason.ACTIVE_ON_TARGET
+    if coverage.moves_all_groups:
+        return None
+    if any(record is None or record.source_offset is None for record in records.values()):
+        return coverage.reason_of_new_item
+    is_carried = all(record and record.carried == record.source_offset for record in records.values())
+    return None if is_carried else AccountReason.NOT_MOVED
