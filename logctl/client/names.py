@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Sequence
-from fnmatch import fnmatchcase
 from typing import Any, Final
 
 from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.patterns import is_pattern
 from logctl.tier.names import METADATA_TOPIC
 
 _LEGAL_NAME: Final = re.compile(r"[a-zA-Z0-9._-]{1,249}")
@@ -29,16 +29,6 @@ def check_name(name: str) -> None:
             f"{name!r} is not a valid topic name",
             "use 1 to 249 letters, digits, '.', '_' or '-' in a topic name; the names '.' and '..' are not allowed",
         )
-
-
-def is_pattern(name: str) -> bool:
-    """Does it hold one of the shell's wildcards? None of them is legal in a topic's name."""
-    return any(character in name for character in "*?[")
-
-
-def matches(name: str, patterns: Iterable[str]) -> bool:
-    """Whether the name matches one of the shell patterns."""
-    return any(fnmatchcase(name, pattern) for pattern in patterns)
 
 
 def refuse_patterns(names: Iterable[str], flag: str = "--matching") -> None:

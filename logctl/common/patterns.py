@@ -12,6 +12,7 @@ from functools import lru_cache
 from typing import Final, NamedTuple
 
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
+from logctl.common.regex_spelling import looks_like_regex, shell_spelling, with_literal_dots
 
 EVERYTHING: Final = "*"
 _SHOWN_NAMES: Final = 5
@@ -20,6 +21,11 @@ _SHOWN_NAMES: Final = 5
 def is_pattern(text: str) -> bool:
     """Whether the text has a wildcard. No wildcard is legal in a topic's name."""
     return any(character in text for character in "*?[")
+
+
+def may_be_pattern(text: str) -> bool:
+    """Whether only the existing names can tell a name from a pattern or a regular expression."""
+    return is_pattern(text) or looks_like_regex(text)
 
 
 def literal_prefix(pattern: str) -> str:
@@ -57,11 +63,7 @@ def _matcher(patterns: tuple[str, ...]) -> Callable[[str], bool]:
 @lru_cache(maxsize=256)
 def _regex_reading(pattern: str) -> tuple[str, ...]:
     """Return what a pattern with '.*' would mean as a regular expression, as shell patterns."""
-    if ".*" not in pattern:
-        return ()
-    from logctl.common.regex_spelling import shell_spelling
-
-    return tuple(shell_spelling(pattern) or ())
+    return tuple(shell_spelling(pattern) or ()) if ".*" in pattern else ()
 
 
 # -- checks ----------------------------------------------------------------------------------------------------------
@@ -122,6 +124,13 @@ def report_patterns(
             warn(finding.sentence)
 
 
+def report_listed(patterns: Iterable[str], names: Iterable[str], noun: str, warn: Callable[[str], None]) -> None:
+    """As `report_patterns`, for a listing in which a missing exact name is no error and is reported too."""
+    for finding in checked_patterns(patterns, names, noun):
+        if finding.pattern != EVERYTHING:
+            warn(finding.sentence)
+
+
 def require_matches(
     patterns: Iterable[str], names: Iterable[str], noun: str, option: str = "", hint: str = ""
 ) -> list[str]:
@@ -135,8 +144,6 @@ def require_matches(
 
 
 def _finding(pattern: str, existing: Collection[str], noun: str, option: str) -> PatternFinding | None:
-    from logctl.common.regex_spelling import looks_like_regex, shell_spelling, with_literal_dots
-
     selected = set(matching(existing, [pattern])) if is_pattern(pattern) else set()
     label = f"{option} {pattern}".lstrip()
     if not selected and looks_like_regex(pattern):

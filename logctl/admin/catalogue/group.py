@@ -122,8 +122,12 @@ def list_(session: Session, groups: Patterns = (), *, state: States = None, kind
     Replaces kafka-groups --list, and --list of kafka-consumer-groups, kafka-share-groups and kafka-streams-groups.
     """
     from logctl.admin.groups.groups import list_groups
+    from logctl.common.patterns import is_pattern, report_listed
 
     found = list_groups(session.cluster, _selection(groups, (), state, kind), session.deadline)
+    if not (state or kind or found.failures):
+        names = [name for name in groups if not is_pattern(name)]
+        report_listed(names, (group.name for group in found.groups), "group", session.cluster.warn_operator)
     return LISTED.view([listed(group) for group in found.groups], found.failures, cluster_id=found.cluster_id)
 
 
@@ -290,7 +294,7 @@ def _check_topics(session: Session, topics: tuple[str, ...]) -> None:
     reason, says when groups are hidden from the user."""
     from logctl.admin.groups.topic_usage import hidden_groups
     from logctl.admin.topics.topics import TopicSelection, list_topics
-    from logctl.client.names import is_pattern
+    from logctl.common.patterns import is_pattern
 
     if pattern := next(filter(is_pattern, topics), None):
         raise UsageError(

@@ -25,6 +25,7 @@ from logctl.admin.transactions.listing import (
 )
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import LogctlError, UsageError
+from logctl.common.patterns import unmatched_regex
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation
@@ -78,6 +79,9 @@ def list_(
         state = OPEN_STATES  # brokers measure from the start of an id's last transaction, also after its end
     wanted = Wanted(checked_states(state), producer_id, longer_ms, pattern)
     found = select_transactions(session.cluster, wanted, session.deadline)
+    if pattern is not None and not (found.transactions or found.failures):
+        noun = "transactional id that the other options select" if state or producer_id else "transactional id"
+        session.cluster.warn_operator(unmatched_regex(pattern, noun, "--pattern").sentence)
     items: list[ListedTransaction] = [
         {
             "name": one.transactional_id,

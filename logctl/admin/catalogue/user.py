@@ -43,17 +43,18 @@ def list_(
 
     Replaces kafka-configs --describe --entity-type users.
     """
-    from logctl.admin.topics.topics import TopicSelection
     from logctl.client.admin.users import list_users
+    from logctl.common.patterns import is_pattern, matches, report_patterns
 
-    chosen = TopicSelection(names)
     found = list_users(session.cluster, session.deadline)
-    users = [user for user in found.users if chosen.includes(user.name, False)]
+    existing = [*(user.name for user in found.users), *found.failures]
+    report_patterns(names, existing, "user", session.cluster.warn_operator)
+    users = [user for user in found.users if not names or matches(user.name, names)]
     failures: dict[str, LogctlError] = {
-        name: error for name, error in found.failures.items() if chosen.includes(name, False)
+        name: error for name, error in found.failures.items() if not names or matches(name, names)
     }
-    for name in chosen.exact():
-        if name not in failures and all(user.name != name for user in users):
+    for name in names:
+        if not is_pattern(name) and name not in existing:
             failures[name] = OperationFailed(f"user {name} does not exist", "run `logctl user list` to list the users")
     if failures and not users:
         raise next(iter(failures.values()))

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import fnmatch
 from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
@@ -10,8 +9,9 @@ from logctl.admin.configs.changes import ChangeSettings, Edit
 from logctl.admin.configs.input import from_file, refer_secrets
 from logctl.admin.contexts.session import Session
 from logctl.client.admin.configs import ALL_BROKERS, Entity, existing
-from logctl.client.names import is_pattern, refuse_patterns
-from logctl.common.errors import OperationFailed, UsageError
+from logctl.client.names import refuse_patterns
+from logctl.common.errors import UsageError
+from logctl.common.patterns import is_pattern, matching, require_matches
 
 _WAYS: Final = (
     "use --topic NAME, --broker ID, --broker-defaults, --group NAME, --client-metrics NAME or --broker-logger ID"
@@ -59,11 +59,10 @@ class Named(NamedTuple):
 
 
 def _matching(session: Session, pattern: str) -> list[Entity]:
-    known = existing(session.cluster, "topic", session.deadline)
-    chosen = [entity for entity in known if fnmatch.fnmatchcase(entity.name, pattern)]
-    if not chosen:
-        raise OperationFailed(f"no topic matches {pattern}", "run `logctl topic list` to list the topics")
-    return chosen
+    known = {entity.name: entity for entity in existing(session.cluster, "topic", session.deadline)}
+    for sentence in require_matches([pattern], known, "topic"):
+        session.cluster.warn_operator(sentence)
+    return [known[name] for name in matching(known, [pattern])]
 
 
 def named_by(names: Mapping[str, Sequence[str]], patterns: Sequence[str] = (), broker_defaults: bool = False) -> Named:

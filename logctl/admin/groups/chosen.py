@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-import fnmatch
-from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.groups import GroupSelection, list_groups
 from logctl.admin.groups.operations import DeleteGroups
-from logctl.client.names import is_pattern
 from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.patterns import is_pattern, matching, report_patterns, require_matches
 
 
 class ChosenGroups(NamedTuple):
@@ -37,18 +35,18 @@ class ChosenGroups(NamedTuple):
             raise failure
         existing = [group.name for group in found.groups]
         for name in self.names:
-            if is_pattern(name) and name not in existing and not (if_exists and not _matching(existing, [name])):
+            if is_pattern(name) and name not in existing and not (if_exists and not matching(existing, [name])):
                 hint = f"to select every matching group, use --matching '{name}'"
                 raise OperationFailed(f"group {name} does not exist", hint)
-        matched = existing if self.every else _matching(existing, self.patterns)
+        matched = existing if self.every else matching(existing, self.patterns)
+        if if_exists and (self.names or matched):
+            report_patterns(self.patterns, existing, "group", session.cluster.warn_operator)
+        else:
+            for sentence in require_matches(self.patterns, existing, "group"):
+                session.cluster.warn_operator(sentence)
         if not (self.names or matched):
-            what = f"no group matches {' or '.join(self.patterns)}" if self.patterns else "there are no groups"
-            raise OperationFailed(what, "run `logctl group list` to list the groups")
+            raise OperationFailed("there are no groups", "run `logctl group list` to list the groups")
         return tuple(dict.fromkeys([*self.names, *matched]))
-
-
-def _matching(names: Iterable[str], patterns: Sequence[str]) -> list[str]:
-    return [name for name in names if any(fnmatch.fnmatchcase(name, pattern) for pattern in patterns)]
 
 
 class DeleteChosen(NamedTuple):

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import fnmatch
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
@@ -16,9 +15,10 @@ from logctl.client.admin.group_kinds import Group
 from logctl.client.admin.groups import GroupOverview, describe, list_broker_groups
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Backoff, Deadline
-from logctl.client.names import is_pattern, near_names
+from logctl.client.names import near_names
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import LogctlError, OperationFailed
+from logctl.common.patterns import is_pattern, matches, may_be_pattern, report_patterns
 from logctl.wire import errors
 
 
@@ -34,14 +34,12 @@ class GroupSelection(NamedTuple):
             return False
         if self.kinds and group.kind.lower() not in self.kinds:
             return False
-        return not self.names or any(
-            group.name == pattern or fnmatch.fnmatchcase(group.name, pattern) for pattern in self.names
-        )
+        return not self.names or matches(group.name, self.names)
 
     @property
     def only_names(self) -> bool:
         """Nothing but names that must exist: the cluster need not be asked which groups it has."""
-        return bool(self.names) and not (self.states or self.kinds or any(map(is_pattern, self.names)))
+        return bool(self.names) and not (self.states or self.kinds or any(map(may_be_pattern, self.names)))
 
 
 class FoundGroups(NamedTuple):
@@ -72,6 +70,7 @@ def served_groups(cluster: Cluster, selection: GroupSelection, deadline: Deadlin
     pending = set(cluster.refresh(deadline).brokers)
     groups: dict[str, GroupOverview] = {}
     failures: dict[str, LogctlError] = {}
+    existing: set[str] = set()
     backoff = Backoff()
     while pending:
         gathered = list_broker_groups(cluster, pending, deadline.at_most(deadline.left_s / 2))
@@ -85,11 +84,14 @@ def served_groups(cluster: Cluster, selection: GroupSelection, deadline: Deadlin
                 subject = f"cannot list the groups of broker {node_id}"
                 failures[f"broker {node_id}"] = refusal(subject, listed.error_code)
             else:
+                existing.update(group.name for group in listed.groups)
                 groups.update((group.name, group) for group in listed.groups if selection.includes(group))
         failures.update(_silent(gathered.missing))
         pending = loading
         if pending:
             backoff.pause(deadline)
+    if not failures:
+        report_patterns(selection.names, existing, "group", cluster.warn_operator)
     return FoundGroups([groups[name] for name in sorted(groups)], failures, cluster.cluster_id)
 
 

@@ -6,7 +6,6 @@ empty group, and its refusal names the members.
 
 from __future__ import annotations
 
-import fnmatch
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple, NotRequired, TypedDict
 
@@ -21,6 +20,7 @@ from logctl.client.admin.group_kinds import IDLE_STATES, SHARE
 from logctl.client.names import or_near, refuse_patterns
 from logctl.client.positions import TopicPartition
 from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.patterns import matches, require_matches
 
 _NAMED = 8
 """So many partitions a sentence names; the others are in the list of changes."""
@@ -149,12 +149,11 @@ class CloneOffsets(NamedTuple):
                 "the offsets of share groups cannot be copied",
                 "run `logctl group reset` to set a share group's offsets",
             )
+        noun, hint = f"topic of group {self.source}", "run `logctl group lag` to list committed offsets"
+        warnings = tuple(require_matches(self.patterns, (topic for topic, _ in positions(source)), noun, hint=hint))
         held = {at: offset for at, offset in positions(source).items() if self._includes(at[0])}
         if not held:
-            raise OperationFailed(
-                f"group {self.source} has no committed offsets to copy",
-                "run `logctl group lag` to list committed offsets",
-            )
+            raise OperationFailed(f"group {self.source} has no committed offsets to copy", hint)
         current = positions(target)
         new = {at: offset for at, offset in held.items() if current.get(at) != offset}
         if not new:
@@ -162,15 +161,14 @@ class CloneOffsets(NamedTuple):
             return Plan(title, notes=(note,), cluster_id=snapshot.cluster_id)
         sentence = f"set group {self.target} to the offsets of group {self.source}: {moves_text(current, new)}"
         change, step = moving(self.target, target, new, sentence)
-        warnings: tuple[str, ...] = ()
         if is_live(source):
-            warnings = (f"group {self.source} is {source['state']}: its offsets may advance after they are copied",)
+            warnings += (f"group {self.source} is {source['state']}: its offsets may advance after they are copied",)
         wants = SnapshotRequest(resources=(group_resource(self.target),))
         return Plan(title, (change,), (step,), (), warnings, snapshot.cluster_id, wants)
 
     def _includes(self, topic: str) -> bool:
         everything = not (self.topics or self.patterns)
-        return everything or topic in self.topics or any(fnmatch.fnmatchcase(topic, one) for one in self.patterns)
+        return everything or topic in self.topics or matches(topic, self.patterns)
 
 
 # -- forgetting --------------------------------------------------------------------------------------------------------

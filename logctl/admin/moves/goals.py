@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from fnmatch import fnmatchcase
 from types import MappingProxyType
 from typing import Final, NamedTuple
 
@@ -14,8 +13,9 @@ from logctl.admin.moves.facts import MoveFacts, facts_of, room_bytes
 from logctl.admin.moves.held import HeldPartition, every_partition, listed, refuse_leaderless, refuse_unknown
 from logctl.admin.moves.reassignments import MOVES, TargetReplicas
 from logctl.admin.wording import counted
-from logctl.client.names import check_name, is_pattern, legal, matches, unknown_topics
+from logctl.client.names import check_name, legal, unknown_topics
 from logctl.common.errors import Declined, OperationFailed, UsageError
+from logctl.common.patterns import is_pattern, matches, refuse_regexes, require_matches
 
 SELECTED: Final = "*"
 """In `MoveGoal.factors`: every topic that `topics` selects."""
@@ -108,6 +108,8 @@ class MoveGoal(NamedTuple):
             )
         if len(set(self.to_brokers)) < len(self.to_brokers):
             raise UsageError(f"a broker is named twice in --to-brokers {','.join(map(str, self.to_brokers))}")
+        for option, names in (("--topic", self.topics), ("--pin", self.pinned)):
+            refuse_regexes((name for name in names if not is_pattern(name)), option)
         for name in self.topics:
             if not is_pattern(name) and not legal(name):
                 hint = "repeat --topic for each topic; `logctl reassign move` moves single partitions"
@@ -121,6 +123,15 @@ class MoveGoal(NamedTuple):
         if not self.topics:
             return set(snapshot.topics)
         return {name for name in snapshot.topics if matches(name, self.topics) and not matches(name, self.pinned)}
+
+    def pattern_warnings(self, snapshot: Snapshot) -> list[str]:
+        """Return the warnings about the patterns of topics. Raises as `require_matches`."""
+        options = {"--topic": self.topics, "--pin": self.pinned}
+        return [
+            sentence
+            for option, names in options.items()
+            for sentence in require_matches(filter(is_pattern, names), snapshot.topics, "topic", option)
+        ]
 
     def factors_of(self, snapshot: Snapshot) -> dict[str, int]:
         """Return the replication factors that were asked for, by topic."""
@@ -198,9 +209,7 @@ class MoveGoal(NamedTuple):
         named = [name for name in (*self.factors, *self.pinned, *self.topics) if not is_pattern(name)]
         if missing := [name for name in named if name not in snapshot.topics]:
             raise unknown_topics(missing, tuple(snapshot.topics))
-        for pattern in filter(is_pattern, self.topics):
-            if not any(fnmatchcase(name, pattern) for name in snapshot.topics):
-                raise OperationFailed(f"no topic matches --topic {pattern}", "list the topics with `logctl topic list`")
+        self.pattern_warnings(snapshot)
         if self.topics and not self.selected(snapshot):
             raise UsageError("--pin keeps every topic that --topic selects where it is")
         if (factor := max(self.factors.values(), default=0)) > len(snapshot.brokers):

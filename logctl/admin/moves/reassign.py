@@ -56,6 +56,8 @@ class Reassign(NamedTuple):
         moves = found.plan(report["name"], elects=True)
         parts = moves, moves_in_file(self.listed, found.facts, self.limits.allowed)
         plan = joined_plans(report["name"], parts, snapshot.cluster_id)
+        if self.goal is not None:
+            plan = plan._replace(warnings=(*self.goal.pattern_warnings(snapshot), *plan.warnings))
         if not plan.steps:
             warnings = tuple(dict.fromkeys((*plan.warnings, *report["risks"])))
             return plan._replace(notes=(f"no replica has to move in order to {plan.title}",), warnings=warnings)

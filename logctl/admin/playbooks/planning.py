@@ -9,7 +9,6 @@ risk. A wrong argument, host or expression is refused wherever it stands.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from fnmatch import fnmatchcase
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.consequence import Consequence
@@ -48,6 +47,7 @@ from logctl.admin.playbooks.runs import PlaybookRecord, plans_of, taken_up
 from logctl.admin.playbooks.spelling import playbook_spelling
 from logctl.admin.playbooks.variables import PlaybookVariables, item_name
 from logctl.common.errors import DeadlineExceeded, LogctlError, Unreachable, UsageError
+from logctl.common.patterns import matches
 
 CHANGES: Final = "changes"
 NOTHING: Final = "nothing to do"
@@ -383,7 +383,7 @@ def _depends(earlier_key: str, key: str) -> str:
 def refuse_other_context(session: Session, playbook: Playbook) -> None:
     """Raises UsageError where the playbook's `contexts` exclude the session's context."""
     context = session.context or ""
-    if playbook.contexts and not any(fnmatchcase(context, pattern) for pattern in playbook.contexts):
+    if playbook.contexts and not matches(context, playbook.contexts):
         here = f"the context is {context}" if context else "no context is selected"
         raise UsageError(
             f"playbook {playbook.name} may run only in contexts {', '.join(playbook.contexts)}, but {here}",

@@ -56,6 +56,7 @@ from logctl.admin.playbooks.retries import read_retries
 from logctl.admin.plugins import load
 from logctl.common.errors import UsageError
 from logctl.common.files.text import read_text
+from logctl.common.patterns import refuse_regexes
 
 _NAME: Final = re.compile(r"[a-z][a-z0-9-]*")
 _VARIABLE: Final = re.compile(r"[a-z][a-z0-9_]*")
@@ -123,6 +124,9 @@ class _Reader:
         steps = self._steps(fields["steps"], _Scope(known | _RESERVED, types, secrets))
         description = fields["description"].text()
         contexts = fields["contexts"].texts() if "contexts" in fields else ()
+        if contexts:
+            with self._collecting(), fields["contexts"].locating_errors():
+                refuse_regexes(contexts)
         self._faults.raise_any()
         return Playbook(name, description, parameters, contexts, steps, text, source, tuple(_foreign_templates(top)))
 

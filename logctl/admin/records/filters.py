@@ -6,12 +6,13 @@ UTF-8 take part as they are: each stands for a character that matches '?' and '.
 
 from __future__ import annotations
 
-import fnmatch
 import re
 from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
 from logctl.common.errors import UsageError
+from logctl.common.patterns import is_pattern, regex_hint, text_matcher
+from logctl.common.regex_spelling import looks_like_regex, shell_spelling
 from logctl.wire.records import Record
 
 Keep = Callable[[Record], bool]
@@ -44,11 +45,23 @@ class Filters(NamedTuple):
             return lambda record: not all(test(record) for test in tests)
         return tests[0] if len(tests) == 1 else lambda record: all(test(record) for test in tests)
 
+    def warnings(self) -> Iterable[str]:
+        """Yield a sentence for each shell pattern that looks like a regular expression. Keys and headers can hold any
+        text, so none is refused."""
+        given = [("--key", self.key or ""), *(("--header", text.partition("=")[2]) for text in self.headers)]
+        for option, pattern in given:
+            if looks_like_regex(pattern) and (is_pattern(pattern) or pattern.startswith("^") or "\\" in pattern):
+                spelling = shell_spelling(pattern) or []
+                advice = [f"write '{spelling[0]}'"] if len(spelling) == 1 else []
+                advice += ["use --key-regex"] if option == "--key" else []
+                problem = f"{option} takes a shell pattern, but {pattern} looks like a regular expression"
+                yield f"{problem}; {' or '.join(advice)}" if advice else problem
+
     def _tests(self) -> Iterable[Keep]:
         if self.tombstones:
             yield lambda record: record.value is None
         if self.key is not None:
-            yield _of_key(_pattern(self.key))
+            yield _of_key(text_matcher(self.key))
         if self.key_regex is not None:
             yield _of_key(_expression("--key-regex", self.key_regex))
         if self.value_regex is not None:
@@ -59,15 +72,11 @@ class Filters(NamedTuple):
             yield self.search
 
 
-def _pattern(pattern: str) -> Matches:
-    return re.compile(fnmatch.translate(pattern)).match
-
-
 def _expression(flag: str, text: str) -> Matches:
     try:
         return re.compile(text, re.DOTALL).search
     except re.error as error:
-        raise UsageError(f"{flag}: {text!r} is not a regular expression: {error}") from None
+        raise UsageError(f"{flag}: {text!r} is not a regular expression: {error}", regex_hint(text)) from None
 
 
 def _text(data: bytes) -> str:
@@ -88,7 +97,7 @@ def _of_headers(text: str) -> Keep:
         raise UsageError(f"--header {text}: a header filter has the form name or name=pattern")
     if not equals:
         return lambda record: any(found == name for found, _ in record.headers)
-    matches = _pattern(pattern)
+    matches = text_matcher(pattern)
     return lambda record: any(
         found == name and value is not None and bool(matches(_text(value))) for found, value in record.headers
     )

@@ -2,7 +2,7 @@
 or exported.
 
     key, value           all of it
-    header:NAME          the value of this header, in upper or lower case
+    header:NAME          the value of this header, in upper or lower case; NAME may be a shell pattern
     value:$.card         a value in the JSON of the value, which Avro and Protobuf are decoded to; $..card: at any depth
     key:$.id             the same of the key
 
@@ -14,17 +14,21 @@ its name and by its JSON name. Names match in any case, as in SQL, whose results
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterable
+from functools import lru_cache
 from typing import Any, Final
 
 from logctl.admin.records.json_path import JsonPath
 from logctl.admin.records.record_fields import HEADER, KEY, VALUE, RecordField, parse_field
 from logctl.admin.records.text import DecodedJson
 from logctl.common.errors import UsageError
+from logctl.common.patterns import matches_either_reading, may_be_pattern, refuse_regexes
 from logctl.wire.records import Record
 
 MASK: Final = "***"
 _SEARCHED_BYTES_MAX: Final = 1 << 20
+_BRACKETED_STEP: Final = re.compile(r"""\[(?:'[^']*'|"[^"]*"|[^]]*)\]""")
 
 Masked = Callable[[Record], Record]
 
@@ -38,11 +42,15 @@ def parse_masks(rules: Iterable[str], structure: Callable[[bytes], Any]) -> Mask
     headers = {field.header.lower() for field in fields if field.part == HEADER}
     key, value = (_rule([field for field in fields if field.part == part], structure) for part in (KEY, VALUE))
 
+    @lru_cache(maxsize=1024)
+    def is_masked(header: str) -> bool:
+        return matches_either_reading(header.lower(), headers)
+
     def masked(record: Record) -> Record:
         return record._replace(
             key=key(record.key),
             value=value(record.value),
-            headers=tuple((name, _hidden(data) if name.lower() in headers else data) for name, data in record.headers),
+            headers=tuple((name, _hidden(data) if is_masked(name) else data) for name, data in record.headers),
         )
 
     return masked
@@ -50,9 +58,24 @@ def parse_masks(rules: Iterable[str], structure: Callable[[bytes], Any]) -> Mask
 
 def _field(rule: str) -> RecordField:
     try:
-        return parse_field(rule)
+        field = parse_field(rule)
+        if field.part == HEADER:
+            refuse_regexes([field.header])
+        elif field.path is not None:
+            _refuse_field_patterns(rule)
+        return field
     except UsageError as error:
         raise UsageError(f"masking rule {rule!r}: {error.message}", error.hint) from None
+
+
+def _refuse_field_patterns(rule: str) -> None:
+    """A pattern in a JSON path would be taken for a field's name, and mask nothing. Raises UsageError."""
+    for name in _BRACKETED_STEP.sub(".", rule).split(".")[1:]:
+        if name != "*" and (may_be_pattern(name) or name == "+" or name.endswith("\\")):
+            raise UsageError(
+                f"{name} looks like a pattern, but a JSON path names its fields exactly",
+                f"give a rule for each field, separated by blanks; write ['{name}'] if the field has this name",
+            )
 
 
 def _hidden(data: bytes | None) -> bytes | None:

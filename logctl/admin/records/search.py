@@ -18,7 +18,6 @@ A text is literal unless a word of it has an operator. The table is also the das
 
 from __future__ import annotations
 
-import fnmatch
 import json
 import operator
 import re
@@ -30,6 +29,7 @@ from logctl.admin.records.decoding import PayloadDecoder
 from logctl.admin.records.literal_text import containing, literal_pattern
 from logctl.admin.records.record_fields import HEADER, KEY, RecordField, parse_field
 from logctl.common.errors import UsageError
+from logctl.common.patterns import text_matcher
 from logctl.wire.records import Record
 
 Keep = Callable[[Record], bool]
@@ -243,7 +243,7 @@ def _identical(operand: str) -> Callable[[Any], bool]:
 def _equal(operand: str) -> Callable[[Any], bool]:
     if not operand:
         return lambda value: value is None or value == ""
-    matches = re.compile(fnmatch.translate(operand)).match
+    matches = text_matcher(operand)
     number = _number(operand)
 
     def equal(value: Any) -> bool:

@@ -8,13 +8,13 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable
-from fnmatch import fnmatchcase
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.records.internal_topics import Fields, InternalReader
 from logctl.admin.records.numbers import NUMBER_FORMATS, number_text
 from logctl.admin.records.text import DecodedJson, DecodedNumber, Forms, Undecodable
 from logctl.common.errors import UsageError
+from logctl.common.patterns import matches, refuse_regexes
 from logctl.wire.records import Record
 
 FORMAT_PROPERTY: Final = "logctl.format"
@@ -31,7 +31,8 @@ def formats_of(topic: str, rules: Iterable[str]) -> Forms:
                 f"{FORMAT_PROPERTY}: the rule {rule!r} names no topic", "write a rule like clicks:key=long"
             )
         chosen = with_choices(forms, [choice])
-        forms = chosen if fnmatchcase(topic, pattern) else forms
+        refuse_regexes([pattern], f"{FORMAT_PROPERTY}:", [topic])
+        forms = chosen if matches(topic, [pattern]) else forms
     return forms
 
 

@@ -14,12 +14,12 @@ import hmac
 import os
 import shlex
 from collections.abc import Iterator, Sequence
-from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Final, NamedTuple
 
 from logctl.common.errors import AccessDenied, OperationFailed, UsageError
 from logctl.common.files.sizes import DOCUMENT_MAX_BYTES, read_file
+from logctl.common.patterns import matches
 
 _SSH_PORT: Final = 22
 _FOR_ALL: Final = Path("/etc/ssh/ssh_known_hosts")
@@ -155,7 +155,7 @@ def _matches(patterns: str, name: str) -> bool:
     for pattern in patterns.lower().split(","):
         negated = pattern.startswith("!")
         # Brackets surround a host with a port here: they are no sets of characters.
-        if fnmatchcase(name, pattern.removeprefix("!").replace("[", "[[]")):
+        if matches(name, [pattern.removeprefix("!").replace("[", "[[]")]):
             if negated:
                 return False
             found = True

@@ -2,25 +2,27 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.access import acls, quotas, users
-from logctl.admin.access.acl_rules import Filter
+from logctl.admin.access.acl_rules import Filter, Rule
 from logctl.admin.access.quotas import DEFAULT, Quota, exact
 from logctl.admin.changes.snapshot import SnapshotRequest, Topic, observe_topics
 from logctl.admin.contexts.services import find_service
 from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import StateSection, load
-from logctl.admin.state.files import SECTIONS, OwnerScope, RulePattern
+from logctl.admin.state.files import SECTIONS, OwnerScope, RulePattern, noun_of
+from logctl.admin.state.scope_patterns import scope_findings
 from logctl.admin.topics.service_topics import local_service_topics, service_content
 from logctl.client.admin.configs import OF_A_MOVE
 from logctl.client.admin.users import list_users
 from logctl.client.deadline import Deadline
 from logctl.client.link import NotOffered
-from logctl.client.names import is_pattern, unknown_topics
+from logctl.client.names import unknown_topics
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed
+from logctl.common.patterns import is_pattern
 
 
 class Exported(NamedTuple):
@@ -95,7 +97,7 @@ def _topics(
 ) -> list[dict[str, Any]]:
     snapshot = observe_topics(cluster, SnapshotRequest(None, configs=True), deadline)
     failures.update({name: one for name, one in snapshot.failures.items() if scope.covers("topics", name)})
-    for name in misnamed(scope.of("topics"), {*snapshot.topics, *snapshot.failures}):
+    for name in misnamed(cluster, scope, "topics", {*snapshot.topics, *snapshot.failures}):
         failures[name] = unknown_topics([name], list(snapshot.topics))
     chosen, local = sorted(snapshot.topics.items()), local_service_topics(snapshot.cluster_id)
     return [
@@ -106,9 +108,20 @@ def _topics(
     ]
 
 
-def misnamed(patterns: Iterable[str] | None, there: Iterable[str]) -> list[str]:
-    """The names among the patterns that do not exist."""
-    return [name for name in patterns or () if not is_pattern(name) and name not in there]
+def misnamed(cluster: Cluster, scope: OwnerScope, kind: str, existing: Collection[str]) -> list[str]:
+    """Return the exact names in the scope that do not exist, and warn of its patterns. Raises UsageError."""
+    names = []
+    for finding in scope_findings(scope.of(kind), noun_of(kind), existing):
+        if is_pattern(finding.pattern):
+            cluster.warn_operator(finding.sentence)
+        else:
+            names.append(finding.pattern)
+    return names
+
+
+def _report_scope(cluster: Cluster, scope: OwnerScope, kind: str, existing: Collection[Rule | str]) -> None:
+    for finding in scope_findings(scope.of(kind), noun_of(kind), existing):
+        cluster.warn_operator(finding.sentence)
 
 
 def topic_document(topic: Topic) -> dict[str, Any]:
@@ -123,13 +136,16 @@ def topic_document(topic: Topic) -> dict[str, Any]:
 def _rules(
     cluster: Cluster, scope: OwnerScope, deadline: Deadline, failures: dict[str, LogctlError]
 ) -> list[dict[str, Any]]:
-    return [rule._asdict() for rule in acls.list_rules(cluster, Filter(), deadline) if scope.covers("acls", rule)]
+    rules = acls.list_rules(cluster, Filter(), deadline)
+    _report_scope(cluster, scope, "acls", rules)
+    return [rule._asdict() for rule in rules if scope.covers("acls", rule)]
 
 
 def _quotas(
     cluster: Cluster, scope: OwnerScope, deadline: Deadline, failures: dict[str, LogctlError]
 ) -> list[dict[str, Any]]:
     found = quotas.list_quotas(cluster, deadline)
+    _report_scope(cluster, scope, "quotas", [str(quota.subject) for quota in found])
     return [quota_document(quota) for quota in found if scope.covers("quotas", str(quota.subject))]
 
 
@@ -146,7 +162,7 @@ def _users(
 ) -> list[dict[str, Any]]:
     found = list_users(cluster, deadline)
     failures.update({name: one for name, one in found.failures.items() if scope.covers("users", name)})
-    for name in misnamed(scope.of("users"), {*failures, *(user.name for user in found.users)}):
+    for name in misnamed(cluster, scope, "users", {*found.failures, *(user.name for user in found.users)}):
         failures[name] = users.unknown_user(name, [user.name for user in found.users])
     return [
         {"name": user.name, "mechanisms": list(user.mechanisms)}

@@ -27,7 +27,6 @@ two owners of one thing would undo each other's changes again and again. All the
 
 from __future__ import annotations
 
-import fnmatch
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
@@ -36,10 +35,12 @@ from logctl.admin.access.acl_rules import Rule, pattern_meant, word_from
 from logctl.admin.access.quotas import DEFAULT, ChangeQuota, Quota, Subject, in_order, parse_limit
 from logctl.admin.changes.documents import Value, files_of, read_documents
 from logctl.admin.plugins import load, plugins
+from logctl.admin.state.scope_patterns import scope_findings
 from logctl.admin.topics.changes import CreateTopic
 from logctl.client.admin.users import MECHANISMS
 from logctl.common.amounts import plain_setting
 from logctl.common.errors import UsageError
+from logctl.common.patterns import matches
 from logctl.security.acl import CLUSTER_NAME
 
 SECTIONS: Final = {section.name: section for plugin in plugins() for section in plugin.state_sections}
@@ -92,7 +93,12 @@ class Item(NamedTuple):
     where: str
 
     def __str__(self) -> str:
-        return f"{_CALLED.get(self.kind) or SECTIONS[self.kind].noun} {self.wanted}"
+        return f"{noun_of(self.kind)} {self.wanted}"
+
+
+def noun_of(kind: str) -> str:
+    """Return the word for one resource of a kind."""
+    return _CALLED.get(kind) or SECTIONS[kind].noun
 
 
 class RulePattern(NamedTuple):
@@ -104,7 +110,7 @@ class RulePattern(NamedTuple):
 
     def covers(self, rule: Rule) -> bool:
         values = (rule.principal, rule.resource_type, rule.resource_name)
-        return all(map(fnmatch.fnmatchcase, values, self))
+        return all(matches(value, [pattern]) for value, pattern in zip(values, self, strict=True))
 
 
 class OwnerScope(NamedTuple):
@@ -120,7 +126,7 @@ class OwnerScope(NamedTuple):
         patterns = self.of(kind) or ()
         if isinstance(thing, Rule):
             return any(pattern.covers(thing) for pattern in patterns)
-        return any(fnmatch.fnmatchcase(thing, pattern) for pattern in patterns)
+        return matches(thing, patterns)
 
     def names_topic(self, name: str) -> bool:
         """Whether the scope has the topic's own name, and not only a pattern that matches it."""
@@ -155,6 +161,16 @@ class Declared(NamedTuple):
     def scoped(self, kind: str) -> bool:
         """Is anything of this kind to be looked at beyond what is declared?"""
         return any(owner.limits(kind) for owner in self.owners)
+
+    def scope_warnings(self, kind: str, existing: Iterable[Rule | str]) -> list[str]:
+        """Return the warnings about the scopes' patterns of a kind. Raises UsageError for a regular expression."""
+        resources = [*existing, *(thing_of(item.wanted) for item in self.of(kind))]
+        warnings = []
+        for owner in self.owners:
+            patterns = [pattern for scope in owner.scopes for pattern in scope.of(kind) or ()]
+            place = f"owner {owner.name}'s `scope.{kind}` pattern"
+            warnings += [finding.sentence for finding in scope_findings(patterns, noun_of(kind), resources, place)]
+        return warnings
 
     def claimants(self, kind: str, thing: Rule | str) -> list[str]:
         """The owners whose scope covers it."""
@@ -231,6 +247,7 @@ def _refuse_conflicts(declared: Declared) -> None:
             raise UsageError(f"{item.where}: {item} is {twice}", f"declare {item} only once")
         thing, owner = thing_of(item.wanted), owners[item.owner]
         if owner.limits(item.kind) and not owner.covers(item.kind, thing):
+            declared.scope_warnings(item.kind, ())  # a regular expression would be the cause
             raise UsageError(
                 f"{item.where}: {item} is declared under `owner: {item.owner}`, "
                 f"but matches no pattern in that owner's `scope.{item.kind}`",

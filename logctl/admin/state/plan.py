@@ -17,7 +17,7 @@ reverse. A gap in access during the change is thereby avoided where the files th
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from logctl.admin.access import acls, quotas, users
@@ -213,6 +213,7 @@ def _topics(declared: Declared, snapshot: Snapshot, local_topics: Mapping[str, s
             part.refused.extend(_impossible(wanted, topic, where))
             _compare_topic(part, wanted, topic, snapshot)
     names = {item.wanted.name for item in _declared_topics(declared)}
+    part.warnings.extend(declared.scope_warnings("topics", snapshot.topics))
     scopes = [scope for owner in declared.owners for scope in owner.scopes]
     for name, topic in sorted(snapshot.topics.items()):
         if service_content(name, local_topics) and not any(scope.names_topic(name) for scope in scopes):
@@ -249,10 +250,11 @@ def is_undeclared(declared: Declared, part: KindPlan, kind: str, thing: Rule | s
 
 
 def undeclared_names(
-    report: KindPlan, declared: Declared, kind: str, noun: str, existing: Iterable[str]
+    report: KindPlan, declared: Declared, kind: str, noun: str, existing: Sequence[str]
 ) -> tuple[str, ...]:
     """Return the names of a service's section that `delete` would remove; an owner without the section removes none."""
     wanted = {str(item.wanted) for item in declared.of(kind)}
+    report.warnings.extend(declared.scope_warnings(kind, existing))
     names = []
     for name in (name for name in existing if name not in wanted):
         owners = declared.claimants(kind, name)
@@ -353,6 +355,7 @@ def _acls(declared: Declared, snapshot: Snapshot) -> KindPlan:
     if wanted:
         part.given.append(grant := acls.Grant(tuple(wanted)).plan(snapshot))
         part.warnings.extend(() if grant.steps else grant.warnings)
+    part.warnings.extend(declared.scope_warnings("acls", acls.rules_seen(snapshot)))
     extra = [
         rule
         for rule in acls.rules_seen(snapshot)
@@ -368,6 +371,7 @@ def _acls(declared: Declared, snapshot: Snapshot) -> KindPlan:
 
 def _quotas(declared: Declared, snapshot: Snapshot) -> KindPlan:
     part, seen = _part(), quotas.quotas_seen(snapshot)
+    part.warnings.extend(declared.scope_warnings("quotas", map(str, seen)))
     wanted = {item.wanted.subject: item.wanted for item in declared.items if isinstance(item.wanted, DeclaredQuota)}
     for subject, quota in wanted.items():
         have = seen.get(subject, {})
@@ -393,6 +397,7 @@ def _unlimited(
 
 def _users(declared: Declared, snapshot: Snapshot) -> KindPlan:
     part, seen = _part(), users.users_seen(snapshot)
+    part.warnings.extend(declared.scope_warnings("users", seen))
     wanted = {item.wanted.name: item for item in declared.items if isinstance(item.wanted, DeclaredUser)}
     for name, item in wanted.items():
         _compare_user(part, item, seen.get(name), snapshot)

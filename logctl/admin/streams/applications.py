@@ -14,7 +14,6 @@ be incomplete.
 
 from __future__ import annotations
 
-import fnmatch
 import re
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
@@ -28,9 +27,10 @@ from logctl.client.admin.group_kinds import CLASSIC, STREAMS, Group
 from logctl.client.admin.groups import GroupOverview, describe
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
-from logctl.client.names import is_pattern, legal, near_names
+from logctl.client.names import legal, near_names
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
+from logctl.common.patterns import is_pattern, matches, may_be_pattern, report_patterns
 
 _STREAM_TIME: Final = re.compile(r"(?:A[Qg]AA|A[fv]//)[A-Za-z0-9+/]{8,}=*")
 """Base64 of the version 1 or 2, a time or -1 as an int64, and the data of processors."""
@@ -59,7 +59,7 @@ class FoundApplications(NamedTuple):
 def find_applications(cluster: Cluster, names: Sequence[str], deadline: Deadline) -> FoundApplications:
     """The applications with these ids or shell patterns; all if there are none."""
     exact = [name for name in names if not is_pattern(name)]
-    searches = len(exact) < len(names) or not names
+    searches = any(map(may_be_pattern, names)) or not names
     partitions = {topic.name: len(topic.partitions) for topic in cluster.refresh(deadline, None).topics}
     ids_of = {topic: ids for topic in partitions if (ids := possible_ids(topic))}
     groups = _Groups(cluster, deadline)
@@ -67,7 +67,7 @@ def find_applications(cluster: Cluster, names: Sequence[str], deadline: Deadline
     if searches:
         groups.read_listed()
         found = {*groups.found, *filter(None, map(generated_by, ids_of))}
-        chosen |= {name for name in found if not names or any(fnmatch.fnmatchcase(name, text) for text in names)}
+        chosen |= {name for name in found if not names or matches(name, names)}
     ids_of = {topic: ids for topic, ids in ids_of.items() if not chosen.isdisjoint(ids)}
     groups.read({*chosen, *(name for ids in ids_of.values() for name in ids)})
     failures = {**groups.listing_failures, **groups.relevant_failures(chosen)}
@@ -79,6 +79,10 @@ def find_applications(cluster: Cluster, names: Sequence[str], deadline: Deadline
             applications.append(application)
         elif name in exact:
             failures[name] = _not_an_application(name, groups)
+    if searches and not groups.listing_failures:
+        others = found - chosen  # were not examined, and may be applications
+        existing = [*(application.name for application in applications), *(chosen & groups.failures.keys()), *others]
+        report_patterns(names, existing, "Kafka Streams application", cluster.warn_operator)
     return FoundApplications(applications, failures, partitions)
 
 

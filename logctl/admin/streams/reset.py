@@ -13,7 +13,6 @@ destroy other data, and keeping it could leave old state behind.
 
 from __future__ import annotations
 
-import fnmatch
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
@@ -25,9 +24,10 @@ from logctl.admin.groups.reset import ResetGroups, ResetScope, ResetTarget, Rese
 from logctl.admin.groups.reset_request import read_offsets_file
 from logctl.admin.streams.applications import StreamsApplication, find_applications, hidden_topics
 from logctl.admin.topics.changes import DeleteTopics
-from logctl.client.names import check_name, is_pattern
+from logctl.client.names import check_name
 from logctl.client.positions import TopicPartition
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, UsageError
+from logctl.common.patterns import checked_patterns, is_pattern, matching
 
 _NAMED: Final = 5
 
@@ -111,18 +111,19 @@ def choose_topics(
     """The topics to delete, and warnings about those that stay. `user_topics`: named as input or intermediate topics.
     Raises for a selection that is no internal topic of the application, and for an undecided doubt."""
     internal = [topic for topic in application.internal if topic not in user_topics]
-    for pattern in selected:
-        if not _matching(internal, [pattern]):
-            raise _not_internal(application, "--internal-topic", pattern)
-    for pattern in kept:  # a misspelt name would protect nothing
-        if not _matching([*application.internal, *application.foreign, *application.inputs], [pattern]):
-            raise _not_internal(application, "--keep-topic", pattern)
-    spared = _matching(internal, kept)
-    deleted = [topic for topic in (_matching(internal, selected) if selected else internal) if topic not in spared]
+    keepable = [*application.internal, *application.foreign, *application.inputs]
+    warnings = []
+    for option, patterns, topics in (("--internal-topic", selected, internal), ("--keep-topic", kept, keepable)):
+        for finding in checked_patterns(patterns, topics, "topic", option):
+            if finding.is_unmatched:  # a misspelt --keep-topic would protect nothing
+                raise _not_internal(application, option, finding.pattern)
+            warnings.append(finding.sentence)
+    spared = matching(internal, kept)
+    deleted = [topic for topic in (matching(internal, selected) if selected else internal) if topic not in spared]
     doubted = [topic for topic in deleted if application.internal[topic].doubt]
     if doubted and not selected:
         raise _undecided(application, doubted)
-    warnings = [
+    warnings += [
         f"topic {topic} is selected for deletion, although {application.internal[topic].doubt}"
         for topic in doubted[:_NAMED]
     ]
@@ -141,10 +142,6 @@ def choose_topics(
             f"these topics belong to another Kafka Streams application, {owner}, and are not deleted: {_some(topics)}"
         )
     return deleted, warnings
-
-
-def _matching(topics: Iterable[str], patterns: Sequence[str]) -> list[str]:
-    return [topic for topic in topics if any(fnmatch.fnmatchcase(topic, pattern) for pattern in patterns)]
 
 
 def _some(names: Sequence[str]) -> str:

@@ -20,7 +20,6 @@ import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
-from fnmatch import fnmatchcase
 from threading import Lock
 from typing import Final
 
@@ -38,6 +37,7 @@ from logctl.admin.wording import counted, listed
 from logctl.client.names import unknown_topics
 from logctl.client.positions import list_offsets
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed
+from logctl.common.patterns import matches, matching, refuse_regexes, report_patterns
 from logctl.tier import objects
 from logctl.tier.catalogue import PartitionSegments
 from logctl.tier.other_records import remedy
@@ -129,7 +129,7 @@ class TierVerifier:
 
     def verify(self, patterns: Sequence[str]) -> list[VerifiedTier]:
         def is_wanted(name: str) -> bool:
-            return not patterns or any(fnmatchcase(name, pattern) for pattern in patterns)
+            return not patterns or matches(name, patterns)
 
         folders, topics = self._store.folders(), self._topics(is_wanted)
         checks = {key: _TopicCheck(*key) for key, topic in topics.items() if is_wanted(key[0]) and _is_tiered(topic)}
@@ -139,7 +139,10 @@ class TierVerifier:
         stored = {key for key in map(objects.topic_of_folder, folders) if key is not None and is_wanted(key[0])}
         for key in filter(lambda key: is_wanted(key[0]), self._partitions.keys() | (stored & topics.keys())):
             checks.setdefault(key, _TopicCheck(*key))
-        _refuse_unmatched(patterns, [name for name, _ in checks], [name for name, _ in topics], self.failures)
+        existing = [name for name, _ in (*topics, *checks)]
+        refuse_regexes(patterns, names=(*existing, *self.failures))
+        _refuse_unmatched(patterns, [name for name, _ in checks], existing, self.failures)
+        report_patterns(patterns, (*existing, *self.failures), "topic", self._session.cluster.warn_operator)
         self._check_store(checks)
         self._catch_up()
         topics = self._topics(is_wanted)
@@ -360,8 +363,8 @@ def _refuse_unmatched(
     patterns: Sequence[str], checked: Sequence[str], existing: Sequence[str], failures: Mapping[str, LogctlError]
 ) -> None:
     for pattern in patterns:
-        if not any(fnmatchcase(name, pattern) for name in (*checked, *failures)):
-            if not any(fnmatchcase(name, pattern) for name in existing):
+        if not matching((*checked, *failures), [pattern]):
+            if not matching(existing, [pattern]):
                 raise unknown_topics([pattern], existing)
             raise OperationFailed(
                 f"{pattern} matches no topic that uses tiered storage or has remote segments",

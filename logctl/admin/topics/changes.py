@@ -27,6 +27,7 @@ from logctl.client.deadline import Backoff, Deadline
 from logctl.client.names import check_name, refuse_patterns, unknown_topics
 from logctl.client.routing import Cluster
 from logctl.common.errors import Declined, LogctlError, OperationFailed, UsageError
+from logctl.common.patterns import checked_patterns
 from logctl.tier.names import METADATA_TOPIC, TOPIC_SWITCH
 
 
@@ -331,8 +332,10 @@ class DeleteTopics(NamedTuple):
             raise unknown_topics(absent, snapshot.names or tuple(snapshot.topics))
         matched = [name for name in sorted(snapshot.topics) if name not in self.names and self._matches(name)]
         chosen = [snapshot.topics[name] for name in (*self.names, *matched) if name in snapshot.topics]
-        if not chosen and self._searches and not self.if_exists:
-            raise no_match(self._expressions)
+        findings = TopicSelection(regex=self.regex).findings(snapshot.topics)
+        findings += checked_patterns(self.patterns, snapshot.topics, "topic")
+        if not self.if_exists and (unmatched := [finding for finding in findings if finding.is_unmatched]):
+            raise no_match(unmatched)
         present = [topic for topic in chosen if self.internal or not topic.internal]
         if any(topic.internal for topic in chosen if topic.name in self.names) and not self.internal:
             raise _not_ours(next(topic.name for topic in chosen if topic.internal))
@@ -341,7 +344,10 @@ class DeleteTopics(NamedTuple):
             tuple(Change(Resource("topic", topic.name), _brief(topic), None) for topic in present),
             tuple(_deletion(topic) for topic in present),
             (*(f"topic {name} does not exist" for name in absent), *self._spared(chosen, present)),
-            tuple(f"topic {topic.name} is an internal topic" for topic in present if topic.internal),
+            (
+                *(finding.sentence for finding in findings),
+                *(f"topic {topic.name} is an internal topic" for topic in present if topic.internal),
+            ),
             snapshot.cluster_id,
             SnapshotRequest(tuple(topic.name for topic in present)),
         )
@@ -349,10 +355,6 @@ class DeleteTopics(NamedTuple):
     @property
     def _searches(self) -> bool:
         return bool(self.patterns) or self.regex is not None
-
-    @property
-    def _expressions(self) -> tuple[str, ...]:
-        return (*self.patterns, *([self.regex] if self.regex is not None else ()))
 
     def _matches(self, name: str) -> bool:
         return self._searches and TopicSelection(self.patterns, self.regex).includes(name, False)
@@ -364,10 +366,7 @@ class DeleteTopics(NamedTuple):
         return "delete " + (f"topic {only}" if only is not None else counted(len(present), "topic"))
 
     def _spared(self, chosen: list[Topic], present: list[Topic]) -> list[str]:
-        notes = [f"topic {topic.name} is an internal topic and is skipped" for topic in chosen if topic not in present]
-        if not chosen and self._searches:
-            notes.append(f"no topic matches {' or '.join(self._expressions)}")
-        return notes
+        return [f"topic {topic.name} is an internal topic and is skipped" for topic in chosen if topic not in present]
 
 
 def _not_ours(name: str) -> Declined:

@@ -11,16 +11,25 @@ page are gone before the next one comes.
 
 from __future__ import annotations
 
-import fnmatch
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Snapshot, SnapshotRequest, Topic, observe_topics, topic_from
 from logctl.client.deadline import Deadline
-from logctl.client.names import is_pattern, legal, unknown_topics
+from logctl.client.names import legal, unknown_topics
 from logctl.client.routing import Cluster
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
+from logctl.common.patterns import (
+    EVERYTHING,
+    PatternFinding,
+    checked_patterns,
+    is_pattern,
+    matches,
+    refuse_regexes,
+    regex_hint,
+    unmatched_regex,
+)
 
 if TYPE_CHECKING:
     from logctl.admin.topics.partitions import Moves
@@ -64,7 +73,7 @@ class TopicSelection(NamedTuple):
             return True
         if self.regex is not None and re.fullmatch(self.regex, name):
             return True
-        return name in self.names or any(fnmatch.fnmatchcase(name, pattern) for pattern in self.names)
+        return matches(name, self.names)
 
     def holds(self, topic: Topic) -> bool:
         if self.topic_id is not None and topic.id_text != self.topic_id:
@@ -72,11 +81,24 @@ class TopicSelection(NamedTuple):
         return self.includes(topic.name, topic.internal)
 
     def check(self) -> None:
-        """Raises UsageError for an expression that does not parse."""
+        """Raises UsageError for an expression that does not parse, or that stands in place of a name."""
+        refuse_regexes(self.exact())
         try:
             re.compile(self.regex or "")
         except re.error as error:
-            raise UsageError(f"{self.regex!r} is not a regular expression: {error}") from None
+            raise UsageError(
+                f"{self.regex!r} is not a regular expression: {error}", regex_hint(self.regex or "")
+            ) from None
+
+    def findings(self, existing: Collection[str]) -> list[PatternFinding]:
+        """Return the findings about the patterns. Raises UsageError for a regular expression among the names."""
+        findings = checked_patterns((name for name in self.names if is_pattern(name)), existing, "topic")
+        if self.regex is not None:
+            is_nested = any(character in self.regex for character in "([") or r"\|" in self.regex
+            for expression in [self.regex] if is_nested else filter(None, self.regex.split("|")):
+                if not any(map(re.compile(expression).fullmatch, existing)):
+                    findings.append(unmatched_regex(expression, "topic"))
+        return findings
 
 
 def selection_of(
@@ -98,9 +120,10 @@ def selection_of(
     return TopicSelection(tuple(names), regex, internal, topic_id, missing_ok)
 
 
-def no_match(patterns: Iterable[str]) -> OperationFailed:
+def no_match(findings: Sequence[PatternFinding]) -> OperationFailed:
     """The refusal for patterns that no topic matches."""
-    return OperationFailed(f"no topic matches {' or '.join(patterns)}", "run `logctl topic list` to list the topics")
+    hint = next((finding.hint for finding in findings if finding.hint), "run `logctl topic list` to list the topics")
+    return OperationFailed("; ".join(finding.message for finding in findings) or "no topic matches", hint)
 
 
 class FoundTopics(NamedTuple):
@@ -119,7 +142,7 @@ class FoundTopics(NamedTuple):
 def list_topics(cluster: Cluster, selection: TopicSelection, deadline: Deadline) -> FoundTopics:
     """The topics selected. Raises OperationFailed, with near names, when one that is named does not exist."""
     selection.check()
-    return _select(selection, observe_topics(cluster, selection.wants(), deadline))
+    return _select(selection, observe_topics(cluster, selection.wants(), deadline), cluster.warn_operator)
 
 
 def describe_topics(
@@ -201,7 +224,7 @@ def _described(cluster: Cluster, names: Iterable[str], deadline: Deadline) -> It
     return (list(map(topic_from, page)) for page in describe_topic_partitions(cluster, names, deadline))
 
 
-def _select(selection: TopicSelection, snapshot: Snapshot) -> FoundTopics:
+def _select(selection: TopicSelection, snapshot: Snapshot, warn: Callable[[str], None]) -> FoundTopics:
     chosen = [topic for _, topic in sorted(snapshot.topics.items()) if selection.holds(topic)]
     failures = {name: error for name, error in snapshot.failures.items() if selection.includes(name, False)}
     missing = [name for name in selection.exact() if name not in snapshot.topics and name not in failures]
@@ -215,8 +238,14 @@ def _select(selection: TopicSelection, snapshot: Snapshot) -> FoundTopics:
             raise unknown_topics(missing, existing)
         for name in missing:
             failures[name] = unknown_topics([name], existing)
-    if selection.patterns() and not (chosen or selection.missing_ok or selection.empty_ok):
-        raise no_match(selection.patterns())
+    if selection.patterns():
+        visible = [name for name, topic in snapshot.topics.items() if selection.internal or not topic.internal]
+        findings = selection.findings([*visible, *snapshot.failures])
+        if not (chosen or selection.missing_ok or selection.empty_ok):
+            raise no_match(findings)
+        for finding in findings:
+            if finding.pattern != EVERYTHING:
+                warn(finding.sentence)
     return FoundTopics(chosen, failures, snapshot.cluster_id)
 
 

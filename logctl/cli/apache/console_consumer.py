@@ -14,6 +14,7 @@ from logctl.cli.apache.session import class_properties, client_properties, conne
 from logctl.cli.apache.topic_patterns import topic_pattern
 from logctl.client.deadline import Deadline
 from logctl.common.errors import LogctlError, OperationFailed
+from logctl.common.patterns import unmatched_regex
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -196,6 +197,8 @@ def _topics(session: Session, given: GivenOptions) -> list[str]:
             expression = topic_pattern(include or "")
             every = session.cluster.refresh(session.renewed().deadline, None).topics
             found = [one for one in every if not one.is_internal and expression.fullmatch(one.name)]
+            if not found:
+                session.cluster.warn_operator(unmatched_regex(include or "", "topic", "--include").sentence)
         there = [one.name for one in found if one.partitions]
         if there or deadline.expired:
             return there

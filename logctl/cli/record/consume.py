@@ -16,7 +16,7 @@ import typer
 from logctl.cli.record.options import Isolation, NullValue, Partitions, Start, Stop, as_bytes, topics_of
 from logctl.cli.shell.command import streaming
 from logctl.common.durations import parse_duration_s
-from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -220,7 +220,10 @@ def consume_command(
     idle = idle if timeout_ms is None else f"{timeout_ms}ms"
     _check_group(group, count, partitions)
     terms, words = searched(session, search, invert)
-    keep = Filters(key, key_regex, grep, tuple(headers or ()), tombstones, invert, terms).keep()
+    filters = Filters(key, key_regex, grep, tuple(headers or ()), tombstones, invert, terms)
+    keep = filters.keep()
+    for sentence in filters.warnings():
+        session.front_end.warn(sentence)
     flags = {part: flag.value for part, flag in (("key", key_form), ("value", value_form)) if flag}
     printed = _printed(form, shape, formatter, flags, null_value)._replace(searched=words)
     decoded = _decoded_parts(form, flags, {"key": decode_key, "value": decode})
@@ -276,27 +279,22 @@ def _topics(
 ) -> tuple[list[str], Callable[[str], bool] | None]:
     """The topics that are named or matched (internal topics only by name), and a test for the names of later topics.
     Raises OperationFailed when a pattern matches none."""
-    import fnmatch
-
-    from logctl.client.names import is_internal, is_pattern
+    from logctl.admin.topics.topics import TopicSelection, no_match
+    from logctl.client.names import is_internal
 
     given = topics_of(topics, named) if include is None or topics or named else []
-    if include is None and not any(map(is_pattern, given)):
+    selection = TopicSelection(tuple(given), None if include is None else include.replace(",", "|"))
+    selection.check()
+    if not selection.patterns():
         return given, None
-    try:
-        expressions = {name: re.compile(fnmatch.translate(name)) for name in given if is_pattern(name)}
-        if include is not None:
-            expressions[include] = re.compile(include.replace(",", "|"))
-    except re.error as error:
-        raise UsageError(f"--include {include}: {error}") from None
     existing = [one.name for one in session.cluster.refresh(session.deadline, None).topics if not is_internal(one)]
-    chosen = [name for name in given if not is_pattern(name)]
-    for pattern, expression in expressions.items():
-        matched = sorted(filter(expression.fullmatch, existing))
-        if not matched:
-            raise OperationFailed(f"no topic matches {pattern}", "run `logctl topic list` to list the topics")
-        chosen += matched
-    return list(dict.fromkeys(chosen)), lambda name: any(pattern.fullmatch(name) for pattern in expressions.values())
+    findings = selection.findings(existing)
+    if unmatched := [finding for finding in findings if finding.is_unmatched]:
+        raise no_match(unmatched)
+    for finding in findings:
+        session.front_end.warn(finding.sentence)
+    chosen = [*selection.exact(), *(name for name in sorted(existing) if selection.includes(name, False))]
+    return list(dict.fromkeys(chosen)), lambda name: selection.includes(name, False)
 
 
 def _options(

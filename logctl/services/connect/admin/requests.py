@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from logctl.admin.changes.snapshot import observe
 from logctl.admin.contexts.session import Session
-from logctl.client.names import matches
 from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.patterns import EVERYTHING, matching, report_patterns, require_matches
 from logctl.security.secret_sources import resolve_nonempty
 from logctl.security.secrets import Secret
 from logctl.services.connect.admin.actions import check_settings
@@ -71,14 +71,26 @@ class Selected(NamedTuple):
             raise UsageError("no connector was named", "give connector names, or a pattern with --matching")
         self.operation.check()
 
-    def resolve(self, session: Session) -> NamedOperation:
+    def resolve(self, session: Session, *, may_match_later: bool = False) -> NamedOperation:
         operation = self.operation
         existing = connector_names(ConnectApi(session))
+        may_be_missing = isinstance(operation, DeleteConnectors) and operation.if_exists
         for name in operation.names:
-            if name not in existing and not (isinstance(operation, DeleteConnectors) and operation.if_exists):
+            if name not in existing and not may_be_missing:
                 raise unknown_connector(name, existing)
-        matching = (name for name in existing if matches(name, self.patterns))
-        return operation._replace(names=tuple(dict.fromkeys((*operation.names, *matching))))
+        if may_be_missing or may_match_later or self.patterns == (EVERYTHING,):
+            report_patterns(self.patterns, existing, "connector", session.front_end.warn)
+            matched = matching(existing, self.patterns)
+        else:
+            matched = _required(session, self.patterns, existing)
+        return operation._replace(names=tuple(dict.fromkeys((*operation.names, *matched))))
+
+
+def _required(session: Session, patterns: Sequence[str], existing: Sequence[str]) -> list[str]:
+    """Return the connectors that match. Raises as `require_matches`."""
+    for sentence in require_matches(patterns, existing, "connector"):
+        session.front_end.warn(sentence)
+    return matching(existing, patterns)
 
 
 class PatchSettings(NamedTuple):
@@ -106,9 +118,7 @@ class PatchSettings(NamedTuple):
     def resolve(self, session: Session) -> ApplyConnectors:
         api = ConnectApi(session)
         existing = connector_names(api)
-        names = [name for name in existing if matches(name, [self.name])] if self.is_pattern else [self.name]
-        if not names:
-            raise OperationFailed(f"no connector matches {self.name}", "`logctl connector list` lists the connectors")
+        names = _required(session, [self.name], existing) if self.is_pattern else [self.name]
         given = dict(self.settings)
         definitions = []
         for name in names:

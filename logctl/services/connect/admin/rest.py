@@ -12,6 +12,7 @@ from logctl.admin.contexts.services import service_of
 from logctl.admin.contexts.session import Session
 from logctl.client.deadline import Backoff
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable
+from logctl.common.patterns import refuse_regexes
 from logctl.security.secrets import Secret
 from logctl.services.connect.model.masked_texts import masked_text
 from logctl.services.connect.model.masking import MaskingRules
@@ -49,6 +50,8 @@ class ConnectApi:
         """The settings of connectors that the session's properties name as secret or as harmless."""
         origin = self._session.target, self._session.connection_settings
         masked, shown = (listed_words(*origin, f"logctl.connector.{verb}") for verb in ("mask", "show"))
+        refuse_regexes(masked, "logctl.connector.mask:")
+        refuse_regexes(shown, "logctl.connector.show:")
         return MaskingRules(masked=masked, shown=shown)
 
     def get(self, path: str, expected: type = dict) -> Any:

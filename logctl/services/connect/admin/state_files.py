@@ -68,7 +68,7 @@ def export_connectors(session: Session, scope: OwnerScope, exported: Exported) -
     api = ConnectApi(session)
     existing = connector_names(api)
     exported.failures.update(
-        {name: unknown_connector(name, existing) for name in misnamed(scope.of("connectors"), existing)}
+        {name: unknown_connector(name, existing) for name in misnamed(session.cluster, scope, "connectors", existing)}
     )
     documents = []
     chosen = [name for name in existing if scope.covers("connectors", name)]

@@ -6,7 +6,8 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
-from logctl.client.names import is_pattern, matches, near_names
+from logctl.client.names import near_names
+from logctl.common.patterns import is_pattern, matches, report_patterns
 from logctl.security.secrets import Secret
 from logctl.services.connect.admin.plugins import CLASS, masking_rules
 from logctl.services.connect.admin.rest import ConnectApi, NotFound, connector_path, is_addressable
@@ -147,6 +148,7 @@ def select_connectors(api: ConnectApi, patterns: Sequence[str] = ()) -> list[Con
     if not patterns:
         return list(read_connectors(api).values())
     existing = connector_names(api)
+    report_patterns(patterns, existing, "connector", api.cluster.warn_operator)
     for name in patterns:
         if name not in existing and not is_pattern(name):
             raise unknown_connector(name, existing)

@@ -9,8 +9,8 @@ from typing import Final, NamedTuple
 from logctl.admin.changes.operation import Operation
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import duration_text
-from logctl.client.names import matches
 from logctl.common.errors import DeadlineExceeded, OperationFailed, Unreachable
+from logctl.common.patterns import matches
 from logctl.services.connect.admin.operations import RestartConnectors
 from logctl.services.connect.admin.requests import Selected
 from logctl.services.connect.admin.rest import ConnectApi
@@ -62,7 +62,7 @@ class Supervision(NamedTuple):
         self.selected.check()
 
     def resolve(self, session: Session) -> Operation:
-        return self.selected.resolve(session)
+        return self.selected.resolve(session, may_match_later=True)
 
     def rounds(self, session: Session) -> Iterator[Operation]:
         """The restart of each connector when it is due, without end. A Connect cluster that is away is waited for."""

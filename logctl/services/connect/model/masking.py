@@ -12,7 +12,7 @@ import re
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
-from logctl.client.names import matches
+from logctl.common.patterns import matches, matches_either_reading
 from logctl.security.secrets import HIDDEN, Secret, looks_secret
 from logctl.services.connect.model.masked_texts import REFERENCE, embedded_secrets, parts_of
 
@@ -142,6 +142,8 @@ def secrets_in(config: Mapping[str, str], rules: MaskingRules = DEFAULT_RULES) -
 
 
 def _is_masked_whole(name: str, rules: MaskingRules) -> bool:
+    if matches_either_reading(name, rules.masked):
+        return True
     return rules.is_secret(name) or (rules.are_types_unknown and name not in _NEVER_SECRET)
 
 

@@ -13,10 +13,10 @@ from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.offsets import fetch_offsets, pending_offsets
 from logctl.client.deadline import Deadline, now_ms
-from logctl.client.names import matches
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster
 from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.patterns import matches, report_listed
 from logctl.services.mirror.admin.finding import find_mirror, reachable_source
 from logctl.services.mirror.admin.listing import MIRROR_GROUPS, ListedMirrorGroup
 from logctl.services.mirror.model.control import MirrorControl
@@ -41,7 +41,10 @@ def mirror_groups(
     mirror = find_mirror(session, name)
     cluster = None if is_source_lost else reachable_source(session, mirror, source)
     plan = plan_groups(cluster, session.cluster, mirror.definition, session.deadline)
-    chosen = [one for one in plan.translations if not patterns or one.group in patterns or matches(one.group, patterns)]
+    chosen = [one for one in plan.translations if not patterns or matches(one.group, patterns)]
+    if not plan.failures:
+        warn = session.front_end.warn if chosen else lambda sentence: None
+        report_listed(patterns, (one.group for one in plan.translations), f"group of mirror {mirror.name}", warn)
     if patterns and not chosen and not plan.failures:
         hint = "a mirror lists a group once the group has committed an offset in a mirrored topic on the source cluster"
         raise OperationFailed(f"no group of mirror {mirror.name} matches {listed(patterns)}", hint)

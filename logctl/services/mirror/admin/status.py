@@ -12,11 +12,11 @@ from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import duration_text, time_text
 from logctl.admin.wording import counted, listed
 from logctl.client.deadline import now_ms
-from logctl.client.names import matches
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.durations import record_age_ms
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, UsageError
+from logctl.common.patterns import matches, report_listed
 from logctl.services.mirror.admin.backlog import MirrorBacklog, count_backlog
 from logctl.services.mirror.admin.finding import (
     FoundMirror,
@@ -103,8 +103,11 @@ class _MirrorFigures:
         }
         self._backlogs = count_backlog(source, spans, session.deadline)
 
+    def partitions(self) -> set[TopicPartition]:
+        return {*known_partitions(self.mirror, self._positions), *self._logs.bounds}
+
     def rows(self) -> list[ListedMirrorTopic]:
-        partitions = sorted({*known_partitions(self.mirror, self._positions), *self._logs.bounds})
+        partitions = sorted(self.partitions())
         time_ms = now_ms()
         return [self._row(partition, time_ms) for partition in partitions if matches(partition[0], self._patterns)]
 
@@ -292,6 +295,7 @@ def mirror_status(
     names = [mirror_name(session, name)] if is_one else names_of_mirrors(session.cluster, session.deadline)
     items: list[ListedMirrorTopic] = []
     errors: dict[str, LogctlError] = {}
+    topics: set[str] = set()
     has_failed = False
     for each in names:
         try:
@@ -310,11 +314,14 @@ def mirror_status(
                 errors[each] = error
             continue
         rows = figures.rows()
+        topics.update(topic for topic, _ in figures.partitions())
         has_failed |= bool(_reported_problems(figures.mirror.control))
         errors.update((f"{each}/{topic}", error) for topic, error in figures.failures.items())
         items += rows if by_partition else _by_topic(rows)
         for line in _notes(figures, rows):
             session.front_end.note(line)
+    if not errors:
+        report_listed(patterns, topics, "mirrored topic", session.front_end.warn if items else lambda sentence: None)
     if patterns and not items and not errors:
         hint = "use the names that the topics have on the source cluster"
         raise OperationFailed(f"no mirrored topic matches {listed(patterns)}", hint)

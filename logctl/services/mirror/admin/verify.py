@@ -13,10 +13,10 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import ReadOutcome, View
 from logctl.admin.wording import counted
 from logctl.client.deadline import Deadline
-from logctl.client.names import matches
 from logctl.client.positions import Range, TopicPartition, by_topic, ranges
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import Cancelled, LogctlError, OperationFailed, Unreachable
+from logctl.common.patterns import matches, require_matches
 from logctl.services.mirror.admin.finding import FoundMirror, find_mirror, open_source
 from logctl.services.mirror.admin.partition_progress import known_partitions
 from logctl.services.mirror.admin.verify_comparison import ComparisonCounts, compare_partition
@@ -53,12 +53,9 @@ def _partitions(source: Session, mirror: FoundMirror, maps: CopyMaps, patterns: 
             if not topic.is_internal and is_selected(mirror.definition, topic.name):
                 found.update((topic.name, number) for number in range(len(topic.partitions)))
     topics = {topic for topic, _ in found}
-    for pattern in patterns:
-        if not any(matches(topic, [pattern]) for topic in topics):
-            raise OperationFailed(
-                f"mirror {mirror.name} has no topic that matches {pattern!r}",
-                f"list the mirror's topics with `logctl mirror status {mirror.name}`",
-            )
+    hint = f"list the mirror's topics with `logctl mirror status {mirror.name}`"
+    for sentence in require_matches(patterns, topics, f"topic of mirror {mirror.name}", hint=hint):
+        source.cluster.warn_operator(sentence)
     return sorted(partition for partition in found if not patterns or matches(partition[0], patterns))
 
 

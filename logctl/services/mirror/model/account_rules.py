@@ -7,8 +7,8 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from logctl.client.admin.group_kinds import SHARE
-from logctl.client.names import matches
 from logctl.client.positions import TopicPartition
+from logctl.common.patterns import matches
 from logctl.services.mirror.model.account import AccountClass, AccountItem, AccountKind, AccountReason, SourceAccount
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.group_records import GroupPartition, GroupRecord

@@ -7,11 +7,10 @@ wherever it restricts a copied ALLOW.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from logctl.client.names import is_pattern, matches
+from logctl.common.patterns import is_pattern, literal_prefix, matches
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.selection import is_selected
 from logctl.wire.access_control import (
@@ -64,7 +63,7 @@ class _NameSelection(NamedTuple):
 
     def _selects_all(self, prefix: str) -> bool:
         heads = [pattern[:-1] for pattern in self.patterns if pattern.endswith("*") and not is_pattern(pattern[:-1])]
-        excluded = [(re.split(r"[*?[]", pattern)[0], is_pattern(pattern)) for pattern in self.excluded]
+        excluded = [(literal_prefix(pattern), is_pattern(pattern)) for pattern in self.excluded]
         overlaps = any(head.startswith(prefix) or (is_open and prefix.startswith(head)) for head, is_open in excluded)
         return prefix.startswith(tuple(heads)) and not overlaps
 

@@ -7,8 +7,8 @@ from enum import Enum
 from typing import Final, NamedTuple
 
 from logctl.client.admin.offsets import OffsetAndMetadata
-from logctl.client.names import matches
 from logctl.client.positions import TopicPartition
+from logctl.common.patterns import matches
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.group_offsets import has_members, named_groups
 from logctl.services.mirror.model.group_records import GroupRecord
@@ -95,8 +95,7 @@ def is_followed(definition: MirrorDefinition, group: str) -> bool:
     """Groups of console consumers and groups with two leading underscores need their exact name in the definition."""
     if group.startswith(GROUP_PREFIX) or (group.startswith(_LEFT_OUT) and group not in definition.groups):
         return False
-    is_excluded = group in definition.excluded_groups or matches(group, definition.excluded_groups)
-    return (group in definition.groups or matches(group, definition.groups)) and not is_excluded
+    return matches(group, definition.groups) and not matches(group, definition.excluded_groups)
 
 
 def original_topic(definition: MirrorDefinition, topic: str) -> str | None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from logctl.client.names import matches
+from logctl.common.patterns import matches
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.names import HEARTBEATS_TOPIC, mirror_of_topic
 from logctl.tier.names import METADATA_TOPIC

@@ -16,10 +16,11 @@ from logctl.client.admin.configs import TopicSettings, set_topic_configs, topic_
 from logctl.client.admin.partition_offsets import edges
 from logctl.client.admin.topics import CreatedTopic, TopicCreation, create_topics
 from logctl.client.deadline import Deadline
-from logctl.client.names import is_pattern, legal
+from logctl.client.names import legal
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import AccessDenied, LogctlError
+from logctl.common.patterns import is_pattern
 from logctl.services.mirror.model import topic_stops
 from logctl.services.mirror.model.control import MirrorControl, read_control
 from logctl.services.mirror.model.definition import MirrorDefinition

@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 
 from logctl.admin.wording import listed
 from logctl.common.errors import OperationFailed
+from logctl.common.patterns import matching, report_listed
 from logctl.schemas.registry_client import RegisteredVersion, SchemaRegistryClient
 from logctl.services.registry.admin.export_folder import ExportedSubject, RegistryExport
 from logctl.services.registry.admin.settings import COMPATIBILITY, MODE
@@ -13,7 +14,6 @@ from logctl.services.registry.admin.subjects import (
     DELETED,
     ReportProgress,
     VersionKey,
-    matcher,
     prefetched,
     version_states,
 )
@@ -23,7 +23,9 @@ def read_registry(
     registry: SchemaRegistryClient, patterns: Sequence[str], report: ReportProgress, warn: Callable[[str], None]
 ) -> RegistryExport:
     """All subjects, or those that match together with the subjects that they refer to."""
-    names = list(filter(matcher(patterns), registry.subjects(deleted=True)))
+    existing = registry.subjects(deleted=True)
+    names = matching(existing, patterns) if patterns else list(existing)
+    report_listed(patterns, existing, "subject", warn if names else lambda sentence: None)
     if patterns and not names:
         raise OperationFailed(f"no subject matches {listed(patterns)}", "`logctl schema list` shows the subjects")
     known, queued = prefetched(registry, report, deleted=True), set(names)

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import View
 from logctl.admin.wording import counted
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files.text import source_name
+from logctl.common.patterns import EVERYTHING, matches, report_listed
 from logctl.schemas.compatibility import Incompatibility
 from logctl.schemas.formats import InvalidSchema, MissingLibrary
 from logctl.schemas.registry_client import RegisteredVersion, SchemaSource
@@ -21,7 +23,6 @@ from logctl.services.registry.admin.settings import COMPATIBILITY, MODE, effecti
 from logctl.services.registry.admin.subjects import (
     DELETED,
     existing_version,
-    matcher,
     renewing_progress,
     unknown_subject,
     version_states,
@@ -32,7 +33,10 @@ from logctl.services.registry.admin.verdict import judge, judge_files, with_numb
 
 
 def subjects_view(session: Session, patterns: Sequence[str], deleted: bool) -> View:
-    registry, wanted = registry_of(session), matcher(patterns)
+    registry = registry_of(session)
+    if patterns:
+        report_listed(patterns, registry.subjects(deleted=deleted), "subject", session.front_end.warn)
+    wanted = partial(matches, patterns=patterns or [EVERYTHING])
     with renewing_progress(session) as report:
         live = versions_by_subject(registry, report, deleted=False, wanted=wanted)
         stored = versions_by_subject(registry, report, deleted=True, wanted=wanted) if deleted else live

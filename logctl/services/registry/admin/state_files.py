@@ -180,7 +180,7 @@ def export_schemas(session: Session, scope: OwnerScope, exported: Exported) -> d
     registry = registry_of(session)
     existing = registry.subjects()
     exported.failures.update(
-        {name: unknown_subject(registry, name) for name in misnamed(scope.of("schemas"), existing)}
+        {name: unknown_subject(registry, name) for name in misnamed(session.cluster, scope, "schemas", existing)}
     )
     latest, levels = {}, {}
     for name in (name for name in existing if scope.covers("schemas", name)):

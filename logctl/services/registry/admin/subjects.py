@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any, Final
 
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import listed
-from logctl.client.names import is_pattern, matches, near_names
+from logctl.client.names import near_names
 from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.schemas.registry_client import PathNotServed, RegisteredVersion, SchemaRegistryClient
 from logctl.services.registry.admin.connection import registry_of
@@ -33,12 +33,6 @@ def renewing_progress(session: Session) -> Iterator[ReportProgress]:
             show(line)
 
         yield report
-
-
-def matcher(patterns: Sequence[str]) -> Callable[[str], bool]:
-    """A name matches itself too, because a subject may contain wildcard characters. No pattern matches everything."""
-    names, wildcards = set(patterns), list(filter(is_pattern, patterns))
-    return lambda name: not names or name in names or matches(name, wildcards)
 
 
 def version_states(registry: SchemaRegistryClient, subject: str) -> dict[int, str]:

@@ -4,15 +4,14 @@ from __future__ import annotations
 
 import time
 from collections.abc import Mapping, Sequence
-from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING, Final, NamedTuple, cast
 
 from logctl.admin.contexts.record_settings import record_settings
 from logctl.admin.listings.units import duration_text
 from logctl.client.deadline import Deadline
-from logctl.client.names import is_pattern
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed
+from logctl.common.patterns import is_pattern, matching, report_patterns
 from logctl.services.sql.admin.definition_rules import find_queries, unreadable_hint
 from logctl.services.sql.admin.definition_store import read_definitions, read_statuses
 from logctl.services.sql.admin.flink_topics import CurrentTopics
@@ -140,7 +139,7 @@ def select_queries(definitions: SqlDefinitions, words: Sequence[str]) -> list[Qu
             found = [
                 query
                 for query in definitions.queries.values()
-                if any(fnmatchcase(name.upper(), word.upper()) for name in (query.id, query.sink.name))
+                if matching((query.id.upper(), query.sink.name.upper()), [word.upper()])
             ]
         else:
             found = find_queries(definitions, word)
@@ -158,6 +157,11 @@ def read_queries(session: Session, words: Sequence[str]) -> tuple[list[Described
         for key, why in definitions.unreadable.items()
         if key.startswith(QUERY_PREFIX) and not words
     }
+    names = [name for query in definitions.queries.values() for name in (query.id, query.sink.name)]
+    for word in words:
+        folded = word if word == word.lower() else word.upper()  # names match in any case
+        existing = map(str.lower if folded == word.lower() else str.upper, names)
+        report_patterns([folded], existing, "query", session.front_end.warn)
     return described_queries(session, select_queries(definitions, words)), errors
 
 

@@ -85,7 +85,7 @@ def test_each_fault_of_a_copy_is_named_without_the_data(pair):
     done = pair.target.logctl("mirror", "verify", "faulty", "-o", "wide", code=1)
     assert "partition 1: the record at source offset 1 is missing on the target" in done.out
     assert "secret" not in done.out + done.err + json.dumps(rows)
-    assert "no topic that matches 'x*'" in pair.target.logctl("mirror", "verify", "faulty", "--topic", "x*", code=1).err
+    assert "faulty matches x*" in pair.target.logctl("mirror", "verify", "faulty", "--topic", "x*", code=1).err
 
 
 def test_retention_that_overtakes_the_comparison_is_counted(pair, monkeypatch):

@@ -158,7 +158,7 @@ def test_a_pattern_without_a_match_is_refused_unless_if_exists(given: dict[str, 
     [pattern] = given.get("patterns", (given.get("regex"),))
     with pytest.raises(OperationFailed, match=rf"no topic matches {re.escape(pattern)}$"):
         DeleteTopics((), **given).plan(THERE)
-    assert DeleteTopics((), if_exists=True, **given).plan(THERE).notes == (f"no topic matches {pattern}",)
+    assert DeleteTopics((), if_exists=True, **given).plan(THERE).warnings == (f"no topic matches {pattern}",)
 
 
 @pytest.mark.parametrize(
