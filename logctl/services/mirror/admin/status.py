@@ -35,6 +35,7 @@ from logctl.services.mirror.admin.partition_progress import (
     read_source_logs,
     running_statuses,
     source_fault,
+    with_purges,
 )
 from logctl.services.mirror.admin.states import FailoverStage, failover_stage
 from logctl.services.mirror.model.control import ACCEPTED_ADVICE, MirrorControl, is_accepted
@@ -93,7 +94,8 @@ class _MirrorFigures:
                 "reversed the direction of copying"
             )
             return
-        self._logs, self._positions = logs, {**logs.first_positions, **self._positions}
+        self._positions = {**logs.first_positions, **self._positions}
+        self._logs = with_purges(source, logs, self._positions, session.deadline)
         self.failures = {topic: error for topic, error in logs.failures.items() if matches(topic, self._patterns)}
         spans = {
             partition: (start, bounds.stable)
@@ -171,11 +173,13 @@ def _add_reported(
 def _add_counted(
     row: ListedMirrorTopic, position: CopyPosition | None, bounds: LogBounds, backlog: MirrorBacklog, time_ms: int
 ) -> None:
-    """The offsets from an open transaction on count as records, although that transaction may be aborted."""
+    """The offsets from an open transaction on count as records, although that transaction may be aborted. So do the
+    offsets that the source has deleted before they were copied, unless they were purged."""
     start = bounds.copy_start(position)
     unstable = bounds.end - max(start, bounds.stable)
-    row["source_end"], row["age_ms"], row["lag"] = bounds.end, 0, bounds.end - start
-    row["behind"], row["is_exact"] = backlog.records + unstable, backlog.is_exact and not unstable
+    expired = 0 if bounds.is_purged else bounds.deleted_uncopied(position)
+    row["source_end"], row["age_ms"], row["lag"] = bounds.end, 0, bounds.end - start + expired
+    row["behind"], row["is_exact"] = backlog.records + unstable + expired, backlog.is_exact and not unstable + expired
     if backlog.oldest_ms is not None:
         row["behind_ms"] = record_age_ms(backlog.oldest_ms, time_ms)
     elif not row["behind"]:
