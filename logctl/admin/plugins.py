@@ -152,15 +152,15 @@ class StateTopic(NamedTuple):
     """A topic that holds the state of a service, though brokers do not mark it as internal."""
 
     role: str
-    """What the description of a local service calls the topic."""
-    pattern: str
-    """The topic's customary names, as a regular expression."""
+    """What the description of a local service, and the format in `client/service_records.py`, call the topic."""
     text: str
     """What the topic holds."""
     loss: str
     """The effect of losing records."""
     growth: str
     """The effect of more partitions."""
+    pattern: str = ""
+    """Names that are reserved for the service, as a regular expression. Other topics are judged by their records."""
 
 
 class QueryField(NamedTuple):

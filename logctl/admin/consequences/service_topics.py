@@ -8,7 +8,7 @@ from typing import Final
 from logctl.admin.changes.consequence import Consequence, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.contexts.session import Session
-from logctl.admin.topics.service_topics import local_service_topics, service_content
+from logctl.admin.topics.service_topics import service_topics
 from logctl.tier.names import METADATA_TOPIC
 
 _POLICY: Final = "cleanup.policy"
@@ -17,10 +17,11 @@ _POLICY: Final = "cleanup.policy"
 def of_service_topics(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield a warning for each harm."""
     harms = dict.fromkeys(_harms(plan))
-    local = local_service_topics(plan.cluster_id) if harms else {}
+    held = service_topics(session.cluster, {topic for topic, _ in harms}, session.deadline) if harms else {}
     for topic, effect in harms:
-        if content := service_content(topic, local):
-            message = f"topic {topic} holds {content.text}: {effect.format(**content._asdict())}"
+        if topic in held and (content := held[topic].content):
+            verb = "holds" if held[topic].is_certain else "may hold"
+            message = f"topic {topic} {verb} {content.text}: {effect.format(**content._asdict())}"
             yield warning("service-state", message, topic=topic, role=content.role)
 
 

@@ -13,7 +13,7 @@ from typing import NamedTuple
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.commit_times import GroupActivity, group_activity
-from logctl.admin.topics.service_topics import service_content
+from logctl.admin.topics.service_topics import service_topics
 from logctl.admin.topics.usage_listing import TopicUsage
 from logctl.admin.wording import counted
 from logctl.client.admin.partition_offsets import edges
@@ -33,8 +33,9 @@ def idle_topics(
     in the next `watch_s`. Brokers and services read their own topics outside of groups, so those are never idle."""
     now_ms = int(time.time() * 1000)
     since_ms = max(0, now_ms - int(span_s * 1000))
-    others = (topic for topic in topics if not topic.internal and service_content(topic.name, {}) is None)
-    quiet = [topic for topic in others if not _is_used(usage[topic.name], since_ms)]
+    quiet = [topic for topic in topics if not topic.internal and not _is_used(usage[topic.name], since_ms)]
+    held = service_topics(session.cluster, [topic.name for topic in quiet], session.renewed().deadline)
+    quiet = [topic for topic in quiet if topic.name not in held]
     groups = {reader["group"] for topic in quiet for reader in usage[topic.name]["readers"]}
     activity = group_activity(session.cluster, groups, session.renewed().deadline, since_ms)
     committed = {topic for (_, topic), at_ms in activity.commits_ms.items() if at_ms >= since_ms}
@@ -44,6 +45,7 @@ def idle_topics(
     idle = [topic for topic in quiet if doubts.get(topic.name) == ""]
     growing = _growing(session, idle, watch_s) if idle else set()
     unchecked = {topic: doubt for topic, doubt in doubts.items() if doubt}
+    unchecked.update((topic, state.reason) for topic, state in held.items() if not state.is_certain)
     return IdleTopics([topic.name for topic in idle if topic.name not in growing], unchecked)
 
 

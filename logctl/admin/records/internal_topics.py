@@ -3,12 +3,18 @@
 from __future__ import annotations
 
 import json
-import re
-import struct
 from collections.abc import Callable, Collection
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+from logctl.client.service_records import (
+    CHECKPOINTS_ROLE,
+    HEARTBEATS_ROLE,
+    MIRROR_MAKER_LAYOUTS,
+    OFFSET_SYNCS_ROLE,
+    customary_format,
+    mirror_maker_fields,
+)
 from logctl.wire.primitives import MalformedMessage
 from logctl.wire.records import Record
 
@@ -32,34 +38,26 @@ _TRANSACTION_STATES: Final = dict(
 )  # fmt: skip
 
 
-class _MirrorMakerLayout(NamedTuple):
-    """`key`, `value`: the fields, each with its code of `struct`, or 's' for a string. `text`: what Apache prints."""
+class _MirrorMakerFormatter(NamedTuple):
+    """`text`: what Apache prints."""
 
-    topics: str
-    key: dict[str, str]
-    value: dict[str, str]
+    role: str
     text: str
 
 
 _MIRROR_MAKER: Final = {
-    "HeartbeatFormatter": _MirrorMakerLayout(
-        r"(.+\.)?heartbeats",
-        {"sourceClusterAlias": "s", "targetClusterAlias": "s"},
-        {"version": "h", "timestamp": "q"},
+    "HeartbeatFormatter": _MirrorMakerFormatter(
+        HEARTBEATS_ROLE,
         "Heartbeat{{sourceClusterAlias={sourceClusterAlias}, targetClusterAlias={targetClusterAlias}, "
         "timestamp={timestamp}}}",
     ),
-    "CheckpointFormatter": _MirrorMakerLayout(
-        r".+\.checkpoints\.internal",
-        {"group": "s", "topic": "s", "partition": "i"},
-        {"version": "h", "upstreamOffset": "q", "offset": "q", "metadata": "s"},
+    "CheckpointFormatter": _MirrorMakerFormatter(
+        CHECKPOINTS_ROLE,
         "Checkpoint{{consumerGroupId={group}, topicPartition={topic}-{partition}, upstreamOffset={upstreamOffset}, "
         "downstreamOffset={offset}, metadata={metadata}}}",
     ),
-    "OffsetSyncFormatter": _MirrorMakerLayout(
-        r"mm2-offset-syncs\..+\.internal",
-        {"topic": "s", "partition": "i"},
-        {"upstreamOffset": "q", "offset": "q"},
+    "OffsetSyncFormatter": _MirrorMakerFormatter(
+        OFFSET_SYNCS_ROLE,
         "OffsetSync{{topicPartition={topic}-{partition}, upstreamOffset={upstreamOffset}, downstreamOffset={offset}}}",
     ),
 }
@@ -79,8 +77,8 @@ def internal_reader(topic: str) -> InternalReader | None:
     names, so those readers accept only records that have exactly MirrorMaker's layout."""
     if topic in _COORDINATORS:
         return partial(_coordinator_fields, _COORDINATORS[topic])
-    layout = next((layout for layout in _MIRROR_MAKER.values() if re.fullmatch(layout.topics, topic)), None)
-    return None if layout is None else partial(_mirror_maker_fields, layout)
+    content = customary_format(topic)
+    return partial(_mirror_maker_fields, content.role) if content and content.role in MIRROR_MAKER_LAYOUTS else None
 
 
 def _stored(catalogue: str, record: Record) -> CoordinatorRecord:
@@ -118,37 +116,19 @@ def _with_state_name(fields: Fields) -> Fields:
     return fields
 
 
-def _mirror_maker_fields(layout: _MirrorMakerLayout, record: Record) -> tuple[Fields, Fields | None]:
-    key = _unpacked(record.key or b"", layout.key)
-    return key, None if record.value is None else _unpacked(record.value, layout.value)
-
-
-def _unpacked(data: bytes, codes: dict[str, str]) -> Fields:
-    fields: Fields = {}
-    position = 0
-    try:
-        for name, code in codes.items():
-            if code == "s":
-                code, position = f"{struct.unpack_from('>H', data, position)[0]}s", position + 2
-            [value] = struct.unpack_from(f">{code}", data, position)
-            fields[name] = value.decode() if isinstance(value, bytes) else value
-            position += struct.calcsize(f">{code}")
-    except (struct.error, UnicodeDecodeError):
-        position = -1
-    if position != len(data) or fields.get("version"):
-        raise ValueError("the record does not have MirrorMaker's format")
-    return fields
+def _mirror_maker_fields(role: str, record: Record) -> tuple[Fields, Fields | None]:
+    return mirror_maker_fields(role, record.key or b"", record.value)
 
 
 def formatter_text(formatter: str, record: Record, masked: Callable[[Fields, Fields | None], Any]) -> bytes:
     """Return what Apache's formatter prints for a record; nothing for the record types that the formatter skips.
     `masked` returns the fields of key and value after the masking rules. Raises ValueError."""
     if formatter in _MIRROR_MAKER:
-        layout = _MIRROR_MAKER[formatter]
+        role, text = _MIRROR_MAKER[formatter]
         fields: Fields = {}
-        for names, part in zip((layout.key, layout.value), masked(*_mirror_maker_fields(layout, record)), strict=True):
+        for names, part in zip(MIRROR_MAKER_LAYOUTS[role], masked(*_mirror_maker_fields(role, record)), strict=True):
             fields |= part if isinstance(part, dict) else dict.fromkeys(names, part or "null")
-        return f"{layout.text.format_map(fields)}\n".encode()
+        return f"{text.format_map(fields)}\n".encode()
     from logctl.wire.json_form import json_form
     from logctl.wire.stored.framing import UnknownRecord
 

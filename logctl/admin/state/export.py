@@ -14,7 +14,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import StateSection, load
 from logctl.admin.state.files import SECTIONS, OwnerScope, RulePattern, noun_of
 from logctl.admin.state.scope_patterns import scope_findings
-from logctl.admin.topics.service_topics import local_service_topics, service_content
+from logctl.admin.topics.service_topics import service_topics
 from logctl.client.admin.configs import OF_A_MOVE
 from logctl.client.admin.users import list_users
 from logctl.client.deadline import Deadline
@@ -99,13 +99,20 @@ def _topics(
     failures.update({name: one for name, one in snapshot.failures.items() if scope.covers("topics", name)})
     for name in misnamed(cluster, scope, "topics", {*snapshot.topics, *snapshot.failures}):
         failures[name] = unknown_topics([name], list(snapshot.topics))
-    chosen, local = sorted(snapshot.topics.items()), local_service_topics(snapshot.cluster_id)
-    return [
-        topic_document(one)
-        for name, one in chosen
-        if not one.internal and name not in failures and scope.covers("topics", name)
-        if scope.names_topic(name) or not service_content(name, local)
-    ]
+    chosen = {
+        name: topic
+        for name, topic in sorted(snapshot.topics.items())
+        if not topic.internal and name not in failures and scope.covers("topics", name)
+    }
+    by_reason: dict[str, list[str]] = {}
+    for name, held in service_topics(
+        cluster, [name for name in chosen if not scope.names_topic(name)], deadline
+    ).items():
+        by_reason.setdefault(held.reason, []).append(name)
+        del chosen[name]
+    for reason, names in sorted(by_reason.items()):
+        cluster.warn_operator(f"not exported unless named with --topic: {', '.join(sorted(names))} ({reason})")
+    return list(map(topic_document, chosen.values()))
 
 
 def misnamed(cluster: Cluster, scope: OwnerScope, kind: str, existing: Collection[str]) -> list[str]:

@@ -9,9 +9,9 @@ from logctl.admin.access.quotas import ImportQuotas
 from logctl.admin.access.users import refuse_unreadable
 from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import load
-from logctl.admin.state.files import SECTIONS, load_state, read_acls, read_quotas
+from logctl.admin.state.files import SECTIONS, Declared, DeclaredTopic, load_state, read_acls, read_quotas
 from logctl.admin.state.plan import ApplyState, KindPlan, ServiceOperations
-from logctl.admin.topics.service_topics import local_service_topics
+from logctl.admin.topics.service_topics import service_topics
 from logctl.common.errors import UsageError
 
 
@@ -62,7 +62,7 @@ class ApplyFiles(NamedTuple):
     def resolve(self, session: Session) -> ApplyState:
         """Raises UsageError for files that cannot be read or contradict each other."""
         declared = load_state(self.paths, deletes=self.delete)
-        state = ApplyState(declared, self.delete, local_topics=local_service_topics)
+        state = ApplyState(declared, self.delete, service_topics=_undeclared_service_topics(session, declared))
         used = [section.operations for name, section in SECTIONS.items() if declared.of(name) or declared.scoped(name)]
         if used:
             operations = ServiceOperations([], [], KindPlan([], [], [], [], []))
@@ -72,3 +72,13 @@ class ApplyFiles(NamedTuple):
             session.deadline.renew()
             state = state._replace(services=operations)
         return state._replace(has_password=refuse_unreadable) if self.needs_passwords else state
+
+
+def _undeclared_service_topics(session: Session, declared: Declared) -> frozenset[str]:
+    if not declared.scoped("topics"):
+        return frozenset()
+    session.deadline.renew()  # stdin may have taken long
+    names = {item.wanted.name for item in declared.items if isinstance(item.wanted, DeclaredTopic)}
+    topics = {topic.name for topic in session.cluster.refresh(session.deadline, None).topics if not topic.is_internal}
+    undeclared = [topic for topic in topics - names if declared.claimants("topics", topic)]
+    return frozenset(service_topics(session.cluster, undeclared, session.deadline))

@@ -17,7 +17,7 @@ reverse. A gap in access during the change is thereby avoided where the files th
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from logctl.admin.access import acls, quotas, users
@@ -30,7 +30,6 @@ from logctl.admin.configs.losses import inherited
 from logctl.admin.configs.setting_names import OF_TOPICS, settings_known
 from logctl.admin.state.files import Declared, DeclaredQuota, DeclaredTopic, DeclaredUser, Item
 from logctl.admin.topics.changes import AddPartitions, CreateTopic, DeleteTopics, merged
-from logctl.admin.topics.service_topics import service_content
 from logctl.admin.wording import counted
 from logctl.client.admin.configs import OF_A_MOVE, Config, Entity, Layer
 from logctl.client.admin.users import User
@@ -75,14 +74,14 @@ class ApplyState(NamedTuple):
     """Make the cluster what the files declare. `delete`: also take away what lies in their scopes undeclared.
 
     `has_password` (user, place) raises UsageError when the password of a user to be created cannot be read: better
-    before the first step than in the middle. `local_topics` (cluster id) returns the topics of local services.
+    before the first step than in the middle. `service_topics` are in a scope only by their exact names.
     """
 
     declared: Declared
     delete: bool = False
     has_password: Callable[[str, str], None] = lambda user, place: None
     services: ServiceOperations | None = None
-    local_topics: Callable[[str | None], Mapping[str, str]] = lambda cluster_id: {}
+    service_topics: Collection[str] = ()
 
     def check(self) -> None:
         """Reading the files has checked everything that needs no request."""
@@ -111,7 +110,7 @@ class ApplyState(NamedTuple):
         declared, snapshot = self.declared, snapshot._replace(failures={})
         parts = [
             _users(declared, snapshot),
-            _topics(declared, snapshot, self.local_topics(snapshot.cluster_id)),
+            _topics(declared, snapshot, self.service_topics),
             _acls(declared, snapshot),
             _quotas(declared, snapshot),
             *of_services,
@@ -197,7 +196,7 @@ def _declared_topics(declared: Declared) -> list[_TopicItem]:
     return [_TopicItem(item.wanted, item.where) for item in declared.items if isinstance(item.wanted, DeclaredTopic)]
 
 
-def _topics(declared: Declared, snapshot: Snapshot, local_topics: Mapping[str, str]) -> KindPlan:
+def _topics(declared: Declared, snapshot: Snapshot, service_topics: Collection[str]) -> KindPlan:
     part = _part()
     settings = [config.name for config in settings_known(snapshot, OF_TOPICS)]
     for declaration, where in _declared_topics(declared):
@@ -216,7 +215,7 @@ def _topics(declared: Declared, snapshot: Snapshot, local_topics: Mapping[str, s
     part.warnings.extend(declared.scope_warnings("topics", snapshot.topics))
     scopes = [scope for owner in declared.owners for scope in owner.scopes]
     for name, topic in sorted(snapshot.topics.items()):
-        if service_content(name, local_topics) and not any(scope.names_topic(name) for scope in scopes):
+        if name in service_topics and not any(scope.names_topic(name) for scope in scopes):
             continue
         if name not in names and not topic.internal and is_undeclared(declared, part, "topics", name, f"topic {name}"):
             part.taken.append(DeleteTopics((name,)).plan(snapshot))

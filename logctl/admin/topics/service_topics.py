@@ -1,16 +1,19 @@
 """Topics that hold the state of a service or of tiered storage.
 
-Brokers do not mark these topics as internal. They are recognised by their customary names, and by the descriptions of
-the services that have run on this machine.
+Brokers do not mark these topics as internal. They are recognised by their settings and records
+(`client/service_topics.py`), by a reserved name, and by the descriptions of the services that have run on this machine.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
-from typing import Final
+from collections.abc import Collection
+from typing import Final, NamedTuple
 
 from logctl.admin.plugins import StateTopic, plugins
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.client.service_topics import recognise_topics
 from logctl.tier.names import METADATA_TOPIC
 
 _OF_TIER: Final = StateTopic(
@@ -23,16 +26,37 @@ _OF_TIER: Final = StateTopic(
 _TOPICS: Final = {topic.role: topic for topic in (*(t for plugin in plugins() for t in plugin.topics), _OF_TIER)}
 
 
-def local_service_topics(cluster_id: str | None) -> dict[str, str]:
+class ServiceTopic(NamedTuple):
+    """`content` is None for a program that is no service of logctl. Unless `is_certain`, the topic has a service's
+    name, and its records could not be checked."""
+
+    content: StateTopic | None
+    reason: str
+    is_certain: bool = True
+
+
+def service_topics(cluster: Cluster, topics: Collection[str], deadline: Deadline) -> dict[str, ServiceTopic]:
+    """Return those of the topics that hold a service's state, or may hold it. A topic that cannot be read counts only
+    if it has a service's name."""
+    if not topics:
+        return {}
+    local = _local_roles(cluster.cluster_id or cluster.refresh(deadline).cluster_id)
+    known = {topic: _TOPICS.get(local.get(topic, "")) or reserved_content(topic) for topic in topics}
+    held = {topic: ServiceTopic(state, f"the topic holds {state.text}") for topic, state in known.items() if state}
+    for topic, recognised in recognise_topics(cluster, known.keys() - held.keys(), deadline).items():
+        if recognised.has_sign:
+            content = _TOPICS.get(recognised.format.role) if recognised.format else None
+            held[topic] = ServiceTopic(content, recognised.reason, recognised.is_certain)
+    return held
+
+
+def reserved_content(topic: str) -> StateTopic | None:
+    """Return what a topic with a reserved name holds. Pure."""
+    return next((state for state in _TOPICS.values() if state.pattern and re.fullmatch(state.pattern, topic)), None)
+
+
+def _local_roles(cluster_id: str | None) -> dict[str, str]:
     """The role of each topic of the cluster's local services, also of stopped ones."""
     from logctl.local.services import remembered_services
 
     return {name: role for service in remembered_services(cluster_id) for name, role in (service.topics or {}).items()}
-
-
-def service_content(topic: str, local: Mapping[str, str]) -> StateTopic | None:
-    """Return what the topic holds, or None for an ordinary topic. `local`: from `local_service_topics`. Of several
-    patterns that match, the pattern of the later service counts. Pure."""
-    if topic in local:
-        return _TOPICS.get(local[topic])
-    return next((content for content in reversed(_TOPICS.values()) if re.fullmatch(content.pattern, topic)), None)

@@ -24,7 +24,6 @@ CONNECT = ServiceKind(
     identity_name="group",
     identity_option=("-c", "group.id={}"),
 )
-_TOPIC = r"(?:.*[-_.])?connect(?:[-_.].*)?[-_.]{}(?:s|es)?"
 _STATE = ".connect.admin.state_files"
 
 PLUGIN = Plugin(
@@ -89,21 +88,18 @@ PLUGIN = Plugin(
     topics=(
         StateTopic(
             role="config",
-            pattern=_TOPIC.format("config"),
             text="the connectors of a Connect cluster",
             loss="connectors and their settings are lost",
             growth="Connect workers need this topic to have exactly one partition, and will fail to start",
         ),
         StateTopic(
             role="offset",
-            pattern=_TOPIC.format("offset"),
             text="the source offsets of a Connect cluster",
             loss="source connectors lose their source offsets, and repeat or skip data",
             growth="keys move to other partitions, so source connectors may resume from outdated source offsets",
         ),
         StateTopic(
             role="status",
-            pattern=_TOPIC.format("status"),
             text="the connector states of a Connect cluster",
             loss="the states and active topics of connectors are lost until the workers report them again",
             growth="record keys move to other partitions, so Connect workers may report outdated connector states",

@@ -82,7 +82,6 @@ PLUGIN = Plugin(
     topics=(
         StateTopic(
             role="schemas",
-            pattern="_schemas",
             text="the schemas of a schema registry",
             loss="schemas are lost, records written with them become unreadable, and their ids may be given "
             "to other schemas",

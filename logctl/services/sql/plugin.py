@@ -68,7 +68,6 @@ PLUGIN = Plugin(
     topics=(
         StateTopic(
             role="sql definitions",
-            pattern="_logctl_sql_definitions",
             text="the streams, tables and continuous queries defined in logctl SQL",
             loss="the stream, table and query definitions are lost, and the SQL service terminates the "
             "continuous queries",
@@ -76,7 +75,6 @@ PLUGIN = Plugin(
         ),
         StateTopic(
             role="sql status",
-            pattern="_logctl_sql_status",
             text="the states of continuous SQL queries",
             loss="the states and counters of the queries are lost until the SQL service reports them again",
             growth="the SQL service needs this topic to have exactly one partition, and will fail to start",

@@ -264,12 +264,14 @@ class Topics(ResourceView):
 
 
 def is_service_state(topic: str) -> bool:
-    """Only for names with an underscore in front, which would fill the top of the list."""
+    """Whether a list folds the topic away with the internal topics. Only names with an underscore in front count,
+    which would fill the top of the list; no records are read for that."""
     if not topic.startswith("_"):
         return False
-    from logctl.admin.topics.service_topics import service_content
+    from logctl.admin.topics.service_topics import reserved_content
+    from logctl.client.service_records import customary_format
 
-    return service_content(topic, {}) is not None
+    return bool(reserved_content(topic) or customary_format(topic))
 
 
 VIEW = Topics

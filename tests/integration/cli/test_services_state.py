@@ -260,6 +260,21 @@ def test_state_files_include_the_topics_of_services_only_by_name(logctl, service
         assert [topic["name"] for topic in yaml.safe_load(exported)["topics"]] == expected
 
 
+def test_state_files_judge_a_topic_by_its_records(logctl):
+    offset = '["files",{"filename":"a"}]|{"position":3}\n'
+    for name, records in {"judged-connect-status": "vpn-1|up\n", "judged-positions": offset}.items():
+        logctl("topic", "create", name, "--config", "cleanup.policy=compact")
+        logctl("record", "produce", name, "--key-separator", "|", stdin=records)
+    exported = logctl("state", "export", "--owner", "shop", "--topic", "judged-*")
+    assert [topic["name"] for topic in yaml.safe_load(exported.out)["topics"]] == ["judged-connect-status"]
+    assert "judged-positions (the topic holds Kafka Connect's source offsets)" in exported.err
+    plan = state(logctl, "plan", {"scope": {"topics": ["judged-*"]}, "topics": []}, "--delete").out
+    assert "delete topic judged-connect-status" in plan
+    assert "judged-positions" not in plan
+    for name, is_warned in {"judged-connect-status": False, "judged-positions": True}.items():
+        assert ("Connect cluster" in logctl("topic", "delete", name, "--dry-run").out) == is_warned
+
+
 def test_previews_name_what_a_service_loses_with_its_topic(logctl, service_topics):
     def preview(verb, *flags, topic="held-schemas"):
         return logctl("topic", verb, topic, *flags, "--dry-run").out

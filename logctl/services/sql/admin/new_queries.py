@@ -10,7 +10,7 @@ from typing import Final, Literal
 
 from logctl.admin.changes.snapshot import Topic, topics_of
 from logctl.admin.contexts.session import Session
-from logctl.admin.topics.service_topics import local_service_topics, service_content
+from logctl.admin.topics.service_topics import service_topics
 from logctl.client.admin.groups import describe
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import now_ms
@@ -53,10 +53,10 @@ def existing_topic(session: Session, name: str) -> Topic:
 
 def refuse_reserved_topic(session: Session, name: str, topic: Topic | None) -> None:
     """Raises Declined for a topic that holds the state of brokers or of a service."""
-    content = service_content(name, local_service_topics(session.cluster.cluster_id))
-    if content or name in (DEFINITIONS_TOPIC, STATUS_TOPIC) or name.startswith("__") or (topic and topic.internal):
-        held = f"holds {content.text}" if content else "is an internal topic"
-        raise Declined(f"topic {name} {held}, so SQL statements do not change it", "name another topic")
+    held = service_topics(session.cluster, [name], session.deadline).get(name)
+    if held or name in (DEFINITIONS_TOPIC, STATUS_TOPIC) or name.startswith("__") or (topic and topic.internal):
+        reason = held.reason if held else "the topic is an internal topic"
+        raise Declined(f"SQL statements do not change topic {name}: {reason}", "name another topic")
 
 
 def refuse_copy_under_masks(session: Session, options: SqlOptions) -> None:

@@ -129,7 +129,7 @@ def test_refused_statements_leave_nothing_behind(operator) -> None:
         ("INSERT INTO large SELECT * FROM large", 2, "topic LARGE, which it reads"),
         ("INSERT INTO orders SELECT * FROM large", 1, "own results: topic LARGE -> orders -> LARGE"),
         (into("KAFKA_TOPIC='orders'"), 1, "own results"),
-        (into(f"KAFKA_TOPIC='{DEFINITIONS_TOPIC}'"), 5, "SQL statements do not change it"),
+        (into(f"KAFKA_TOPIC='{DEFINITIONS_TOPIC}'"), 5, "SQL statements do not change topic"),
         (into("KAFKA_TOPIC='no topic'"), 2, "not a valid topic name"),
         (f"{TOTALS};\nCREATE STREAM s AS SELECT * FROM nowhere", 1, "the statement in line 2: there is no stream"),
         (f"{TOTALS}; SHOW TABLES", 2, "`sql query apply` takes CREATE"),

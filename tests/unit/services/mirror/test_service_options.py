@@ -12,7 +12,7 @@ from logctl.admin.contexts.local_services import restart_hint
 from logctl.admin.contexts.services import service_of
 from logctl.admin.contexts.session import session_with
 from logctl.admin.contexts.target import mirror_side, resolve_connection
-from logctl.admin.topics.service_topics import service_content
+from logctl.admin.topics.service_topics import reserved_content
 from logctl.cli.mirror.run_options import merged_options, requested_definition
 from logctl.local.services import LocalService
 from logctl.services.mirror.model.names import MAX_SLOTS, state_topics
@@ -123,8 +123,8 @@ def test_a_read_only_context_is_a_source_but_no_target_and_masks_are_refused():
 
 
 def test_the_state_topics_count_as_topics_of_a_service():
-    assert {service_content(topic, {}).text for topic in state_topics("old")} == {"the state of a mirror"}
-    assert service_content("mirror.old.control", {}) is None
+    assert {reserved_content(topic).text for topic in state_topics("old")} == {"the state of a mirror"}
+    assert reserved_content("mirror.old.control") is None
 
 
 @pytest.mark.parametrize("instances", [1, 2, 7, MAX_SLOTS + 1])

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 from support.command_runner import run_command
 
-from logctl.admin.topics.service_topics import service_content
 from logctl.client.admin.offsets import OffsetAndMetadata
+from logctl.client.service_records import customary_format
 from logctl.services.sql.model.continuous.plan import SqlRelation
 from logctl.services.sql.model.continuous.replay import StateFingerprint
 from logctl.services.sql.model.definitions import DEFINITIONS_TOPIC, QueryDefinition
@@ -140,7 +140,7 @@ def test_only_a_valid_status_is_read() -> None:
 
 @pytest.mark.parametrize("topic", [DEFINITIONS_TOPIC, STATUS_TOPIC])
 def test_the_topics_count_as_a_services_state(topic: str) -> None:
-    assert "SQL" in service_content(topic, {}).text
+    assert "SQL" in customary_format(topic).text
 
 
 @pytest.mark.parametrize(
