@@ -35,7 +35,13 @@ PLUGIN = Plugin(
         ResourceKind(
             "mirror", ".mirror.admin.actions", f"{_STATES}:observe_mirrors", "mirror list", previews_states=False
         ),
-        _part("mirror-failover", observe=f"{_STATES}:observe_failovers", shown_by="mirror list", names_plan=True),
+        _part(
+            "mirror-failover",
+            observe=f"{_STATES}:observe_failovers",
+            shown_by="mirror list",
+            names_plan=True,
+            consequences=(".mirror.admin.client_effects:of_failover",),
+        ),
         _part("mirror-group", observe=f"{_STATES}:observe_groups", shown_by="mirror groups"),
         _part("mirror-stop", observe=f"{_STATES}:observe_stops", shown_by="mirror status"),
     ),

@@ -24,7 +24,9 @@ KEPT = {"retention.ms": "-1"}
 
 @pytest.fixture(scope="module")
 def pair(tmp_path_factory):
-    with cluster_pair(tmp_path_factory.mktemp("pair")) as pair:
+    authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+    settings = {"authorizer.class.name": authorizer, "allow.everyone.if.no.acl.found": "true"}
+    with cluster_pair(tmp_path_factory.mktemp("pair"), settings) as pair:
         yield pair
 
 
@@ -137,25 +139,57 @@ def test_a_long_search_shows_progress_and_can_be_cancelled(pair, writer):
             offsets_at_time(cluster, [("long", 0)], OLD_MS + 1, deadline)
 
 
-def copy_in_waves(pair, name, waves=3):
-    """Copy 100 records a wave, each a day later than the one before."""
-    pair.source.create(name, 1, KEPT)
-    for first in range(0, 100 * waves, 100):
-        days = range(first, first + 100)
-        pair.source.produce(name, (NewRecord(None, b"%d" % day, (), OLD_MS + (day - 200) * DAY_MS) for day in days))
-        pair.run_once("--mirror", name, "--topic", name, "--group", "none")
+def copy_wave(pair, name, first):
+    """Write and copy 100 numbered records, each a day later than the one before."""
+    if first == 0:
+        pair.source.create(name, 1, KEPT)
+    days = range(first, first + 100)
+    pair.source.produce(name, (NewRecord(None, b"%d" % day, (), OLD_MS + (day - 200) * DAY_MS) for day in days))
+    pair.run_once("--mirror", name, "--topic", name)
 
 
-def test_commands_find_the_same_record_on_the_source_and_on_the_copy(pair):
-    copy_in_waves(pair, "days")
+def effects(pair, name, *options):
+    """Return the fields of what a failover says about other clients, by kind."""
+    plan = items(pair.target, "mirror", "failover", name, "--dry-run", *options)
+    kinds = "aborted-records", "time-search-early", "unknown"
+    return {entry["kind"]: entry["fields"] for entry in plan.get("consequences", ()) if entry["kind"] in kinds}
+
+
+def test_a_copy_is_searched_like_its_source_and_its_effects_on_other_clients_are_reported(pair, writer):
+    copy_wave(pair, "days", 0)
+    assert effects(pair, "days") == effects(pair, "days", "--source-lost") == {}
+    copy_wave(pair, "days", 100)
+    assert effects(pair, "days") == {"time-search-early": {"topics": {"days": 100}}}
+    writer.begin_transaction()
+    write(writer, "days", 0, [OLD_MS + 51 * DAY_MS] * 7)
+    writer.abort_transaction(PATIENCE_S)
+    copy_wave(pair, "days", 200)
+    aborted = {"aborted-records": {"topics": {"days": 7}, "is_complete": True}}
+    assert effects(pair, "days") == {**aborted, "time-search-early": {"topics": {"days": 200}}}
+    assert effects(pair, "days", "--source-lost") == {**aborted, "time-search-early": {"topics": {"days": None}}}
+
     time = f"@{OLD_MS + 50 * DAY_MS}"
-    for side, markers in ((pair.source, 0), (pair.target, 2)):
-        assert side.logctl("record", "consume", "days", "--to", time, "--count").out.split() == ["250"]
+    for side, gaps in ((pair.source, 0), (pair.target, 10)):
+        committed = "--isolation", "read_committed"
+        assert side.logctl("record", "consume", "days", "--to", time, "--count", *committed).out.split() == ["250"]
         between = "--from", time, "--to", f"@{OLD_MS + 52 * DAY_MS}"
         assert side.logctl("record", "consume", "days", *between).out.split() == ["250", "251"]
         for when, offset in ((("--time", time), 250), (("--time", "max-timestamp"), 299), ((), 299)):
-            assert items(side, "record", "offsets", "days", *when)["partitions"][0]["offset"] == offset + markers
+            assert items(side, "record", "offsets", "days", *when)["partitions"][0]["offset"] == offset + gaps
         side.logctl("group", "reset", "late", "--topic", "days", "--to-datetime", time, "-y")
         assert side.logctl("record", "consume", "days", "--group", "late", "--max-messages", "1").out == "250\n"
         side.logctl("topic", "trim", "days", "--before", time, "-y")
         assert side.records("days")[0][0].value == b"250"
+
+
+def test_without_the_right_to_read_a_trim_deletes_less_and_says_so(pair, writer):
+    pair.target.create("closed", 1, KEPT)
+    for time_ms in (OLD_MS, OLD_MS + 1, OLD_MS + 2):
+        writer.begin_transaction()
+        write(writer, "closed", 0, [time_ms])
+        writer.commit_transaction(PATIENCE_S)
+    rights = "--operation", "delete", "--operation", "describe-configs"
+    pair.target.logctl("acl", "grant", "--principal", "User:ANONYMOUS", *rights, "--topic", "closed", "-y")
+    assert "without Read" in pair.target.logctl("topic", "trim", "closed", "--before", f"@{OLD_MS + 2}", "-y").err
+    done = pair.target.logctl("record", "offsets", "closed", "-o", "json")
+    assert (json.loads(done.out)["partitions"][0]["earliest"], done.err) == (1, "")
