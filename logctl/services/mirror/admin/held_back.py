@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
 from logctl.admin.access.acl_rules import rule_of
 from logctl.admin.access.acls import Grant
-from logctl.admin.changes.operation import Operation, Plan
+from logctl.admin.changes.operation import Operation, Plan, Risk
 from logctl.admin.changes.snapshot import observe
 from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.contexts.session import Session
@@ -35,7 +35,10 @@ _MAX_NAMED_ACLS: Final = 50
 
 def held_back_plans(session: Session, definition: MirrorDefinition) -> list[Plan]:
     """Empty if the target has all of them."""
-    return [*_settings_plans(session, definition), *_acl_plans(session, definition)]
+    return [
+        *settings_plans(session, held_back_settings(session.cluster, definition, session.deadline)),
+        *acl_plans(session, definition),
+    ]
 
 
 def held_back_digest(control: MirrorControl) -> str:
@@ -69,12 +72,8 @@ def not_followed(
         if stop.cause is StopCause.NOT_AUTHORIZED:
             hint = "the user who runs the failover needs DescribeConfigs on the mirrored topics of both clusters"
             raise AccessDenied(f"cannot compare the settings of the mirrored topics: {stop.problem}", hint)
-    topics = [
-        name
-        for name, topic in plan.topics.items()
-        if not topic.has_other_records
-        if topic.settings.changes or name not in plan.stored or plan.stored[name].held_back != topic.settings.held_back
-    ]
+    copies = {name: topic for name, topic in plan.topics.items() if not topic.has_other_records}
+    topics = [name for name, topic in copies.items() if not topic.is_followed(plan.stored.get(name))]
     changed = [f"{'topic' if len(topics) == 1 else 'topics'} {listed(topics)}"] if topics else []
     if definition.copies_acls:
         acls = plan_acls(source, target, plan, control, deadline, as_last_narrowed=True)
@@ -123,14 +122,15 @@ def _planned(session: Session, operations: Sequence[Operation]) -> list[Plan]:
     return [plan for operation in operations if (plan := operation.plan(snapshot)).steps]
 
 
-def _settings_plans(session: Session, definition: MirrorDefinition) -> list[Plan]:
-    """One step for all topics that get the same settings."""
+def settings_plans(session: Session, by_topic: Mapping[str, Mapping[str, str]]) -> list[Plan]:
+    """One step for all topics that get the same settings. The mirror has applied the retention all along, so that step
+    is no lowering of a limit; `of_released_retention` tells what the brokers then delete."""
     alike: dict[tuple[tuple[str, str], ...], list[Entity]] = {}
-    for topic, settings in held_back_settings(session.cluster, definition, session.deadline).items():
+    for topic, settings in by_topic.items():
         alike.setdefault(tuple(sorted(settings.items())), []).append(Entity("topic", topic))
     operations = [ChangeSettings(first, dict(settings), tuple(more)) for settings, (first, *more) in alike.items()]
     return [
-        plan._replace(steps=(plan.steps[0]._replace(sentence=_settings_sentence(plan)),))
+        plan._replace(steps=(plan.steps[0]._replace(sentence=_settings_sentence(plan), risk=Risk.SAFE),), warnings=())
         for plan in _planned(session, operations)
     ]
 
@@ -141,7 +141,7 @@ def _settings_sentence(plan: Plan) -> str:
     return f"apply to {named} on the target cluster the source topic settings that were deferred until failover"
 
 
-def _acl_plans(session: Session, definition: MirrorDefinition) -> list[Plan]:
+def acl_plans(session: Session, definition: MirrorDefinition) -> list[Plan]:
     """The step of the ALLOW rules is also about the DENY rules, so it is skipped if one of those fails."""
     rules = [rule_of(entry) for entry in held_back_acls(session.cluster, definition, session.deadline)]
     parts = [tuple(rule for rule in rules if rule.permission == permission) for permission in ("deny", "allow")]

@@ -12,6 +12,7 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 from logctl.services.mirror.model import topic_stops
 from logctl.services.mirror.model.control import ControlWriter
+from logctl.services.mirror.model.copy_settings import CopySettings, set_values
 from logctl.services.mirror.model.definition import MirroredTopic
 from logctl.services.mirror.model.progress import PartitionStop
 from logctl.services.mirror.model.repartitions import may_be_repartition
@@ -19,8 +20,6 @@ from logctl.services.mirror.model.topic_plan import CANNOT_CHANGE, CANNOT_CREATE
 from logctl.services.mirror.model.topic_records import StoredTopic, topic_entry
 from logctl.services.mirror.model.topic_settings import (
     MAX_BATCH_BYTES,
-    harm_to_copies,
-    plan_settings,
     same_value,
     tombstone_retention_ms,
 )
@@ -38,7 +37,8 @@ def apply_topics(
     Updates `plan` to the state of the target."""
     writer = ControlWriter(target, plan.definition.name)
     unrecorded = [topic_entry(name, StoredTopic(None, {})) for name in plan.topics if name not in plan.stored]
-    writer.write([*unrecorded, *(topic_entry(name, None) for name in plan.forgotten)], deadline)
+    forgotten, intentions = [topic_entry(name, None) for name in plan.forgotten], _intentions(plan)
+    writer.write([*unrecorded, *forgotten, *(topic_entry(*pair) for pair in intentions.items())], deadline)
     existing = [topic for topic in plan.topics.values() if not topic.is_new]
     _create(target, plan, deadline)
     changed = _grow(target, plan, existing, deadline) | _change_settings(target, plan, existing, deadline)
@@ -46,8 +46,23 @@ def apply_topics(
     _wait(target, plan, [topic for topic in plan.topics.values() if topic.is_new or topic.target in changed], deadline)
     _correct(target, plan, [topic for topic in plan.topics.values() if topic.source in created], deadline)
     records = {name: _record(topic, plan.stored.get(name)) for name, topic in plan.topics.items()}
-    writer.write([topic_entry(*pair) for pair in records.items() if plan.stored.get(pair[0]) != pair[1]], deadline)
+    stored = {**plan.stored, **intentions}
+    writer.write([topic_entry(*pair) for pair in records.items() if stored.get(pair[0]) != pair[1]], deadline)
     return [_mirrored(topic) for topic in plan.topics.values()], plan.stops
+
+
+def _intentions(plan: TopicsPlan) -> dict[str, StoredTopic]:
+    """The records that announce changes of settings, so that a change is not taken for an operator's after a crash."""
+    records = {}
+    for name, topic in plan.topics.items():
+        stored = plan.stored.get(name)
+        if topic.settings.changes and stored is not None and not topic.is_new and stored.target_id == topic.target_id:
+            accepted = {} if stored.settings is None else stored.settings.accepted
+            settings = topic.memory._replace(writing=dict(topic.settings.changes), accepted=accepted)
+            records[name] = stored._replace(
+                held_back={**stored.held_back, **topic.settings.held_back}, settings=settings
+            )
+    return records
 
 
 def _create(target: Cluster, plan: TopicsPlan, deadline: Deadline) -> None:
@@ -79,7 +94,7 @@ def _change_settings(target: Cluster, plan: TopicsPlan, topics: list[PlannedTopi
         if (error := failures.get(topic.target)) is None:
             continue
         topic.settings.changes.clear()
-        if harm := harm_to_copies(topic.source_settings.values, topic.target_settings.values):
+        if harm := topic.harm():
             plan.stop(topic.source, topic_stops.harmful_setting(topic.target, harm, error.message))
         else:
             plan.problems.append(error.message)
@@ -90,7 +105,7 @@ def _correct(target: Cluster, plan: TopicsPlan, created: list[PlannedTopic], dea
     """The plan used the controller's defaults, if it had any. The brokers may have other defaults."""
     for topic in created:
         left_out = topic.settings.left_out
-        topic.settings = plan_settings(topic.source_settings, topic.target_settings, is_new=False)
+        topic.plan_settings(topic.settings.held_back, CopySettings(set_values(topic.target_settings)), is_empty=True)
         topic.settings.left_out.update(left_out)
         for name in left_out:
             topic.settings.changes.pop(name, None)
@@ -131,7 +146,8 @@ def _record(topic: PlannedTopic, before: StoredTopic | None) -> StoredTopic:
         return (before or StoredTopic(None, {}))._replace(recreated=topic.recreated)
     if topic.has_other_records:
         return StoredTopic(None, {})
-    return StoredTopic(topic.target_id, topic.settings.held_back, topic.source_id)
+    memory = topic.memory._replace(left={**topic.memory.left, **topic.settings.changes})
+    return StoredTopic(topic.target_id, topic.settings.held_back, topic.source_id, settings=memory)
 
 
 def _mirrored(topic: PlannedTopic) -> MirroredTopic:

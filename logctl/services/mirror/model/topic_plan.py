@@ -8,6 +8,7 @@ every change in advance, and a setting that it refuses is left out.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any, Final
@@ -23,13 +24,28 @@ from logctl.common.errors import AccessDenied, LogctlError
 from logctl.common.patterns import is_pattern
 from logctl.services.mirror.model import topic_stops
 from logctl.services.mirror.model.control import MirrorControl, read_control
+from logctl.services.mirror.model.copy_settings import (
+    HELD_RETENTION,
+    CopySettings,
+    effective_values,
+    plan_copy,
+    set_values,
+    settings_to_release,
+)
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.failback import OppositeMirror, first_positions, opposite_mirrors
+from logctl.services.mirror.model.names import mirror_names
 from logctl.services.mirror.model.positions import read_positions
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause
 from logctl.services.mirror.model.selection import is_never_copied, is_requested, is_selected, skip_reason
 from logctl.services.mirror.model.topic_records import RecreatedSource, StoredTopic, stored_topics
-from logctl.services.mirror.model.topic_settings import SettingsPlan, deleting_changes, harm_to_copies, plan_settings
+from logctl.services.mirror.model.topic_settings import (
+    RETENTION_MS,
+    SettingsPlan,
+    harm_to_copies,
+    plan_settings,
+    restamping,
+)
 from logctl.wire import errors
 from logctl.wire.primitives import ZERO_UUID
 
@@ -39,6 +55,7 @@ _HAS_OTHER_RECORDS: Final = (
 _AWAITS_RESUME: Final = (
     "the source topic was deleted and created again; its settings are copied after `logctl mirror resume`"
 )
+_SET_BY_OPERATOR: Final = "the mirror does not replace a value that an operator has set"
 _REFUSED_VALUE: Final = ("INVALID_CONFIG", "POLICY_VIOLATION", "INVALID_REQUEST")
 
 _Validation = Callable[[Mapping[str, Mapping[str, str]]], Mapping[str, LogctlError]]
@@ -49,7 +66,8 @@ CANNOT_CHANGE: Final = "cannot change the settings of topic {} on the target clu
 
 @dataclass
 class PlannedTopic:
-    """`target_id` is None for a topic to create; `target_settings` then has the target's defaults."""
+    """`target_id` is None for a topic to create; `target_settings` then has the target's defaults. `may_hold` is false
+    if the target refuses the retention that copies have while they are mirrored."""
 
     source: str
     target: str
@@ -63,10 +81,36 @@ class PlannedTopic:
     settings: SettingsPlan = field(default_factory=lambda: SettingsPlan({}, {}, {}))
     has_other_records: bool = False
     recreated: RecreatedSource | None = None
+    memory: CopySettings = field(default_factory=CopySettings)
+    may_hold: bool = True
 
     @property
     def is_new(self) -> bool:
         return self.target_id is None
+
+    def plan_settings(
+        self, held_back: Mapping[str, str], memory: CopySettings | None, *, is_empty: bool = False
+    ) -> None:
+        """Set `settings` and `memory` from those of the last round."""
+        options = {"is_new": self.is_new, "is_empty": is_empty, "may_hold": self.may_hold}
+        self.settings, self.memory = plan_copy(self.source_settings, self.target_settings, held_back, memory, **options)
+
+    def harm(self) -> str | None:
+        """Return how the target would harm the copies after the planned changes, unless an operator has the say."""
+        differing = {*self.memory.own, *self.memory.waiting}
+        source = {name: value for name, value in self.source_settings.values.items() if name not in differing}
+        return harm_to_copies(source, {**self.target_settings.values, **self.settings.changes})
+
+    def is_followed(self, stored: StoredTopic | None) -> bool:
+        """Whether the mirror has seen the present settings. The retention need not be held yet."""
+        if stored is None or self.memory.waiting != (stored.settings or CopySettings()).waiting:
+            return False
+        present, (changes, held_back, _) = self.target_settings.values, self.settings
+        before = effective_values(present, stored.held_back) | {
+            name: value for name, value in stored.held_back.items() if name != RETENTION_MS
+        }
+        after = {**effective_values({**present, **changes}, held_back), **held_back}
+        return all(before.get(name) == value for name, value in after.items() if name not in self.memory.own)
 
     def creation(self, settings: Mapping[str, str]) -> TopicCreation:
         return TopicCreation(self.target, self.partitions, self.replication_factor, settings)
@@ -127,15 +171,25 @@ def plan_topics(
 
 
 def held_back_settings(target: Cluster, definition: MirrorDefinition, deadline: Deadline) -> dict[str, dict[str, str]]:
-    """By target topic, the settings to apply at failover, as last read from the source. Needs no source."""
-    stored = stored_topics(read_control(target, definition.name, deadline))
-    wanted = {
-        definition.target_topic(topic): record
-        for topic, record in stored.items()
-        if record.held_back and is_selected(definition, topic)
-    }
-    present = {topic.name: topic.topic_id for topic in target.refresh(deadline, wanted).topics if topic.partitions}
-    return {name: dict(wanted[name].held_back) for name in sorted(present) if wanted[name].target_id == present[name]}
+    """By target topic, the settings to apply when the mirror ends, as last read from the source. Needs no source.
+
+    A copy that is no longer selected gets only its retention. Raises the refusals of the target."""
+    wanted = {}
+    for topic, record in stored_topics(read_control(target, definition.name, deadline)).items():
+        is_mirrored = is_selected(definition, topic)
+        if held_back := {
+            name: value for name, value in record.held_back.items() if is_mirrored or name == RETENTION_MS
+        }:
+            wanted[definition.target_topic(topic)] = record._replace(held_back=held_back)
+    ids = {topic.name: topic.topic_id for topic in target.refresh(deadline, wanted).topics if topic.partitions}
+    copies = [name for name in sorted(ids) if wanted[name].target_id == ids[name]]
+    released = {}
+    for name, present in topic_settings(target, copies, deadline).items():
+        if isinstance(present, LogctlError):
+            raise present
+        if settings := settings_to_release(present, wanted[name].held_back, wanted[name].settings):
+            released[name] = settings
+    return released
 
 
 class _TopicPlanner:
@@ -152,6 +206,7 @@ class _TopicPlanner:
     def run(self) -> TopicsPlan:
         selected, missing = self._select()
         self._read_source(selected)
+        self._read_held_retention()
         self._read_target(missing)
         self._mark_other_records()
         self._plan_existing([topic for topic in self._plan.topics.values() if not topic.is_new])
@@ -239,6 +294,22 @@ class _TopicPlanner:
                     name, self._definition.target_topic(name), topic_id, len(topic.partitions), replicas, found
                 )
 
+    def _read_held_retention(self) -> None:
+        """A source topic that is itself a copy has its retention in the state of the mirror that writes it."""
+        topics = self._plan.topics.values()
+        held = {
+            topic.source_id: topic
+            for topic in topics
+            if topic.source_settings.values.get(RETENTION_MS) == HELD_RETENTION
+        }
+        names = [topic.name for topic in self._source.refresh(self._deadline, None).topics] if held else []
+        for mirror in mirror_names(names):
+            with suppress(AccessDenied):  # `opposite_mirrors` has reported the missing right
+                for stored in stored_topics(read_control(self._source, mirror, self._deadline)).values():
+                    if stored.target_id is not None and (topic := held.get(stored.target_id)):
+                        values = effective_values(topic.source_settings.values, stored.held_back)
+                        topic.source_settings = topic.source_settings._replace(values=values)
+
     def _read_target(self, missing: list[str]) -> None:
         plan, target_name = self._plan, self._definition.target_topic
         names = [target_name(name) for name in (*plan.topics, *(name for name in missing if name in plan.stored))]
@@ -298,10 +369,16 @@ class _TopicPlanner:
                     topic.has_other_records |= position is None or position.target_topic_id != topic.target_id
 
     def _plan_existing(self, topics: list[PlannedTopic]) -> None:
+        self._plan_settings(topics)
         for topic in topics:
-            topic.settings = plan_settings(topic.source_settings, topic.target_settings, is_new=False)
-            if self._hold_if_recreated(topic) or not topic.has_other_records:
+            if self._hold_if_recreated(topic):
                 continue
+            if not topic.has_other_records:
+                if harm := restamping({name: own.copy for name, own in topic.memory.own.items()}):
+                    self._plan.stop(topic.source, topic_stops.harmful_setting(topic.target, harm, _SET_BY_OPERATOR))
+                continue
+            topic.settings = plan_settings(topic.source_settings, topic.target_settings, is_new=False)
+            topic.memory = CopySettings()
             topic.settings.left_out.update(dict.fromkeys(topic.settings.changes, _HAS_OTHER_RECORDS))
             topic.settings.changes.clear()
             if topic.target_partitions < topic.partitions:
@@ -314,18 +391,46 @@ class _TopicPlanner:
             lambda changes: set_topic_configs(self._target, changes, CANNOT_CHANGE, self._deadline, validate_only=True),
         )
 
-    def _hold_if_recreated(self, topic: PlannedTopic) -> bool:
-        """Leave the copy of an earlier source topic as it is, until the stops of all partitions are accepted."""
+    def _plan_settings(self, topics: list[PlannedTopic]) -> None:
+        """Only the topics with a change that would wait are checked for records."""
+        for topic in topics:
+            topic.plan_settings(*self._last_round(topic))
+        waiting = {topic.target: topic for topic in topics if topic.memory.waiting}
+        if not waiting:
+            return
+        held = edges(self._target, {name: range(waiting[name].target_partitions) for name in waiting}, self._deadline)
+        for name, topic in waiting.items():
+            ends = held.end.of(name)
+            if len(ends) == topic.target_partitions and None not in ends and ends == held.first.of(name):
+                topic.plan_settings(*self._last_round(topic), is_empty=True)
+
+    def _last_round(self, topic: PlannedTopic) -> tuple[Mapping[str, str], CopySettings | None]:
+        """The held-back settings and the memory. The resumption of a recreated source has accepted its settings."""
+        stored = self._plan.stored.get(topic.source)
+        if stored is None or topic.is_new or stored.target_id != topic.target_id:
+            return {}, None
+        memory = stored.settings
+        if stored.recreated and stored.recreated.topic_id == topic.source_id and not self._unresumed(topic):
+            memory = memory or CopySettings(set_values(topic.target_settings))
+            memory = memory._replace(accepted={**memory.accepted, **stored.recreated.deleting})
+        return stored.held_back, memory
+
+    def _unresumed(self, topic: PlannedTopic) -> list[TopicPartition]:
+        """The copied partitions, if one of them has records of an earlier source topic and awaits `mirror resume`."""
         stored = self._plan.stored.get(topic.source)
         if topic.source_id in (ZERO_UUID, stored and stored.source_id):
-            return False
+            return []
         partitions = [(topic.source, number) for number in range(min(topic.partitions, topic.target_partitions))]
         copied = [partition for partition in partitions if partition in self._positions]
-        if not any(self._awaits_resume(topic, partition) for partition in copied):
+        return copied if any(self._awaits_resume(topic, partition) for partition in copied) else []
+
+    def _hold_if_recreated(self, topic: PlannedTopic) -> bool:
+        """Leave the copy of an earlier source topic as it is, until the stops of all partitions are accepted."""
+        if not (copied := self._unresumed(topic)):
             return False
-        changes = topic.settings.changes
-        topic.recreated = RecreatedSource(topic.source_id, deleting_changes(topic.target_settings.values, changes))
-        topic.settings = SettingsPlan({}, {}, dict.fromkeys(changes, _AWAITS_RESUME))
+        deleting = {name: difference.source for name, difference in topic.memory.waiting.items()}
+        topic.recreated = RecreatedSource(topic.source_id, deleting)
+        topic.settings = SettingsPlan({}, {}, dict.fromkeys((*topic.settings.changes, *deleting), _AWAITS_RESUME))
         if (count := copied[-1][1] + 1) < topic.partitions:
             topic.partitions = count
             self._plan.stops[topic.source] = topic_stops.partitions_await_resume(topic.source)
@@ -353,7 +458,7 @@ class _TopicPlanner:
             topic.replication_factor = factor or self._replication_factor(topic, result)
             topic.target_settings = result.settings
             if result.settings.values:  # otherwise the settings follow directly after the creation
-                topic.settings = plan_settings(topic.source_settings, result.settings, is_new=True)
+                topic.plan_settings({}, None)
             by_target[topic.target] = topic
 
         def validate(changes: Mapping[str, Mapping[str, str]]) -> dict[str, LogctlError]:
@@ -383,15 +488,23 @@ class _TopicPlanner:
             for target, error in {**refusals, **validate(single)}.items():
                 del concerned[target].changes[name]
                 concerned[target].left_out[name] = f"the target cluster refused the setting: {error.kafka_message}"
+        unheld = []
         for topic in failed:
+            _, held_back, left_out = topic.settings
             if failures[topic.target].kafka_name == "TOPIC_ALREADY_EXISTS":
                 self._plan.stop_until_visible(topic)
+            elif failures[topic.target].kafka_name in _REFUSED_VALUE and RETENTION_MS in held_back.keys() & left_out:
+                topic.may_hold = False  # hosted clusters limit the retention
+                unheld.append(topic)
             else:
                 self._report_refusal(topic, failures[topic.target])
+        if unheld:
+            self._plan_settings(unheld)
+            self._validate(unheld, validate)
 
     def _report_refusal(self, topic: PlannedTopic, error: LogctlError) -> None:
         """A harmless value that the target does not accept is only left out, as an unknown setting is."""
-        harm = harm_to_copies(topic.source_settings.values, {**topic.target_settings.values, **topic.settings.changes})
+        harm = topic.harm()
         stop = topic_stops.refused(error, "AlterConfigs", topic.target)
         if harm and isinstance(error, AccessDenied):
             self._plan.stop(topic.source, stop._replace(problem=f"{harm}; {stop.problem}"))

@@ -2,17 +2,23 @@
 
 It is written before the target topic is created, so that a mirror in the other direction never takes a copy for an
 original. It holds what a failover needs when the source is lost.
+
+Only the instances write that record. An operator's decision about a setting has the key `decision/SOURCE_NAME/SETTING`,
+and counts once: the topic's record lists the ids of the decisions that it includes.
 """
 
 from __future__ import annotations
 
+import uuid
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
 from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.control_json import ControlEntry, decode, encode, reading
+from logctl.services.mirror.model.copy_settings import CopySettings, SettingDifference
 
 _PREFIX: Final = "topic/"
+_DECISION_PREFIX: Final = "decision/"
 _IDS: Final = ("target_id", "source_id", "recreated_id")
 
 
@@ -25,24 +31,60 @@ class RecreatedSource(NamedTuple):
 
 class StoredTopic(NamedTuple):
     """`target_id` is None until the mirror has seen that the target topic holds no other records. Only then does the
-    mirror change the topic. `source_id` is the source topic whose settings the copy follows."""
+    mirror change the topic. `source_id` is the source topic whose settings the copy follows. `settings` is None in
+    the records of release f93c5efa."""
 
     target_id: bytes | None
     held_back: Mapping[str, str]
     source_id: bytes | None = None
     recreated: RecreatedSource | None = None
+    settings: CopySettings | None = None
 
 
 def stored_topics(control: MirrorControl) -> dict[str, StoredTopic]:
+    """Return the records by source topic, with the decisions that were made since."""
     with reading(control.name, "topic"):
         records = {topic: decode(value) for topic, value in control.with_prefix(_PREFIX).items()}
-        return {topic: _stored_topic(fields) for topic, fields in records.items()}
+        topics = {topic: _stored_topic(fields) for topic, fields in records.items()}
+    with reading(control.name, "decision"):
+        decided: dict[str, list[str]] = {}
+        for key, value in sorted(control.with_prefix(_DECISION_PREFIX).items()):
+            (topic, name), fields = key.split("/", 1), decode(value)
+            stored = topics.get(topic)
+            if stored and stored.settings and stored.target_id == bytes.fromhex(fields["target_id"]):
+                decided.setdefault(topic, []).append(fields["id"])
+                if fields["id"] not in stored.settings.decided:
+                    topics[topic] = stored._replace(settings=_with_decision(stored.settings, name, fields))
+    for topic, ids in decided.items():
+        if settings := topics[topic].settings:
+            topics[topic] = topics[topic]._replace(settings=settings._replace(decided=tuple(ids)))
+    return topics
+
+
+def _with_decision(settings: CopySettings, name: str, fields: Mapping[str, Any]) -> CopySettings:
+    difference = SettingDifference(fields["copy"], fields["source"])
+    return settings.keeping(name, difference) if fields["keeps"] else settings.following(name, difference.source)
+
+
+def decision_entry(topic: str, target_id: bytes, name: str, difference: SettingDifference, keeps: bool) -> ControlEntry:
+    """Return the record by which a copy keeps its value of a setting, or gets the source's value."""
+    fields = {"id": uuid.uuid4().hex, "target_id": target_id.hex(), "keeps": keeps, **difference._asdict()}
+    return f"{_DECISION_PREFIX}{topic}/{name}", encode(fields)
 
 
 def _stored_topic(fields: Mapping[str, Any]) -> StoredTopic:
     target_id, source_id, new_id = (None if fields.get(name) is None else bytes.fromhex(fields[name]) for name in _IDS)
     recreated = None if new_id is None else RecreatedSource(new_id, dict(fields["deleting"]))
-    return StoredTopic(target_id, dict(fields["held_back"]), source_id, recreated)
+    settings = None if fields.get("settings") is None else _copy_settings(fields["settings"])
+    return StoredTopic(target_id, dict(fields["held_back"]), source_id, recreated, settings)
+
+
+def _copy_settings(fields: Mapping[str, Any]) -> CopySettings:
+    own, waiting = (
+        {name: SettingDifference(*pair) for name, pair in fields[key].items()} for key in ("own", "waiting")
+    )
+    left, writing, accepted = (dict(fields[key]) for key in ("left", "writing", "accepted"))
+    return CopySettings(left, writing, own, waiting, accepted, tuple(fields["decided"]))
 
 
 def topic_entry(topic: str, stored: StoredTopic | None) -> ControlEntry:
@@ -50,5 +92,8 @@ def topic_entry(topic: str, stored: StoredTopic | None) -> ControlEntry:
         return _PREFIX + topic, None
     new_id, deleting = stored.recreated or (None, {})
     ids = [None if one is None else one.hex() for one in (stored.target_id, stored.source_id, new_id)]
-    fields = {**dict(zip(_IDS, ids, strict=True)), "held_back": stored.held_back, "deleting": deleting}
+    fields: dict[str, Any] = {**dict(zip(_IDS, ids, strict=True)), "held_back": stored.held_back, "deleting": deleting}
+    if stored.settings is not None:
+        parts = stored.settings._asdict().items()
+        fields["settings"] = {key: dict(part) if isinstance(part, Mapping) else part for key, part in parts}
     return _PREFIX + topic, encode(fields)

@@ -13,14 +13,21 @@ from typing import Final, NamedTuple
 from logctl.client.admin.configs import OF_A_MOVE, TopicSettings
 
 MAX_BATCH_BYTES: Final = "max.message.bytes"
+RETENTION_MS: Final = "retention.ms"
+RETENTION_BYTES: Final = "retention.bytes"
 _POLICY: Final = "cleanup.policy"
+_LIMITS_BY_POLICY: Final = {
+    "delete": (RETENTION_MS, RETENTION_BYTES),
+    "compact": ("min.compaction.lag.ms", "delete.retention.ms"),
+}
+"""The settings whose lower value makes a policy remove more records."""
 _TIMESTAMP_TYPE: Final = "message.timestamp.type"
 _TIMESTAMP_DIFFERENCE: Final = "message.timestamp.difference.max.ms"
 _TIMESTAMP_LIMITS: Final = ("message.timestamp.before.max.ms", "message.timestamp.after.max.ms")
-_UNLIMITED: Final = str(2**63 - 1)
+UNLIMITED: Final = str(2**63 - 1)
 WHILE_MIRRORED: Final = {
     _TIMESTAMP_TYPE: "CreateTime",
-    **dict.fromkeys((_TIMESTAMP_DIFFERENCE, *_TIMESTAMP_LIMITS), _UNLIMITED),
+    **dict.fromkeys((_TIMESTAMP_DIFFERENCE, *_TIMESTAMP_LIMITS), UNLIMITED),
 }
 _OF_BROKERS: Final = (
     *OF_A_MOVE,
@@ -47,7 +54,7 @@ def plan_settings(source: TopicSettings, target: TopicSettings, *, is_new: bool)
         is_equal = present is not None and same_value(value, present)
         if name in WHILE_MIRRORED and present is not None:
             continue
-        if name.startswith(_OF_BROKERS):
+        if is_of_brokers(name):
             if name in source.overrides and not is_equal:
                 plan.left_out[name] = f"{name} is never copied, because it depends on each cluster's own brokers"
         elif present is None or name in target.read_only:
@@ -75,6 +82,10 @@ def _hold_back(source: TopicSettings, target: TopicSettings, plan: SettingsPlan)
             plan.held_back[name] = value
 
 
+def is_of_brokers(name: str) -> bool:
+    return name.startswith(_OF_BROKERS)
+
+
 def same_value(first: str, second: str) -> bool:
     if first == second:
         return True
@@ -84,15 +95,22 @@ def same_value(first: str, second: str) -> bool:
         return _words(first) == _words(second)
 
 
-def harm_to_copies(source: Mapping[str, str], target: Mapping[str, str]) -> str | None:
-    """The setting with which the target would restamp copies, or remove records that the source keeps."""
+def restamping(target: Mapping[str, str]) -> str | None:
+    """The setting with which the target would replace the timestamps of copies."""
     if target.get(_TIMESTAMP_TYPE) == "LogAppendTime":
         return f"{_TIMESTAMP_TYPE}=LogAppendTime would replace the timestamps of the copied records"
+    return None
+
+
+def harm_to_copies(source: Mapping[str, str], target: Mapping[str, str]) -> str | None:
+    """The setting with which the target would restamp copies, or remove records that the source keeps."""
+    if harm := restamping(target):
+        return harm
     policies = _words(target.get(_POLICY, ""))
     if _POLICY in source and not policies <= _words(source[_POLICY]):
         kept = f"records that the source keeps with {_POLICY}={source[_POLICY]}"
         return f"{_POLICY}={target[_POLICY]} would remove {kept}"
-    for name in ("retention.ms", "retention.bytes") if "delete" in policies else ():
+    for name in _LIMITS_BY_POLICY["delete"] if "delete" in policies else ():
         if name in source and name in target and _limit(target[name]) < _limit(source[name]):
             return f"{name}={target[name]} would delete records that the source keeps with {name}={source[name]}"
     return None
@@ -100,13 +118,21 @@ def harm_to_copies(source: Mapping[str, str], target: Mapping[str, str]) -> str 
 
 def deleting_changes(present: Mapping[str, str], changes: Mapping[str, str]) -> dict[str, str]:
     """The changes with which a topic would remove records that it keeps now."""
-    before, after = _words(present.get(_POLICY, "")), _words(changes.get(_POLICY, present.get(_POLICY, "")))
-    found = {_POLICY: changes[_POLICY]} if after - before else {}
-    for name in ("retention.ms", "retention.bytes") if "delete" in after else ():
-        kept = present.get(name, "-1") if "delete" in before else "-1"
-        if name in changes and _limit(changes[name]) < _limit(kept):
-            found[name] = changes[name]
-    return found
+    values = {**present, **changes}
+    before, after = _words(present.get(_POLICY, "")), _words(values.get(_POLICY, ""))
+    is_limited = any(_limit(values.get(name, "-1")) < int(UNLIMITED) for name in _LIMITS_BY_POLICY["delete"])
+    is_stricter = bool(after - before - (set() if is_limited else {"delete"}))
+    deleting = {_POLICY: changes[_POLICY]} if is_stricter else {}
+    for policy in sorted(after | before if is_stricter else after):  # the present policy holds while the new one waits
+        for name in _LIMITS_BY_POLICY.get(policy, ()):
+            if name in changes and _limit(changes[name]) < _limit(present.get(name, "-1")):
+                deleting[name] = changes[name]
+    return deleting
+
+
+def expires_by_time(values: Mapping[str, str]) -> bool:
+    """Whether a topic with these settings deletes records because of their age."""
+    return "delete" in _words(values.get(_POLICY, "")) and _limit(values.get(RETENTION_MS, "-1")) < int(UNLIMITED)
 
 
 def tombstone_retention_ms(values: Mapping[str, str]) -> int | None:
@@ -128,4 +154,4 @@ def _number(text: str) -> int:
 
 def _limit(text: str) -> int:
     """A negative value means no limit."""
-    return int(_UNLIMITED) if _number(text) < 0 else _number(text)
+    return int(UNLIMITED) if _number(text) < 0 else _number(text)

@@ -16,6 +16,8 @@ from logctl.services.mirror.model.instance_status import MirrorProblem
 from logctl.services.mirror.model.progress import PartitionStop
 from logctl.services.mirror.model.topic_changes import apply_topics
 from logctl.services.mirror.model.topic_plan import TopicsPlan, plan_topics
+from logctl.services.mirror.model.topic_settings import RETENTION_MS
+from logctl.services.mirror.server.copy_retention import CopyRetention
 
 SchemaCopy = Callable[[MirrorDefinition, Collection[str], Deadline], Iterable[MirrorProblem]]
 """Copies the schemas for a definition and its source topics. The command line supplies it, because services may not
@@ -50,6 +52,7 @@ class TopicFollower:
         self._target = target
         self._control = ControlReader(target, name)
         self._copy_schemas = copy_schemas
+        self._retention = CopyRetention(source, target)
         self._left_out: set[str] = set()
 
     def follow(self, definition: MirrorDefinition, deadline: Deadline) -> FollowedTopics:
@@ -66,6 +69,7 @@ class TopicFollower:
             backoff.pause(patience)
         self._log_left_out(plan)
         problems = [MirrorProblem("topics", problem) for problem in plan.problems] + acl_problems
+        problems += self._retention.apply(plan, deadline)
         if definition.copies_schemas and self._copy_schemas is not None:
             try:
                 problems += self._copy_schemas(definition, plan.partitions.keys(), deadline)
@@ -105,6 +109,14 @@ class TopicFollower:
             for name, topic in plan.topics.items()
             for setting, reason in topic.settings.left_out.items()
         }
+        for name, topic in plan.topics.items():
+            for setting, (copy, _) in topic.memory.own.items():
+                lines.add(f"Topic {topic.target} on the target cluster keeps the operator's {setting}={copy}")
+            for setting, (copy, source) in topic.memory.waiting.items() if topic.recreated is None else ():
+                lines.add(
+                    f"Topic {topic.target} on the target cluster keeps {setting}={copy}: the source's value {source} "
+                    f"would delete copied records, and waits for `logctl mirror resume {name}`"
+                )
         for line in sorted(lines - self._left_out):
             self._log(line)
         self._left_out = lines
@@ -115,4 +127,8 @@ def _changes(plan: TopicsPlan, name: str) -> list[str]:
     if topic.is_new:
         return [f"created with partitions={topic.partitions}, replication factor={topic.replication_factor}"]
     grown = [f"partitions raised to {topic.partitions}"] if topic.target_partitions < topic.partitions else []
-    return grown + [f"{setting} changed to {value}" for setting, value in topic.settings.changes.items()]
+    changes = {setting: f"{setting} changed to {value}" for setting, value in topic.settings.changes.items()}
+    before = plan.stored[name].held_back.get(RETENTION_MS) if name in plan.stored else None
+    if (held := topic.settings.held_back.get(RETENTION_MS)) not in (None, before) and not topic.has_other_records:
+        changes[RETENTION_MS] = f"the mirror applies {RETENTION_MS}={held}"
+    return [*grown, *changes.values()]

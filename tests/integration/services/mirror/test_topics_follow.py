@@ -14,6 +14,7 @@ from logctl.client.deadline import Deadline
 from logctl.services.mirror.model import topic_changes, topic_plan
 from logctl.services.mirror.model.acls import held_back_acls, read_acls
 from logctl.services.mirror.model.control import ControlWriter, create_state_topics
+from logctl.services.mirror.model.copy_settings import HELD_RETENTION
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.progress import StopCause
 from logctl.services.mirror.model.topic_plan import held_back_settings
@@ -89,11 +90,12 @@ def test_a_topic_gets_the_effective_settings_and_follows_changes(pair: ClusterPa
     definition = define(pair, "new")
     [topic] = follow(pair, definition).topics
     assert (topic.partitions, topic.max_batch_bytes, topic.delete_retention_ms) == (2, 5000, 86_400_000)
-    assert setting(pair.target, "new", "retention.ms") == "604800000"
+    assert setting(pair.target, "new", "retention.ms") == HELD_RETENTION
     assert setting(pair.target, "new", "message.timestamp.type") == "CreateTime"
     with pair.target.cluster() as target:
         held_back = held_back_settings(target, definition, Deadline(PATIENCE_S))
     assert held_back["new"]["message.timestamp.type"] == "LogAppendTime"
+    assert held_back["new"]["retention.ms"] == "604800000"
     pair.source.logctl("topic", "alter", "new", "--partitions", "3", "--config", "retention.ms=-1", "--yes", "--force")
     change(pair.target, "new", "max.message.bytes", "9000")
     assert follow(pair, definition).topics == [topic._replace(partitions=3, max_batch_bytes=9000)]

@@ -11,6 +11,7 @@ from support.clusters.registry import avro_record, running_registry
 from support.command_runner import CommandResult, run_command
 
 from logctl.client.deadline import Deadline
+from logctl.services.mirror.model.topic_records import stored_topics
 
 pytestmark = pytest.mark.timeout(600)
 
@@ -152,7 +153,9 @@ def test_a_source_topic_that_is_created_again_changes_its_copy_only_after_resume
     def copy() -> tuple[str | None, int, set[str]]:
         with pair.target.cluster() as target:
             partitions = len(target.refresh(Deadline(PATIENCE_S), ["reborn"]).topics[0].partitions)
-        return pair.target.admin.value("topic", "reborn", "retention.ms"), partitions, operations(pair.target, "reborn")
+        held_back = stored_topics(pair.target.control("reborn"))["reborn"].held_back
+        retention_ms = held_back.get("retention.ms") or pair.target.admin.value("topic", "reborn", "retention.ms")
+        return retention_ms, partitions, operations(pair.target, "reborn")
 
     pair.source.create("reborn", 1, {"retention.ms": "-1"})
     pair.source.fill("reborn", 3)
