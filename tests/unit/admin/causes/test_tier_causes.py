@@ -5,7 +5,7 @@ from __future__ import annotations
 from types import SimpleNamespace
 
 import pytest
-from unit.admin.causes.test_causes import GIB, MIB, NOW_MS, SOUND, causes, commands, growing, labels, sampled, topic
+from support.fakes.cluster_views import GIB, MIB, NOW_MS, SOUND, causes, commands, growing, labels, sampled, topic
 
 from logctl.admin.causes.diagnosis import causes_of
 from logctl.admin.causes.evidence import Evidence, LocalRetention, RetentionRules

@@ -5,10 +5,10 @@ from __future__ import annotations
 from contextlib import contextmanager
 
 import pytest
+from support.fakes.cluster_views import SOUND, causes, commands
 from support.fakes.scripted import ScriptedCluster
 from support.fakes.scripted_logs import ScriptedLogs
 from support.sessions import session_of
-from unit.admin.causes.test_causes import SOUND, causes, commands
 
 from logctl.admin.changes.snapshot import observe
 from logctl.admin.nodes.checks import find, judge

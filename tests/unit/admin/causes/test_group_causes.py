@@ -1,0 +1,117 @@
+"""Causes and remedies of groups that fall behind."""
+
+from __future__ import annotations
+
+import shlex
+
+import pytest
+from support.fakes.cluster_views import (
+    HOUR_MS,
+    KIB,
+    MEMBER,
+    MIB,
+    NOW_MS,
+    SOUND,
+    backlog,
+    causes,
+    commands,
+    labels,
+    titles,
+)
+
+from logctl.admin.causes.diagnosis import causes_of
+from logctl.admin.causes.evidence import EmergencyLimits, Evidence, RetentionRules
+from logctl.admin.causes.services import ServiceCode
+from logctl.admin.nodes.findings import FindingSeverity, HealthFinding
+
+
+def test_a_stalled_group_leads_to_its_record():
+    [cause] = causes(backlogs=[backlog("stalled")])
+    assert cause["detail"] == "at orders:1 offset 5,078, 1,000 records unread (+4/s)"
+    assert cause["remedies"][0]["record"] == {"topic": "orders", "partition": 1, "offset": 5078}
+    assert commands(cause)[1] == "group reset fraud --topic orders:1 --to-offset 5079 --remove-members"
+    assert "a group with members cannot be reset" in cause["hint"]
+
+
+@pytest.mark.parametrize(("word", "start"), [("stopped", 0), ("stalled", 0), ("stopped", 5100)])
+def test_the_group_of_a_continuous_query_is_never_to_be_reset(word, start):
+    member = MEMBER if word == "stalled" else None
+    [cause] = causes(backlogs=[backlog(word, name="logctl-sql-CSAS_BIG_1A2B3C", member=member, start=start)])
+    assert commands(cause)[0] == "sql query describe CSAS_BIG_1A2B3C"
+    assert not any("reset" in text or "skip" in text for text in (cause["hint"], *commands(cause)))
+
+
+def test_a_dead_instance_is_not_taken_for_the_whole_sql_service():
+    finding = HealthFinding("sql", FindingSeverity.WARNING, "service s2", "s2 has died", code=ServiceCode.LOCAL_DOWN)
+    assert [cause["title"] for cause in causes_of(Evidence(SOUND, [finding], NOW_MS))] == [
+        "SQL service instance s2 is down"
+    ]
+
+
+def test_the_skipped_record_is_the_next_real_record_and_must_be_known():
+    [cause] = causes(backlogs=[backlog("stalled", offset=5079)])
+    assert (cause["remedies"][0]["record"]["offset"], cause["remedies"][1]["arguments"]["to_offset"]) == (5079, 5080)
+    assert labels(causes(backlogs=[backlog("stalled", offset=None)])[0]) == ["show the next unread record"]
+
+
+def test_a_group_name_stays_one_argument():
+    [cause] = causes(backlogs=[backlog("stopped", name="--all; rm x", member=None)])
+    assert shlex.split(commands(cause)[1])[-2:] == ["--", "--all; rm x"]
+
+
+@pytest.mark.parametrize(
+    ("group", "expected"),
+    [
+        (backlog(None, rates=(None, None)), [("info", "Group fraud may be stalled")]),
+        (backlog(None, age_ms=1000, rates=(None, None)), []),
+        (backlog(None, age_ms=60_000, rates=(None, None)), []),
+        (backlog("stalled", age_ms=1000), []),
+        (backlog("falling-behind", rates=(3.0, 4.0)), [("info", "Group fraud is falling behind")]),
+        (backlog("unsubscribed", start=5100), [("info", "Group fraud is unsubscribed from orders")]),
+        (backlog("behind", rates=(3.0, 4.0)), []),
+        (backlog("stopped", member=None), [("warning", "Group fraud has no members")]),
+        (backlog("stopped", member=None, rates=(0.0, 0.0)), [("info", "Group fraud has no members")]),
+        (backlog("stopped")._replace(rebalancing=True), [("warning", "Group fraud is stalled")]),
+        (backlog("stopped"), []),
+        (backlog("behind", start=5100), [("critical", "Group fraud has lost unread records")]),
+    ],
+)
+def test_the_cause_of_a_backlog(group, expected):
+    assert [(cause["severity"], cause["title"]) for cause in causes(backlogs=[group])] == expected
+
+
+@pytest.mark.parametrize(
+    ("rules", "rates", "detail", "setting"),
+    [
+        (RetentionRules(retention_ms=24 * HOUR_MS), (0.0, 4.0), "records of topic orders in 2 h", "ms=3d"),
+        (RetentionRules(retention_ms=24 * HOUR_MS), (2.0, 4.0), "in 4 h", "ms=3d"),
+        (RetentionRules(retention_bytes=1200 * KIB), (0.0, 4.0), "in 50 s", "bytes=3MiB"),
+    ],
+)
+def test_a_group_is_about_to_lose_records(rules, rates, detail, setting):
+    group = backlog("behind", age_ms=22 * HOUR_MS, rates=rates)
+    [cause] = causes(backlogs=[group], retention={"orders": rules}, partition_bytes={("orders", 1): 6078 * KIB})
+    assert cause["detail"].endswith(detail)
+    assert commands(cause) == [f"config set retention.{setting} --topic orders"]
+
+
+def test_the_remedy_for_a_group_leaves_no_short_retention_in_place():
+    rules = RetentionRules(retention_ms=60_000, retention_bytes=MIB)
+    group, sizes = backlog("behind", age_ms=1000, rates=(0.0, 4.0)), {("orders", 1): 6078 * KIB}
+    evidence = {"backlogs": [group], "retention": {"orders": rules}, "partition_bytes": sizes}
+    [cause] = causes(**evidence)
+    assert commands(cause) == ["config set retention.bytes=3MiB retention.ms=1h --topic orders"]
+    limits = EmergencyLimits(77, {"retention.ms": "60000", "retention.bytes": str(MIB)}, {"retention.ms": "-1"})
+    cause, note = causes(**evidence, emergency_limits={"orders": limits})
+    restoring = ["config set retention.ms=-1 --topic orders", "config unset retention.bytes --topic orders"]
+    assert commands(cause) == commands(note) == restoring
+
+
+def test_a_group_that_gains_on_retention_loses_nothing():
+    group = backlog("behind", age_ms=22 * HOUR_MS, rates=(5.0, 4.0))
+    assert causes(backlogs=[group], retention={"orders": RetentionRules(retention_ms=24 * HOUR_MS)}) == []
+
+
+def test_many_groups_are_merged():
+    groups = [backlog("stopped", name=f"g{number}", member=None) for number in range(1200)]
+    assert titles(backlogs=groups)[4:] == ["Group g4 has no members", "1,195 more groups have no members"]
