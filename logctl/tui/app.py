@@ -20,12 +20,13 @@ from textual.message import Message
 
 from logctl.admin.wording import counted
 from logctl.common.errors import LogctlError, UsageError
-from logctl.tui.control.actions import NOTHING, Action
-from logctl.tui.control.commands import NameCompletion, completions, parsed
+from logctl.tui.control.actions import Action
+from logctl.tui.control.command_line import complete_command, run_command
 from logctl.tui.control.global_actions import ACTIONS
 from logctl.tui.control.job_list import JobChanged, JobList
 from logctl.tui.control.key_hints import hint_targets
 from logctl.tui.control.navigation import Navigation, VisitedView
+from logctl.tui.control.performing import perform, press
 from logctl.tui.data.collect import Collector, Item, PolledSource, Reading
 from logctl.tui.data.sources import HEALTH, LAG, PRODUCE_RATE
 from logctl.tui.data.store import ReadingStore
@@ -35,7 +36,7 @@ from logctl.tui.view import Page, ResourceView, view_class
 from logctl.tui.views import tab_number
 from logctl.tui.widgets.header import ClusterLabel, cluster_label, header_line
 from logctl.tui.widgets.lines_view import ClickableLine, ClickTarget, LinesView
-from logctl.tui.widgets.prompt import COMMAND, FILTER, Match, Prompt
+from logctl.tui.widgets.prompt import COMMAND, FILTER, Prompt
 from logctl.tui.widgets.status_line import StatusLine, StatusNotice
 from logctl.tui.widgets.tab_line import numbered_tabs
 from logctl.tui.widgets.table import ItemTable
@@ -114,7 +115,7 @@ class DashboardApp(App[None], inherit_bindings=False):
         """The view's sources that have delivered nothing since it was entered."""
         self._top, self._tabs = LinesView(id="top"), ClickableLine(id="tabs")
         self._status = StatusLine(self.refresh_frame)
-        self._prompt = Prompt(self._completions)
+        self._prompt = Prompt(partial(complete_command, self))
         self._more_sources: Sequence[PolledSource] = ()
         self._menu: MenuScreen | None = None
         self._refresh_wanted = False
@@ -338,20 +339,20 @@ class DashboardApp(App[None], inherit_bindings=False):
         self.set_timer(_RESTING_S, partial(self._cursor_rests, message.name))
 
     def _cursor_rests(self, name: str | None) -> None:
-        if self._is_shown and (self._current or {}).get("name") == name:
+        if self._is_shown and (self.current_row or {}).get("name") == name:
             self._watch()
 
     def on_item_table_opened(self) -> None:
-        self._press("enter")
+        press(self, "enter")
 
     @property
-    def _current(self) -> Item | None:
+    def current_row(self) -> Item | None:
         return None if self.table is None else self.table.current
 
     # -- keys and commands ---------------------------------------------------------------------------------------------
 
     def _view_actions(self) -> Sequence[Action]:
-        return self.view.actions_for(self._current)
+        return self.view.actions_for(self.current_row)
 
     def actions(self) -> list[Action]:
         """What can be done here: the view's actions, then those of every view. A key runs the first that has it."""
@@ -372,86 +373,45 @@ class DashboardApp(App[None], inherit_bindings=False):
     def on_key(self, event: events.Key) -> None:
         if len(self.screen_stack) > 1 or self._prompt.has_class("open"):
             return
-        if self._press(event.character if event.is_printable and event.character != " " else event.key):
+        if press(self, event.character if event.is_printable and event.character != " " else event.key):
             event.stop()
             event.prevent_default()
-
-    def _press(self, key: str | None) -> bool:
-        """Whether the key has an action."""
-        action = next((action for action in self.actions() if key in action.key.split("|")), None)
-        if action is not None and self._is_meant_for_other_row(action):
-            self.say(f"the selected row has changed; press {action.shown_key} again for: {action.label}", error=True)
-        elif action is not None:
-            self.do(action)
-        return action is not None
-
-    def _is_meant_for_other_row(self, action: Action) -> bool:
-        """Whether the key started another change on the row that was selected before the rows changed, or another
-        action on this row."""
-        item = self.table.take_left_item() if self.table is not None and action.changes else None
-        if item is None or self.table is None:
-            return False
-        earlier = [other for other in self.view.actions_for(item) if other.key == action.key]
-        if item["name"] == (self.table.current or {}).get("name"):
-            return any(other.title != action.title for other in earlier)
-        return any(other.changes and other != action for other in earlier)
 
     def open_menu(self) -> None:
         """Show all actions for the selection, and read their present values while the menu is open."""
         from logctl.tui.menu.entries import ActionMenu
         from logctl.tui.menu.menu_screen import MenuScreen
 
-        menu = ActionMenu(self.view, self._current, self._chosen, self.refusal_of_changes)
+        menu = ActionMenu(self.view, self.current_row, self.chosen_rows, self.refusal_of_changes)
         if not menu.entries():
             self.say("nothing that has actions is selected")
             return
-        self._menu, self._more_sources = MenuScreen(menu), menu.sources()
+        self._menu = MenuScreen(menu)
         self.push_screen(self._menu, self._menu_closed)
-        self._watch()
+        self.also_read(menu.sources())
 
     def _menu_closed(self, answer: None) -> None:
-        self._menu, self._more_sources = None, ()
-        self._watch()
+        self._menu = None
+        self.also_read(())
 
     @property
-    def _chosen(self) -> Sequence[Item]:
+    def chosen_rows(self) -> Sequence[Item]:
         return self.table.chosen if self.table is not None else ()
-
-    def do(self, action: Action, items: Sequence[Item] | None = None) -> None:
-        """Perform an action with the items, by default with the chosen rows; say why where that cannot be done."""
-        items = self._chosen if items is None else items
-        reason = self.refusal(action, len(items))
-        if reason:
-            self.say(f"{action.title if action.key else action.name}: {reason}", error=True)
-            return
-        try:
-            action.run(self, items)
-        except LogctlError as error:
-            self.say_error(error)
-
-    def refusal(self, action: Action, chosen: int) -> str:
-        """Why the action is not possible now; empty where it is."""
-        if action.changes is not None and self.refusal_of_changes:
-            return self.refusal_of_changes
-        if action.takes != NOTHING and not chosen:
-            return "select a row first"
-        return ""
 
     @property
     def refusal_of_changes(self) -> str:
         return "a replayed recording is read-only" if self.cluster is None else self.cluster.refusal
 
-    def _completions(self, text: str) -> Sequence[Match]:
-        name = NameCompletion.of(text, self.store)
-        self._more_sources = () if name is None else name.lister.sources()[:1]
+    def also_read(self, sources: Sequence[PolledSource]) -> None:
+        """Read these sources of a menu or a completion, in place of the earlier ones."""
+        self._more_sources = sources
         self._watch()
-        return completions(text, self.actions()) if name is None else name.matches()
 
     def _watch(self) -> None:
         """Read what the header, the view, its detail pane and the completion need. Graphs that were shown go on."""
         graphs = [source for source in (PRODUCE_RATE, LAG) if self.store.reading(source.name).value is not None]
         background = [source._replace(interval_s=_BACKGROUND_INTERVAL_S) for source in graphs]
-        detail = self.view.detail_sources(self._current) if self._current and self.frame.shows_detail else ()
+        detail = self.view.detail_sources(self.current_row) if self.current_row and self.frame.shows_detail else ()
         self.collector.watch([*background, HEALTH, *self._more_sources, *detail, *self.view.sources()])
 
     def on_prompt_changed(self, message: Prompt.Changed) -> None:
@@ -472,7 +432,7 @@ class DashboardApp(App[None], inherit_bindings=False):
     def on_prompt_entered(self, message: Prompt.Entered) -> None:
         self._close_prompt()
         if message.sign == COMMAND:
-            self._run_command(message.text, message.chosen)
+            run_command(self, message.text, message.chosen)
 
     def on_prompt_left(self, message: Prompt.Left) -> None:
         if message.sign == FILTER:
@@ -481,8 +441,7 @@ class DashboardApp(App[None], inherit_bindings=False):
 
     def _close_prompt(self) -> None:
         self._prompt.close()
-        self._more_sources = ()
-        self._watch()
+        self.also_read(())
         for widget in [self.table] if self.table is not None else self.frame.body.children:
             widget.focus()
 
@@ -490,26 +449,11 @@ class DashboardApp(App[None], inherit_bindings=False):
         """Open the line for a command or a filter."""
         self._prompt.open(sign, self.filter_text if sign == FILTER else "")
 
-    def _run_command(self, text: str, chosen: str | None) -> None:
-        try:
-            meant = parsed(text, chosen, self.actions())
-        except UsageError as error:
-            self.say_error(error)
-            return
-        if isinstance(meant, Action):
-            self.do(meant)
-        elif meant is not None:
-            self._open_named(*meant)
-
-    def _open_named(self, view: str, argument: str) -> None:
-        """Without an argument, the view keeps the selected topic, group or broker."""
-        from logctl.tui.menu.subject import place_in, subject_of
-
-        subject = subject_of(self.view, self._current)
-        place = (argument, None) if argument else place_in(view, subject, needs_name=bool(view_class(view).needs))
-        self.open(view, *place)
-
     # -- for actions ---------------------------------------------------------------------------------------------------
+
+    def do(self, action: Action, items: Sequence[Item] | None = None) -> None:
+        """Perform an action with the items, by default with the chosen rows."""
+        perform(self, action, items)
 
     def say(self, sentence: str, *, error: bool = False) -> None:
         """Show a sentence in place of the key hints for some seconds."""

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final, cast
 from textual import events
 
 from logctl.tui.control.actions import Action
+from logctl.tui.control.performing import refusal_of
 from logctl.tui.views import VIEWS
 from logctl.tui.widgets.columns import MUTED, STRONG
 from logctl.tui.widgets.lines_view import LinesView
@@ -61,7 +62,7 @@ class HelpPage(LinesView, can_focus=True):
 
 def help_lines(app: DashboardApp, width: int) -> list[Line]:
     title, actions = app.helped
-    usable = [action for action in actions if not app.refusal(action, 1)]
+    usable = [action for action in actions if not refusal_of(app, action, 1)]
     sections = [(title, _entries(usable)), (app.mode_title, _entries(app.mode_actions)), ("Every view", EVERYWHERE)]
     lines: list[Line] = []
     if refusal := app.refusal_of_changes:

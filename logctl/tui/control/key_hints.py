@@ -6,6 +6,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from logctl.tui.control.actions import Action
+from logctl.tui.control.performing import refusal_of
 from logctl.tui.widgets.lines_view import ClickTarget
 from logctl.tui.widgets.styled import cut, key_hints, width_of
 
@@ -20,7 +21,7 @@ _PLACES: Final = {"actions": -1, "help": 1}
 def hint_targets(app: DashboardApp, width: int) -> list[ClickTarget]:
     """The hint for the menu is the first, and the hint for the help is always there."""
     rows = int(app.table is not None and app.table.current is not None)
-    usable = [action for action in app.actions() if action.key and action.hint and not app.refusal(action, rows)]
+    usable = [action for action in app.actions() if action.key and action.hint and not refusal_of(app, action, rows)]
     usable.sort(key=lambda action: _PLACES.get(action.name, 0))
     *hints, last = (_target(app, action) for action in usable)
     room = width - width_of(last.spans)

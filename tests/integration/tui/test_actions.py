@@ -7,12 +7,13 @@ from support.command_runner import run_command
 from support.dashboard import dashboard
 
 from logctl.tui.control.actions import registered
+from logctl.tui.control.performing import refusal_of
 
 
 def test_every_change_is_refused_read_only(tmp_path):
     with running_node(tmp_path) as node, dashboard(node.address, "topics", read_only=True) as dash:
         for action in registered():
-            assert dash.app.refusal(action, 1) == "the dashboard was started with --read-only"
+            assert refusal_of(dash.app, action, 1) == "the dashboard was started with --read-only"
         dash.press(":")
         dash.type("topic create")
         dash.press("enter")
