@@ -127,18 +127,19 @@ def verify(
     topics: _Topics = (),
     partitions: Annotated[bool, Argument("Show a row for each partition.")] = False,
     strict: Annotated[
-        bool, Argument("Also fail if a source record is not mirrored yet, or could not be compared with its copy.")
+        bool, Argument("Exit with 1 unless everything was compared and is equal, and the mirror has no lag.")
     ] = False,
 ) -> View:
-    """Compare the records of the source with their copies: key, value, headers, timestamp, order and offset map.
+    """Compare the records and group offsets of the source with their copies, and account for what is not copied.
 
-    Reads both clusters up to the mirror's committed positions; the mirror may be running or failed over. Records that
-    retention or compaction has removed on one side are counted as not compared, and after compaction the newest record
-    of each key must agree. A difference is named by its offsets; no data of a record is printed. --timeout limits each
-    wait, not the whole comparison.
+    Compares key, value, headers, timestamp, order and offset map; the mirror may be running or failed over. A running
+    mirror gets up to --timeout to copy what the source holds now. Records that retention or compaction has removed on
+    one side are counted as not compared, and after compaction the newest record of each key must agree. A difference
+    is named by its offsets; no data of a record is printed. --timeout limits each wait, not the whole comparison.
 
-    Exits with 0 if no difference was found, 1 if one was, 4 if a partition could not be read, and 6 if the copy of a
-    partition has stopped or has not begun.
+    Exits with 0 if no difference was found and nothing is missing, 1 for a difference, and 4 if a partition or a group
+    could not be read. Exits with 6 if a selected topic, record or group offset is not copied, or if nothing could be
+    compared.
     """
     from logctl.services.mirror.admin.verify import verify_mirror
 

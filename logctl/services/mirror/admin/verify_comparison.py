@@ -42,6 +42,7 @@ class ComparisonCounts:
     equal: int = 0
     different: int = 0
     expired: int = 0
+    expired_on_target: int = 0
     compacted: int = 0
     unmapped: int = 0
     first_difference: RecordDifference | None = None
@@ -152,6 +153,7 @@ class _Comparison:
             holder.take()
         elif absent_offset < other.first_offset:
             self._counts.expired += 1
+            self._counts.expired_on_target += is_source
             record = holder.take()
             if self._keys is not None:
                 self._keys.settle(record)

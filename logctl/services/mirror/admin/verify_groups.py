@@ -48,7 +48,9 @@ def missing_after_failover(now: GroupTranslation, is_moved: bool, stored: GroupR
     if not is_moved or stored is None:
         return _missing_unless_reached(now, ": the failover has not moved this offset")
     if stored.source_offset != now.source_offset:
-        return _missing_unless_reached(now, ": the group has committed on the source since the failover read its offset")
+        return _missing_unless_reached(
+            now, ": the group has committed on the source since the failover read its offset"
+        )
     return _missing(now, ": the offset was deleted or has expired since the failover") if now.target is None else None
 
 
@@ -69,13 +71,15 @@ def _missing(now: GroupTranslation, reason: str) -> MissingOffset:
 
 class GroupCheck:
     """Compares the offsets that the source's groups have at the first `read`. `is_compared` takes a group and a source
-    topic. `failures`: why groups are missing from the last `read`. `groups`: the names of the compared groups."""
+    topic. `failures`: why groups are missing from the last `read`. `followed`: the groups with offsets in mirrored
+    topics, and `compared` those of them that `is_compared` accepts."""
 
     def __init__(
         self, source: Cluster, target: Cluster, mirror: FoundMirror, is_compared: Callable[[str, str], bool]
     ) -> None:
         self.failures: Failures = {}
-        self.groups: set[str] = set()
+        self.compared: set[str] = set()
+        self.followed: set[str] = set()
         self._source, self._mirror, self._is_compared = source, mirror, is_compared
         self._sync = GroupSync(source, target, mirror.definition)
         self._unsettled: dict[GroupPartition, GroupTranslation] | None = None
@@ -88,7 +92,8 @@ class GroupCheck:
             for translation in plan.translations
             if self._is_compared(translation.group, translation.partition[0])
         }
-        self.groups.update(group for group, _ in present)
+        self.compared.update(group for group, _ in present)
+        self.followed.update(translation.group for translation in plan.translations)
         self.failures = {**plan.failures, **self._denials(plan, deadline)}
         first = present if self._unsettled is None else self._unsettled
         missing = [offset for offset in self._judged(present, first) if offset is not None]

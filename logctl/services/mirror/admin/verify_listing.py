@@ -35,8 +35,8 @@ class VerifiedCopy(TypedDict):
     verdict: Annotated[
         CopyVerdict,
         "result of comparing source and target: equal, differs, unknown (an error prevented the comparison), "
-        "incomplete (copying has stopped or not begun) or partly-compared (no difference, but some records could not "
-        "be compared)",
+        "incomplete (records or group offsets are not copied) or partly-compared (no difference, but some records "
+        "could not be compared)",
     ]
     equal: Annotated[int, "number of records that are equal on source and target"]
     different: Annotated[
@@ -46,6 +46,7 @@ class VerifiedCopy(TypedDict):
     expired: Annotated[
         int, "number of records that retention has removed on one of the mirror's two clusters, but not on the other"
     ]
+    expired_on_target: Annotated[int, "number of the expired records that only the source cluster still has"]
     compacted: Annotated[
         int, "number of records that compaction has removed on one of the mirror's two clusters, but not on the other"
     ]
@@ -57,8 +58,17 @@ class VerifiedCopy(TypedDict):
     ]
     skipped: Annotated[int, "number of source offsets that `mirror resume` skipped without copying"]
     first_difference: ListedDifference | None
+    unmoved_groups: Annotated[list[str], "the groups whose offsets the target lacks in the topic or partition"]
     problem: Annotated[
         str | None, "the first difference between source and target, or why the comparison is incomplete"
+    ]
+
+
+class VerifiedSource(OfCluster):
+    verdict: Annotated[
+        CopyVerdict,
+        "the verdict on all selected topics and groups; equal only if something was compared, and nothing selected is "
+        "left behind or hidden from the user",
     ]
 
 
@@ -84,6 +94,8 @@ VERIFIED_COPIES: Final = Listing(
         count("LAG", "lag", spare=USEFUL),
         count("SKIPPED", "skipped", wide=True),
         plain("PROBLEM", "problem", prose=True),
+        count("EXPIRED-ON-TARGET", "expired_on_target", wide=True),
+        Column("UNMOVED-GROUPS", lambda item: ",".join(item["unmoved_groups"]) or None, wide=True),
     ),
-    also=OfCluster,
+    also=VerifiedSource,
 )

@@ -41,6 +41,14 @@ class CopyMaps:
                 self._forward.refresh(deadline)
                 self._is_forward_a_failback = forward.reverses is not None
 
+    def refresh(self, deadline: Deadline) -> None:
+        self._own.refresh(deadline)
+
+    def position(self, partition: TopicPartition) -> CopyPosition | None:
+        """Where the copy ends, also in a failback that has copied nothing yet."""
+        copy = self.of(partition)
+        return None if copy is None else copy.position
+
     def positions(self) -> dict[TopicPartition, CopyPosition]:
         return self._own.positions()
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 
 import pytest
+from support.clients.committed import Committed
 from support.clusters.mirrors import PATIENCE_S, MirrorProcess, cluster_pair
 from support.command_runner import run_command
 from support.dashboard import dashboard
@@ -125,7 +126,7 @@ def test_a_copy_is_equal_before_and_after_the_failover_and_after_the_failback(pa
     pair.source.fill("trip", 500)
     copy_once(pair, "trip")
     pair.source.fill("trip", 20)
-    assert figures(*verify(pair.target, "trip"), "lag") == ("equal", 500, 20)
+    assert figures(*verify(pair.target, "trip", code=6), "lag") == ("incomplete", 500, 20)
     verify(pair.target, "trip", "--strict", code=1)
     copy_once(pair, "trip")
     pair.target.logctl("mirror", "failover", "trip", "--quiet-period", "10ms", "--yes")
@@ -133,6 +134,77 @@ def test_a_copy_is_equal_before_and_after_the_failover_and_after_the_failback(pa
     assert figures(*verify(pair.target, "trip", "--strict")) == ("equal", 520)
     pair.back.run_once("--mirror", "back", "--topic", "trip")
     assert figures(*verify(pair.source, "back", "--strict")) == ("equal", 550)
+    assert figures(*verify(pair.target, "trip")) == ("equal", 520)
+
+
+def test_a_foreign_record_behind_the_last_copy_is_a_difference(pair):
+    pair.source.create("intruded", 3)
+    pair.source.fill("intruded", 2, partition=0)
+    copy_once(pair, "intruded")
+    for number in (0, 1):
+        pair.target.fill("intruded", 2, partition=number)
+    rows = verify(pair.target, "intruded", "--partitions", code=1)
+    assert [figures(row, "different") for row in rows] == [("differs", 2, 2), ("differs", 0, 2), ("equal", 0, 0)]
+    assert rows[0]["first_difference"]["kind"] == "extra"
+
+
+def commit(side, group, topic, offset):
+    Committed(side.address, group).put(topic, {0: offset})
+
+
+def test_a_new_partition_a_group_offset_and_writes_after_the_failover_are_missed(pair):
+    old, new = pair
+    old.create("late")
+    old.fill("late", 10)
+    commit(old, "late-reader", "late", 3)
+    copy_once(pair, "late")
+    commit(old, "late-reader", "late", 4)
+    assert figures(*verify(new, "late", code=6), "unmoved_groups") == ("incomplete", 10, ["late-reader"])
+    old.logctl("topic", "alter", "late", "--partitions", "2", "--yes")
+    assert "does not exist on the target" in verify(new, "late", "--partitions", code=6)[1]["problem"]
+    copy_once(pair, "late")
+    new.logctl("mirror", "failover", "late", "--quiet-period", "10ms", "--yes")
+    commit(new, "late-reader", "late", 1)
+    assert figures(*verify(new, "late", "--strict")) == ("equal", 10)
+    commit(old, "late-reader", "late", 6)
+    commit(old, "later-reader", "late", 2)
+    assert figures(*verify(new, "late", code=6), "unmoved_groups") == (
+        "incomplete",
+        10,
+        ["late-reader", "later-reader"],
+    )
+    old.fill("late", 3, partition=1)
+    [row] = verify(new, "late", code=1)
+    assert (figures(row, "different"), row["first_difference"]["kind"]) == (("differs", 10, 3), "missing")
+
+
+def test_a_topic_that_is_left_behind_or_hidden_keeps_the_whole_from_being_equal(pair):
+    def whole(*options, code):
+        return pair.target.logctl("mirror", "verify", "part", "-o", "json", *options, code=code).json["verdict"]
+
+    for topic in ("__part.state", "a.part.orders"):
+        pair.source.create(topic)
+        pair.source.fill(topic, 2)
+    pair.run_once("--mirror", "part", "--topic", "*part.*")
+    assert (whole(code=6), whole("--strict", code=1)) == ("incomplete", "incomplete")
+    assert whole("--topic", "a.part.orders", "--strict", code=0) == "equal"
+    assert whole("--topic", "__part*", code=6) == "incomplete"
+    pair.source.admin.delete_before("__part.state", 0, 2)
+    assert whole("--strict", code=0) == "equal"
+    pair.target.admin.delete_before("a.part.orders", 0, 2)
+    assert whole(code=6) == "incomplete"
+
+
+def test_a_running_mirror_is_awaited_and_a_reading_group_is_no_fault(pair, tmp_path):
+    pair.source.create("busy")
+    pair.source.fill("busy", 5)
+    options = "--mirror", "busy", "--topic", "busy", "--group-interval", "1s"
+    with MirrorProcess(tmp_path, pair.source.address, pair.target.address, *options):
+        wait_until(lambda: listed(pair.target).get("busy", {}).get("state") == "running", "the mirror", PATIENCE_S)
+        for count in (10, 15):
+            pair.source.fill("busy", 5)
+            commit(pair.source, "busy-reader", "busy", count)
+            assert figures(*verify(pair.target, "busy", "--strict")) == ("equal", count)
 
 
 def test_a_running_mirror_of_a_compacted_topic_has_no_difference(pair, tmp_path):
