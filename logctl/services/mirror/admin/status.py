@@ -41,6 +41,7 @@ from logctl.services.mirror.admin.states import FailoverStage, failover_stage
 from logctl.services.mirror.model.control import ACCEPTED_ADVICE, MirrorControl, is_accepted
 from logctl.services.mirror.model.control_json import UnreadableControl
 from logctl.services.mirror.model.instance_status import MirrorProblem, PartitionStatus
+from logctl.services.mirror.model.mirror_maker_records import unwritten_notes
 from logctl.services.mirror.model.positions import read_positions
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause
 from logctl.services.mirror.model.state_reader import UnreadableMirrorState
@@ -348,6 +349,7 @@ def _notes(figures: _MirrorFigures, rows: Sequence[ListedMirrorTopic]) -> list[s
         loss += "; the target also lacks older records, from before the offsets at which this mirror started"
     notes = [f"mirror {name} {state}{loss}"]
     notes += [f"mirror {name}: {problem}" for problem in mirror_problems(figures.mirror.control)]
+    notes += [f"mirror {name}: {note}" for note in unwritten_notes(figures.mirror.control)]
     stopped = [row for row in _by_topic(rows) if row["stopped"]]
     for row in stopped[:_MAX_NOTED_STOPS]:
         partitions = counted(row["stopped"], "partition")

@@ -26,6 +26,7 @@ class MirrorDefinition(NamedTuple):
     copies_schemas: bool = False
     replication_factor: int | None = None
     reverses: str | None = None
+    writes_mirror_maker_topics: bool = True
 
     def target_topic(self, source_topic: str) -> str:
         return f"{self.source_alias}.{source_topic}" if self.has_prefix else source_topic

@@ -55,6 +55,11 @@ def checkpoints_topic(source_alias: str) -> str:
     return f"{source_alias}.checkpoints.internal"
 
 
+def mirror_maker_topics(source_alias: str) -> tuple[str, str, str]:
+    """The topics that a mirror writes for MirrorMaker's client library: two of heartbeats, and the checkpoints."""
+    return HEARTBEATS_TOPIC, f"{source_alias}.{HEARTBEATS_TOPIC}", checkpoints_topic(source_alias)
+
+
 def mirror_of_topic(topic: str) -> str | None:
     """The mirror that keeps its state in this topic."""
     match = _STATE_TOPIC.fullmatch(topic)

@@ -11,7 +11,7 @@ from typing import Final
 from logctl.client.deadline import Deadline
 from logctl.client.positions import ranges
 from logctl.client.routing import Cluster
-from logctl.client.topic_table import RecordsLost
+from logctl.client.topic_table import RecordsLost, UnsuitableTopic
 from logctl.services.mirror.model import names
 from logctl.services.mirror.model.control import ControlWriter, MirrorControl, read_control
 from logctl.services.mirror.model.control_json import decode, encode, reading
@@ -58,6 +58,28 @@ def check_state_topics(cluster: Cluster, control: MirrorControl, deadline: Deadl
     for topic in (positions_topic, offsets_topic):
         if is_intact(control_topic) and not is_intact(topic):
             raise MirrorStateLost(name, topic)
+
+
+def refuse_foreign_state(cluster: Cluster, control: MirrorControl, deadline: Deadline) -> None:
+    """Raises UnsuitableTopic if a new mirror's state topic exists with records. A mirror stores its definition before
+    any position, and all its control records are JSON with a version."""
+    if control.definition is not None:
+        return
+    name, taken = control.name, []
+    if not all(value.startswith(b'{"version":') for value in control.records.values()):
+        taken.append(names.control_topic(name))
+    partition = names.offsets_topic(name), 0
+    has_records = (
+        _topic_ids(cluster, name, deadline).get(partition[0])
+        and ranges(cluster, [partition], False, deadline)[partition].end
+    )
+    if has_records and read_control(cluster, name, deadline).definition is None:  # the mirror may just have started
+        taken.append(partition[0])
+    if taken:
+        raise UnsuitableTopic(
+            f"topic {taken[0]} on the target cluster has records that mirror {name} did not write",
+            "give the mirror another name with --mirror",
+        )
 
 
 def _topic_ids(cluster: Cluster, name: str, deadline: Deadline) -> dict[str, str | None]:

@@ -57,6 +57,15 @@ def harmful_setting(target_topic: str, harm: str, reason: str) -> PartitionStop:
     )
 
 
+def taken_by_mirror_maker(topic: str, target_topic: str, content: str) -> PartitionStop:
+    return PartitionStop(
+        StopCause.TARGET_UNSUITABLE,
+        f"topic {target_topic} on the target cluster holds {content}, and cannot take the records of topic {topic}",
+        f"this mirror no longer writes there; stop any other mirror that does, and delete topic {target_topic} on the "
+        f"target cluster; or {_EXCLUDE}",
+    )
+
+
 def too_few_partitions(target_topic: str, present: int, needed: int) -> PartitionStop:
     return PartitionStop(
         StopCause.FOREIGN_RECORDS,

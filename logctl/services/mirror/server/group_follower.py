@@ -39,7 +39,7 @@ class GroupFollower:
         self.unmoved: list[MirrorProblem] = []
         self._source = source
         self._sync = GroupSync(source, target, definition, SourceHistory(source))
-        self._topics = MirrorMakerTopics(target, definition)
+        self._topics = MirrorMakerTopics(target, definition, self._sync.read_control)
         self._is_leading = is_leading
         self._clock = clock
         self._renewed_s: float | None = None
@@ -77,8 +77,8 @@ class GroupFollower:
         self._renewed_s = started_s if renew else self._renewed_s
         if self._may_write(deadline):
             try:
-                self._topics.write_checkpoints(self.plan.translations, deadline)
+                self._topics.write_checkpoints(self.plan.translations, deadline, self._source if has_source else None)
             except LogctlError as error:
                 errors.append(error)
             if has_source:
-                self._topics.write_heartbeats(deadline)
+                self._topics.write_heartbeats(self._source, deadline)

@@ -14,7 +14,7 @@ from logctl.services.mirror.model.control_json import UnreadableControl
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.failback import find_reversed
 from logctl.services.mirror.model.state_reader import UnreadableMirrorState
-from logctl.services.mirror.model.state_topics import check_state_topics
+from logctl.services.mirror.model.state_topics import check_state_topics, refuse_foreign_state
 from logctl.wire import errors
 
 _REFUSALS: Final = (AccessDenied, Declined, UsageError, NotOffered, UnreadableControl, UnreadableMirrorState)
@@ -30,6 +30,7 @@ _OPTIONS: Final = {
     "excluded_groups": "--exclude-group",
     "copies_acls": "--acls",
     "copies_schemas": "--schemas",
+    "writes_mirror_maker_topics": "MirrorMaker's topics",
     "replication_factor": "--replication-factor",
     "source": "--from",
     "source_alias": "--source-alias",
@@ -86,6 +87,7 @@ def resolve_definition(
 ) -> MirrorDefinition:
     """The definition to run with; nothing is written. Raises UsageError, Declined, and the clusters' errors."""
     check_state_topics(target, control, deadline)
+    refuse_foreign_state(target, control, deadline)
     source_id = source.refresh(deadline).cluster_id
     if not source_id:
         raise OperationFailed(f"the source cluster {requested.source} reports no cluster id")
