@@ -2,21 +2,29 @@
 
 `TOPIC-key` and `TOPIC-value` follow their topic, and get its prefix. Subjects that are named after no topic are always
 copied, because any record may have their ids. A subject that contradicts the target's registry is reported and left
-as it is, together with the subjects that refer to it.
+as it is, together with the subjects that refer to it. schema_ids.py keeps the registries from assigning the same ids.
 """
 
 from __future__ import annotations
 
 import time
 from collections.abc import Callable, Collection, Mapping, Sequence
+from contextlib import suppress
 from functools import partial
-from itertools import groupby
+from itertools import chain, groupby
 from typing import Final, NamedTuple
 
 from logctl.admin.contexts.session import Session
 from logctl.client.deadline import Deadline
 from logctl.common.errors import AccessDenied, OperationFailed, UsageError
 from logctl.schemas.registry_client import IMPORT, RegisteredVersion, SchemaRegistryClient, context_of
+from logctl.services.mirror.admin.schema_ids import (
+    IdsByContext,
+    ids_by_context,
+    import_placeholder,
+    is_placeholder,
+    needed_placeholders,
+)
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.instance_status import MirrorProblem
 from logctl.services.registry.admin.connection import registry_of
@@ -30,19 +38,20 @@ _RECHECK_S: Final = 300.0
 """Between comparisons of a subject whose versions have not changed on the source."""
 _DEFAULT_LEVEL: Final = "BACKWARD"
 _CONFLICT_ADVICE: Final = (
-    "records with the conflicting schema ids cannot be decoded correctly on the target; use an empty schema registry "
-    "for the target, or permanently delete the target's conflicting schema versions with `logctl schema delete`"
+    "records with the conflicting schema ids cannot be decoded correctly on the target; leave out the subject's topic "
+    "with --exclude, or give the target an empty schema registry, or let the topic's clients keep the source's registry"
 )
 
 
 class SchemasPlan(NamedTuple):
     """All subjects have the target's names. `gaps` are those without conflicts, and `levels` the compatibility levels
-    to set. `subjects` counts all selected subjects."""
+    to set. `subjects` counts all selected subjects. `source_ids`: those of all subjects, selected or not."""
 
     subjects: int
     gaps: list[SubjectGap]
     levels: dict[str, str]
     problems: list[MirrorProblem]
+    source_ids: IdsByContext
 
     @property
     def missing(self) -> list[RegisteredVersion]:
@@ -76,6 +85,8 @@ class SchemaCopier:
         self._target = target
         self._copied: dict[str, tuple[ExportedSubject, float]] = {}
         """The subjects that the target was seen to have, and when."""
+        self._separated: tuple[IdsByContext, float] = {}, 0.0
+        """The source's ids when the target's ids were last moved away from them, and when."""
 
     def __call__(
         self, definition: MirrorDefinition, topics: Collection[str], deadline: Deadline
@@ -83,16 +94,32 @@ class SchemaCopier:
         """Copy what the target lacks. Raises the errors of a registry that does not answer."""
         deadline = Deadline(deadline.timeout_s, whole=deadline)
         plan = self.plan(definition, topics, deadline)
+        self._separate_ids(plan, deadline)
         failures = _SchemaWriter(registry_of(self._target.until(deadline)), plan).run()
         for gap in plan.gaps:
             if gap.subject.name not in failures:
                 self._copied[gap.subject.name] = gap.subject, time.monotonic()
         return [*plan.problems, *failures.values()]
 
+    def _separate_ids(self, plan: SchemasPlan, deadline: Deadline) -> None:
+        """Comes before the import, which would give the target the source's next id. A refusal does not keep schemas
+        from being copied; the failover warns of it."""
+        source_ids, separated_s = self._separated
+        if plan.missing or plan.source_ids != source_ids or time.monotonic() - separated_s > _RECHECK_S:
+            for context, schema_id in self.placeholders(plan, deadline).items():
+                with suppress(OperationFailed, AccessDenied):
+                    import_placeholder(registry_of(self._target.until(deadline)), context, schema_id)
+            self._separated = plan.source_ids, time.monotonic()
+
+    def placeholders(self, plan: SchemasPlan, deadline: Deadline) -> dict[str, int]:
+        """By context, the id that the target's highest id must be raised to. Writes nothing."""
+        return needed_placeholders(registry_of(self._target.until(deadline)), plan.source_ids, plan.missing)
+
     def plan(self, definition: MirrorDefinition, topics: Collection[str], deadline: Deadline) -> SchemasPlan:
         """Writes nothing. `topics`: the mirrored topics, by the source's names."""
         source, target = mirror_registries(self._source, self._target, deadline)
-        subjects = _read_subjects(source, definition, topics)
+        stored = versions_by_subject(source, lambda line: source.deadline.renew(), deleted=True)
+        subjects = _read_subjects(source, stored, definition, topics)
         present, oldest_s = set(target.subjects(deleted=True)), time.monotonic() - _RECHECK_S
         self._copied = {name: seen for name, seen in self._copied.items() if name in present and seen[1] > oldest_s}
         comparison = ExportComparison(target, RegistryExport(list(subjects.values()), {}))
@@ -103,14 +130,17 @@ class SchemaCopier:
         }
         problems = _conflicts(gaps.values())
         usable = {name: gap for name, gap in gaps.items() if gap.subject.name not in problems}
-        return SchemasPlan(len(subjects), list(usable.values()), _levels(source, target, usable), [*problems.values()])
+        levels, ids = _levels(source, target, usable), ids_by_context(chain.from_iterable(stored.values()))
+        return SchemasPlan(len(subjects), list(usable.values()), levels, [*problems.values()], ids)
 
 
 def _read_subjects(
-    source: SchemaRegistryClient, definition: MirrorDefinition, topics: Collection[str]
+    source: SchemaRegistryClient,
+    stored: Mapping[str, list[RegisteredVersion]],
+    definition: MirrorDefinition,
+    topics: Collection[str],
 ) -> dict[str, ExportedSubject]:
-    """By the source's name, the subjects as the target shall have them."""
-    stored = versions_by_subject(source, lambda line: source.deadline.renew(), deleted=True)
+    """By the source's name, the subjects as the target shall have them. `stored` includes soft-deleted versions."""
     live = versions_by_subject(source, lambda line: source.deadline.renew(), deleted=False)
 
     def renamed(subject: str) -> str:
@@ -123,6 +153,7 @@ def _read_subjects(
         return entry._replace(subject=renamed(entry.subject), source=entry.source._replace(references=references))
 
     names = [name for name in stored if (topic := _topic_of(name, topics)) is None or topic in topics]
+    names = [name for name in names if not is_placeholder(name)]
     subjects: dict[str, ExportedSubject] = {}
     for name in names:  # grows by referenced subjects
         if name in stored and name not in subjects:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import random
 from collections.abc import Iterator
 from contextlib import ExitStack, closing
 
@@ -16,7 +17,8 @@ from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import UsageError
 from logctl.security.http_json import JsonService
-from logctl.services.mirror.admin.schemas import SchemaCopier
+from logctl.services.mirror.admin.schema_ids import PLACEHOLDER_SUBJECT, placeholder_id, shared_ids_warnings
+from logctl.services.mirror.admin.schemas import SchemaCopier, mirror_registries
 from logctl.services.mirror.model.definition import MirrorDefinition
 
 DEFINITION = MirrorDefinition("a", "a", "id", "a", "b", copies_schemas=True)
@@ -48,7 +50,10 @@ def both() -> Iterator[Registries]:
 
 
 def versions(registry: RegistryClient, query: str = "") -> list[tuple[str, int, int]]:
-    return sorted((entry["subject"], entry["version"], entry["id"]) for entry in registry.get(f"/schemas{query}"))
+    entries = [
+        entry for entry in registry.get(f"/schemas{query}") if not query or entry["subject"] != PLACEHOLDER_SUBJECT
+    ]
+    return sorted((entry["subject"], entry["version"], entry["id"]) for entry in entries)
 
 
 def test_subjects_keep_ids_and_references_and_get_the_prefix_of_their_topic(both: Registries) -> None:
@@ -60,7 +65,7 @@ def test_subjects_keep_ids_and_references_and_get_the_prefix_of_their_topic(both
     assert versions(both.target) == [("a.carts-value", 1, 3), ("a.orders-value", 1, 2), ("shop.Event", 1, 4)]
     assert both.target.get("/schemas/ids/3")["references"][0]["subject"] == "a.orders-value"
     assert both.target.get("/config/a.carts-value")["compatibilityLevel"] == "NONE"
-    assert both.target.register("a.carts-value", avro_record("n", name="New")) == 5
+    assert both.target.register("a.carts-value", avro_record("n", name="New")) == 100_001
 
 
 def test_new_versions_and_soft_deletions_follow(both: Registries) -> None:
@@ -97,7 +102,57 @@ def test_a_subject_that_a_killed_instance_left_in_import_mode_becomes_writable(b
     both.target.register("orders-value", avro_record("a"))
     both.target.call("PUT", "/mode/orders-value?force=true", {"mode": "IMPORT"})
     assert both.copy("orders") == []
-    assert both.target.register("orders-value", avro_record("b")) == 2
+    assert both.target.register("orders-value", avro_record("b")) == 100_001
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_waves_and_the_way_back_never_conflict_while_both_registries_assign_ids(both: Registries, seed: int) -> None:
+    choices, back = random.Random(seed), SchemaCopier(both.session(both.target), both.session(both.source))
+    topics: dict[RegistryClient, list[str]] = {both.source: ["first", "second"], both.target: []}
+    for topic in topics[both.source]:
+        both.source.register(f"{topic}-value", avro_record("a", name=topic))
+    assert both.copy("first") == []
+    for number in range(8):
+        side = choices.choice(list(topics))
+        side.register(f"t{number}-value", avro_record("a", name=f"T{number}"))
+        topics[side].append(f"t{number}")
+        copier, side = choices.choice([(both.copier, both.source), (back, both.target)])
+        assert copier(DEFINITION, choices.sample(topics[side], len(topics[side]) // 2), Deadline(120)) == []
+    assert both.copy(*topics[both.source]) == back(DEFINITION, topics[both.target], Deadline(120)) == []
+    assert versions(both.target) == versions(both.source)
+    assert len({schema_id for _, _, schema_id in versions(both.target)}) == 10
+    placeholders = both.source.get("/schemas?deleted=true"), both.target.get("/schemas?deleted=true")
+    assert both.copy(*topics[both.source]) == back(DEFINITION, topics[both.target], Deadline(120)) == []
+    assert (both.source.get("/schemas?deleted=true"), both.target.get("/schemas?deleted=true")) == placeholders
+
+
+def test_a_registry_that_refuses_the_placeholder_gets_the_schemas_and_a_warning(both: Registries) -> None:
+    both.source.register("orders-value", avro_record("a"))
+    both.target.call("PUT", f"/mode/{PLACEHOLDER_SUBJECT}?force=true", {"mode": "IMPORT"})
+    taken = {"schema": avro_record("x", name="Taken"), "id": 2, "version": 2**31 - 1}  # no later version is possible
+    both.target.call("POST", f"/subjects/{PLACEHOLDER_SUBJECT}/versions", taken)
+    assert both.copy("orders") == []
+    assert ("orders-value", 1, 1) in versions(both.target)
+    registries = mirror_registries(both.session(both.source), both.session(both.target), Deadline(120))
+    [warning] = shared_ids_warnings(*registries)
+    assert "100,001" in warning
+
+
+@pytest.mark.parametrize(
+    ("source_ids", "target_highest", "expected"),
+    [
+        ((), 0, 100_000),
+        ((1, 6), 5, 100_000),
+        ((1, 6), 100_000, None),
+        ((1, 100_000), 6, None),
+        ((1, 60_000), 100_000, 200_000),
+        ((6, 80_000), 5, 200_000),
+    ],
+)
+def test_the_next_id_moves_when_it_is_near_an_id_of_the_source(
+    source_ids: tuple[int, ...], target_highest: int, expected: int | None
+) -> None:
+    assert placeholder_id(source_ids, target_highest) == expected
 
 
 def test_one_registry_on_both_sides_is_refused(both: Registries) -> None:
