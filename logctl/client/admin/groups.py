@@ -10,10 +10,12 @@ from logctl.client.admin.group_kinds import (
     CONSUMER,
     KINDS,
     SHARE,
+    STREAMS,
     Group,
     classic_group,
     describe_classic_request,
 )
+from logctl.client.capabilities import versions_request
 from logctl.client.connections import Gathered
 from logctl.client.coordinators import CoordinatorAnswers, Coordinators, GroupResult, newest
 from logctl.client.deadline import Deadline
@@ -25,6 +27,7 @@ from logctl.wire.schema import Message
 _NOT_OF_THIS_KIND: Final = (errors.GROUP_ID_NOT_FOUND, errors.UNSUPPORTED_VERSION)
 """The second is the error of a cluster without the feature for this type of groups: it has no such groups."""
 _LEAVES: Final = -1
+_API_OF_KIND: Final = {SHARE: "AlterShareGroupOffsets", STREAMS: "StreamsGroupHeartbeat"}
 
 
 class GroupOverview(NamedTuple):
@@ -67,6 +70,15 @@ def list_broker_groups(cluster: Cluster, brokers: Iterable[int], deadline: Deadl
 def _listed(entry: Any, node_id: int) -> GroupOverview:
     kind = entry.group_type or "classic"  # brokers that report no type (before 3.8) have no other
     return GroupOverview(entry.group_id, kind, entry.group_state, entry.protocol_type, node_id)
+
+
+def serves_groups(cluster: Cluster, kind: str, deadline: Deadline) -> bool:
+    """Whether the cluster has groups of the type SHARE or STREAMS. Brokers offer their APIs also while the feature is
+    off."""
+    if newest(cluster, _API_OF_KIND[kind], deadline) < 0:
+        return False
+    features = cluster.ask(versions_request(), deadline).finalized_features
+    return any(feature.name == f"{kind}.version" and feature.max_version_level for feature in features)
 
 
 def describe(

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any, Final, NamedTuple
 
 from logctl.client.admin.group_kinds import SHARE, Group
 from logctl.client.admin.groups import certain, leave_code, leave_request
+from logctl.client.capabilities import lacking
 from logctl.client.coordinators import CoordinatorAnswers, Coordinators, GroupResult, commit_request, newest, worst_code
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic
@@ -23,7 +24,9 @@ _HAS_MEMBERS: Final = (
     errors.ILLEGAL_GENERATION,
     errors.REBALANCE_IN_PROGRESS,
     errors.STALE_MEMBER_EPOCH,
+    errors.NON_EMPTY_GROUP,
 )
+_TOPIC_IS_GONE: Final = (errors.UNKNOWN_TOPIC_OR_PARTITION, errors.UNKNOWN_TOPIC_ID)
 
 
 Failures = dict[str, LogctlError]
@@ -36,6 +39,14 @@ class OffsetAndMetadata(NamedTuple):
 
 
 OffsetsByGroup = dict[str, dict[TopicPartition, OffsetAndMetadata]]
+
+
+class StartOffset(NamedTuple):
+    """Of a share group. `offset` is -1 before the group's first fetch. `lag`: the records from `offset` on that are not
+    finished; None if it is not reported."""
+
+    offset: int
+    lag: int | None
 
 
 def fetch_entries(
@@ -133,14 +144,39 @@ def _fetch_results(request: Any, response: Any) -> Iterator[GroupResult]:
 
 def fetch_share_starts(coordinators: Coordinators, groups: Iterable[str], deadline: Deadline) -> CoordinatorAnswers:
     """By share group and topic: the response's entries with the start offsets."""
+    return coordinators.ask(groups, _starts_request, _read_starts, deadline)
+
+
+def fetch_start_offsets(
+    coordinators: Coordinators, groups: Sequence[str], failures: Failures, deadline: Deadline
+) -> dict[str, dict[TopicPartition, StartOffset]]:
+    """The start offsets of share groups. A group with a partition that could not be read is missing, and named in
+    `failures`."""
+    if groups and newest(coordinators.cluster, "DescribeShareGroupOffsets", deadline) < 0:
+        failures.update((f"group {group}", lacking("DescribeShareGroupOffsets")) for group in groups)
+        return {}
+
+    def read(_: Message, response: Any) -> Iterator[GroupResult]:
+        for group in response.groups:
+            entries = [(topic.topic_name, entry) for topic in group.topics for entry in topic.partitions]
+            codes = (entry.error_code for _, entry in entries if entry.error_code not in _TOPIC_IS_GONE)
+            starts = {
+                (topic, entry.partition_index): StartOffset(entry.start_offset, None if entry.lag < 0 else entry.lag)
+                for topic, entry in entries
+                if not entry.error_code
+            }
+            code = group.error_code or next(filter(None, codes), errors.NONE)
+            yield GroupResult(group.group_id, code, group.error_message, starts)
+
+    return in_parts(groups, lambda part: coordinators.ask(part, _starts_request, read, deadline), failures).found
+
+
+def _starts_request(groups: list[str]) -> Message:
     from logctl.wire.messages import describe_share_group_offsets as wire
 
-    def request(names: list[str]) -> Message:
-        return wire.DescribeShareGroupOffsetsRequest(
-            [wire.DescribeShareGroupOffsetsRequestGroup(name, None) for name in names]
-        )
-
-    return coordinators.ask(groups, request, _read_starts, deadline)
+    return wire.DescribeShareGroupOffsetsRequest(
+        [wire.DescribeShareGroupOffsetsRequestGroup(group, None) for group in groups]
+    )
 
 
 def _read_starts(request: Any, response: Any) -> Iterable[GroupResult]:
@@ -152,16 +188,24 @@ def _read_starts(request: Any, response: Any) -> Iterable[GroupResult]:
 
 
 def commit_offsets(
-    cluster: Cluster, offsets: OffsetsByGroup, failures: Failures, deadline: Deadline, known: Coordinators | None = None
+    cluster: Cluster,
+    offsets: OffsetsByGroup,
+    failures: Failures,
+    deadline: Deadline,
+    known: Coordinators | None = None,
+    shares: Container[str] = (),
 ) -> set[str]:
     """Returns the groups whose coordinator refused because they have members. No leader epoch is committed, so the
-    offsets may come from another cluster."""
+    offsets may come from another cluster. The groups among `shares` are share groups, and get start offsets."""
     if offsets:  # requests name topics by id, and the ids may not have been read over this connection
         cluster.refresh(deadline, sorted({topic for wanted in offsets.values() for topic, _ in wanted}))
 
     def request(groups: list[str]) -> Any:
         wanted = offsets[groups[0]]
-        made = commit_request(cluster, groups[0], {place: found.offset for place, found in wanted.items()})
+        numbers = {place: found.offset for place, found in wanted.items()}
+        if groups[0] in shares:
+            return _alter_request(cluster, groups[0], SHARE, numbers)
+        made = commit_request(cluster, groups[0], numbers)
         for topic in made.topics:
             for entry in topic.partitions:
                 entry.committed_metadata = wanted[topic.name, entry.partition_index].metadata

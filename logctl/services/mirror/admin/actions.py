@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from itertools import chain
 from typing import Any, Final
 
 from logctl.admin.changes.events import ExplainedOutcomes, Outcomes, RunningAction, explained
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.committed import key
 from logctl.admin.wording import counted
-from logctl.client.admin.offsets import Failures, fetch_offsets
+from logctl.client.admin.offsets import Failures
 from logctl.client.deadline import Backoff, Deadline, now_ms
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
@@ -31,9 +32,10 @@ from logctl.services.mirror.admin.states import (
     write_stage,
 )
 from logctl.services.mirror.model.control import ControlReader, ControlWriter, MirrorControl, MirrorPhase, fence_slots
-from logctl.services.mirror.model.group_rules import GroupTranslation
+from logctl.services.mirror.model.group_rules import GroupTranslation, share_groups_of
 from logctl.services.mirror.model.group_sync import commit_groups, plan_groups
 from logctl.services.mirror.model.names import check_mirror_name
+from logctl.services.mirror.model.share_groups import read_offsets
 
 _INSTANCE_EXIT_S: Final = 5.0
 _PROPAGATION_S: Final = 10.0
@@ -185,7 +187,8 @@ def _committed_offsets(
         for group, found in groups.items()
         if f"group {group}" not in failures and any(map(is_movable, found))
     }
-    present = fetch_offsets(target, sorted(wanted), failures, deadline)
+    shares = share_groups_of(chain.from_iterable(groups.values()))
+    present = read_offsets(target, wanted, shares, failures, deadline)
     moved = {}
     for group, offsets in wanted.items():
         seen = {partition: found.offset for partition, found in present.get(group, {}).items()}

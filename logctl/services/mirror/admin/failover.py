@@ -19,6 +19,7 @@ from logctl.common.durations import parse_duration_s
 from logctl.common.errors import DeadlineExceeded, Unreachable, UsageError
 from logctl.services.mirror.admin.catch_up import FOLLOW_HINT, CatchUp, FailoverRefused
 from logctl.services.mirror.admin.finding import FoundMirror, find_mirror, kept_source, read_mirror
+from logctl.services.mirror.admin.group_handover import handover_plans
 from logctl.services.mirror.admin.groups import by_group, group_exceptions, group_loss, is_movable
 from logctl.services.mirror.admin.held_back import (
     acl_warnings,
@@ -95,6 +96,7 @@ class FailOverMirror(NamedTuple):
             if changed := wait_for_last_changes(session, reading.cluster, mirror.definition):
                 raise catch_up.refusal(changed, FOLLOW_HINT)
             mirror = read_mirror(target, name, deadline)
+            warnings += _schema_id_warnings(reading, session, mirror.definition)
         warnings += acl_warnings(source, target, mirror, deadline)
         digest = held_back_digest(mirror.control)
         stopping = StopArguments(mirror=name, source=self.source, source_lost=is_source_lost, held_back=digest)
@@ -102,6 +104,7 @@ class FailOverMirror(NamedTuple):
         plans = [
             Plan("", steps=stops, warnings=tuple(warnings)),
             _groups_plan(mirror, groups, arguments),
+            *handover_plans(session, source, mirror.control, groups),
             *held_back_plans(session, mirror.definition),
             _completion_plan(name, stage),
         ]
@@ -132,7 +135,7 @@ def refuse_groups(name: str, groups: GroupsPlan, *, is_copied: bool = True) -> N
     `unmoved_groups`."""
     for failure in groups.failures.values():
         raise failure
-    if active := sorted({one.group for one in groups.translations if one.is_active_on_source}):
+    if active := sorted({one.group for one in (*groups.translations, *groups.unstarted) if one.is_active_on_source}):
         subject = f"group {active[0]} has" if len(active) == 1 else f"groups {listed(active, 10)} have"
         raise FailoverRefused(
             f"cannot fail over mirror {name}: {subject} members on the source cluster",
@@ -168,6 +171,15 @@ def _loss_warnings(session: Session, mirror: FoundMirror) -> list[str]:
     if running and not any(status.away for status in running):
         warnings.append("the mirror still reaches the source cluster; leave out --source-lost to lose no records")
     return warnings
+
+
+def _schema_id_warnings(reading: Session, session: Session, definition: MirrorDefinition) -> list[str]:
+    if not definition.copies_schemas:
+        return []
+    from logctl.services.mirror.admin.schema_ids import shared_ids_warnings
+    from logctl.services.mirror.admin.schemas import mirror_registries
+
+    return shared_ids_warnings(*mirror_registries(reading, session, session.deadline))
 
 
 def _groups_plan(mirror: FoundMirror, groups: GroupsPlan, arguments: FailoverArguments) -> Plan:

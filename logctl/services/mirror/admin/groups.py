@@ -57,6 +57,7 @@ def _listed(name: str, found: GroupTranslation) -> ListedMirrorGroup:
     return {
         "name": found.group,
         "mirror": name,
+        "type": found.kind or "consumer",
         "topic": found.partition[0],
         "target_topic": found.target_partition[0],
         "partition": found.partition[1],
@@ -105,6 +106,8 @@ def group_exceptions(group: str, translations: Sequence[GroupTranslation]) -> li
         return listed(place_text(one.target_partition) for one in partitions)
 
     not_copied = f"the offsets of group {group} are not copied"
+    if obstacle := next((one.obstacle for one in translations if one.obstacle), None):
+        return [f"{not_copied}: {obstacle}"]
     if any(one.verdict is GroupVerdict.ACTIVE_ON_TARGET for one in translations):
         return [f"{not_copied}: the group has members on the target cluster"]
     foreign = labels(one for one in translations if one.verdict is GroupVerdict.FOREIGN_OFFSET)

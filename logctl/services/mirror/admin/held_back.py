@@ -115,7 +115,8 @@ def _named(acls: Iterable[AccessControlEntry]) -> str:
     return listed(map(rule_of, acls), _MAX_NAMED_ACLS)
 
 
-def _planned(session: Session, operations: Sequence[Operation]) -> list[Plan]:
+def planned_operations(session: Session, operations: Sequence[Operation]) -> list[Plan]:
+    """The plans that have steps."""
     if not operations:
         return []
     snapshot = observe(session, merged([operation.wants() for operation in operations]))
@@ -131,7 +132,7 @@ def settings_plans(session: Session, by_topic: Mapping[str, Mapping[str, str]]) 
     operations = [ChangeSettings(first, dict(settings), tuple(more)) for settings, (first, *more) in alike.items()]
     return [
         plan._replace(steps=(plan.steps[0]._replace(sentence=_settings_sentence(plan), risk=Risk.SAFE),), warnings=())
-        for plan in _planned(session, operations)
+        for plan in planned_operations(session, operations)
     ]
 
 
@@ -145,7 +146,7 @@ def acl_plans(session: Session, definition: MirrorDefinition) -> list[Plan]:
     """The step of the ALLOW rules is also about the DENY rules, so it is skipped if one of those fails."""
     rules = [rule_of(entry) for entry in held_back_acls(session.cluster, definition, session.deadline)]
     parts = [tuple(rule for rule in rules if rule.permission == permission) for permission in ("deny", "allow")]
-    plans = _planned(session, [Grant(part) for part in parts if part])
+    plans = planned_operations(session, [Grant(part) for part in parts if part])
     if len(plans) == 2:
         [deny], [allow] = plans[0].steps, plans[1].steps
         plans[1] = plans[1]._replace(steps=(allow._replace(about=(*allow.about, *deny.about)),))

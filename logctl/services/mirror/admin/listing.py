@@ -76,8 +76,9 @@ class ListedMirrorTopic(TypedDict):
 
 
 class ListedMirrorGroup(TypedDict):
-    name: Annotated[str, "the consumer group's name"]
+    name: Annotated[str, "the group's name"]
     mirror: str
+    type: Annotated[str, "consumer, share or streams; the offsets of a share group are its start offsets"]
     topic: Annotated[str, "the topic's name on the source cluster"]
     target_topic: str
     partition: int
@@ -97,8 +98,9 @@ class ListedMirrorGroup(TypedDict):
     verdict: Annotated[
         str,
         "status of the group's offset on the target: in_sync, inexact (the group may read records again), move (still "
-        "to be committed), active_on_target (the group has members there), foreign_offset (not written by the mirror) "
-        "or not_translated (the source offset has no equivalent on the target)",
+        "to be committed), active_on_target (the group has members there), foreign_offset (not written by the mirror), "
+        "not_translated (the source offset has no equivalent on the target) or left_behind (the target serves no share "
+        "groups, or has another type of group with this id)",
     ]
 
 
@@ -188,6 +190,7 @@ MIRROR_GROUPS: Final = Listing(
         plain("TARGET-TOPIC", "target_topic", wide=True),
         moment("READ", "read_ms", wide=True),
         plain("MIRROR", "mirror", wide=True),
+        plain("TYPE", "type", wide=True),
     ),
     also=OfCluster,
 )

@@ -6,7 +6,8 @@ from collections.abc import Callable, Collection
 from typing import Final, Literal
 
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, group_coordinator_faults, leaders_of, listing_failures
-from logctl.client.admin.groups import describe_classic, list_broker_groups
+from logctl.client.admin.group_kinds import SHARE
+from logctl.client.admin.groups import GroupOverview, describe_classic, list_broker_groups
 from logctl.client.admin.offsets import Failures, in_parts
 from logctl.client.coordinators import (
     Coordinators,
@@ -55,23 +56,35 @@ def group_states(
     deadline: Deadline,
     known: Coordinators | None = None,
 ) -> dict[str, str]:
-    """The state of each wanted group, except share groups, which have no committed offsets. Raises if no broker
-    answers. `known` gets the coordinators of the groups: old clusters take a request to find each."""
+    """The state of each wanted group, except share groups, which have no committed offsets."""
+    groups = listed_groups(cluster, is_wanted, failures, deadline, known)
+    return {name: group.state for name, group in groups.items() if group.kind != SHARE}
+
+
+def listed_groups(
+    cluster: Cluster,
+    is_wanted: Callable[[str], bool],
+    failures: Failures,
+    deadline: Deadline,
+    known: Coordinators | None = None,
+) -> dict[str, GroupOverview]:
+    """The wanted groups of every type, with their states. Raises if no broker answers. `known` gets the coordinators of
+    the groups: old clusters take a request to find each."""
     coordinators = known or Coordinators(cluster)
     leaders = leaders_of(cluster.refresh(deadline, [OFFSETS_TOPIC]), OFFSETS_TOPIC)
     gathered = list_broker_groups(cluster, cluster.brokers, deadline.at_most(deadline.left_s / 2)).some()
     failed: dict[int, LogctlError] = dict(gathered.missing)
-    states: dict[str, str] = {}
+    groups: dict[str, GroupOverview] = {}
     for node, listed in gathered.answers.items():
         if listed.error_code:
             failed[node] = refusal(f"cannot list the groups of broker {node}", listed.error_code)
         for group in listed.groups:
-            if group.protocol_type != "share" and is_wanted(group.name):
-                states[group.name] = group.state
+            if is_wanted(group.name):
+                groups[group.name] = group
                 coordinators.of[group.name] = cluster.brokers[node]
     failures.update((f"broker {node}", error) for node, error in failed.items())
     faults = group_coordinator_faults(cluster, leaders, failed, deadline)
     failures.update(listing_failures("groups", OFFSETS_TOPIC, faults))
-    stateless = [name for name, state in states.items() if not state]  # ListGroups has states from version 4 on
+    stateless = [name for name, group in groups.items() if not group.state]  # ListGroups has states from version 4 on
     described = in_parts(stateless, lambda part: describe_classic(coordinators, part, deadline), failures)
-    return states | {name: group.state for name, group in described.found.items()}
+    return groups | {name: groups[name]._replace(state=group.state) for name, group in described.found.items()}

@@ -15,6 +15,7 @@ from logctl.client.positions import TopicPartition
 from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.control_json import ControlEntry, decode, encode, reading
 from logctl.services.mirror.model.offset_map import Accuracy, Translation
+from logctl.services.mirror.model.share_groups import SharePosition
 
 _PREFIX: Final = "group/"
 _LAST_READ_KEY: Final = "groups"
@@ -30,6 +31,7 @@ class GroupRecord(NamedTuple):
     read, or -1 if the map was that of an earlier topic. `written`: the offsets on the target that count as the
     mirror's, newest last. `inverted`: the translation by the map of the opposite mirror, which is stored on the source.
     `carried`: the last source offset whose translation was on the target, or was about to be committed there.
+    `kind`: the type of a share or streams group, else empty. `share`: of a share group.
     """
 
     source_offset: int | None
@@ -39,6 +41,8 @@ class GroupRecord(NamedTuple):
     written: tuple[int, ...] = ()
     inverted: Translation | None = None
     carried: int | None = None
+    kind: str = ""
+    share: SharePosition | None = None
 
 
 def group_records(control: MirrorControl) -> dict[GroupPartition, GroupRecord]:
@@ -47,10 +51,12 @@ def group_records(control: MirrorControl) -> dict[GroupPartition, GroupRecord]:
         for key, value in control.with_prefix(_PREFIX).items():
             topic, _, group = key.split("/", 2)
             for number, fields in decode(value)["offsets"].items():
-                offset, metadata, read_ms, generation, written, back, carried, *_ = fields
+                offset, metadata, read_ms, generation, written, back, carried, *later = fields
+                kind, share, *_ = later or ("", None)
+                position = None if share is None else SharePosition(*share[:3])
                 inverted = None if back is None else Translation(int(back[0]), Accuracy(back[1]))
                 record = GroupRecord(offset, metadata, read_ms, generation, tuple(written), inverted, carried)
-                records[group, (topic, int(number))] = record
+                records[group, (topic, int(number))] = record._replace(kind=kind, share=position)
     return records
 
 
@@ -74,7 +80,7 @@ def changed_entries(
     for place, record in {**stored, **wanted}.items() if blocks else ():
         if record is not None and (block := blocks.get(_key(place))) is not None:
             inverted = record.inverted and (record.inverted.offset, record.inverted.accuracy.value)
-            block[place[1][1]] = [*record[:-2], inverted, record.carried]
+            block[place[1][1]] = [*record[:5], inverted, record.carried, *(record[7:] if record.kind else ())]
     return [(key, encode({"offsets": block}) if block else None) for key, block in blocks.items()]
 
 

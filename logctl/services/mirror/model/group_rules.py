@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from enum import Enum
 from typing import Final, NamedTuple
 
+from logctl.client.admin.group_kinds import SHARE
 from logctl.client.admin.offsets import OffsetAndMetadata
 from logctl.client.positions import TopicPartition
 from logctl.common.patterns import matches
@@ -17,6 +18,7 @@ from logctl.services.mirror.model.names import GROUP_PREFIX
 from logctl.services.mirror.model.offset_map import Accuracy, Translation
 from logctl.services.mirror.model.progress import CopyPosition
 from logctl.services.mirror.model.selection import is_selected
+from logctl.services.mirror.model.share_groups import SharePosition
 
 _LEFT_OUT: Final = ("console-consumer-", "__")
 
@@ -32,6 +34,8 @@ class GroupVerdict(Enum):
     NOT_TRANSLATED = "not_translated"
     """The partition is not copied yet, a topic was created again or truncated and the mirror was not resumed, or the
     offset needs the map of a deleted mirror."""
+    LEFT_BEHIND = "left_behind"
+    """The target serves no groups of this type, or has a group of another type with this id."""
 
 
 class GroupTranslation(NamedTuple):
@@ -39,7 +43,8 @@ class GroupTranslation(NamedTuple):
 
     `read_ms`: when the source's offset was read. `position`: the mirror's, so an offset beyond it has lost records.
     `target`: the group's present offset there, which `is_mirrors` if the mirror may replace it. A state is None for a
-    group that does not exist or a source that was not read. `generation` and `inverted` as in GroupRecord.
+    group that does not exist or a source that was not read. `generation`, `inverted`, `kind` and `share` as in
+    GroupRecord. `obstacle`: why the target cannot hold the group's offsets.
     """
 
     group: str
@@ -56,6 +61,9 @@ class GroupTranslation(NamedTuple):
     is_mirrors: bool = False
     generation: int = 0
     inverted: Translation | None = None
+    kind: str = ""
+    share: SharePosition | None = None
+    obstacle: str = ""
 
     @property
     def target_offset(self) -> int | None:
@@ -67,6 +75,8 @@ class GroupTranslation(NamedTuple):
 
     @property
     def verdict(self) -> GroupVerdict:
+        if self.obstacle:
+            return GroupVerdict.LEFT_BEHIND
         if has_members(self.target_state):
             return GroupVerdict.ACTIVE_ON_TARGET
         if self.translation is None:
@@ -86,8 +96,9 @@ class GroupTranslation(NamedTuple):
         return GroupVerdict.INEXACT if self.translation.accuracy is Accuracy.BEFORE_MAP else GroupVerdict.IN_SYNC
 
     def needs_commit(self, renew: bool) -> bool:
-        """`renew`: also the mirror's unchanged offsets are committed, so that they do not expire."""
-        verdict = self.verdict
+        """`renew`: also the mirror's unchanged offsets are committed, so that they do not expire. Start offsets of
+        share groups never expire, and setting one discards the acknowledgements beyond it."""
+        verdict, renew = self.verdict, renew and self.kind != SHARE
         return verdict is GroupVerdict.MOVE or (renew and verdict is GroupVerdict.IN_SYNC and self.is_mirrors)
 
 
@@ -109,6 +120,10 @@ def target_topic(definition: MirrorDefinition, topic: str) -> str | None:
     return definition.target_topic(topic) if is_selected(definition, topic) else original_topic(definition, topic)
 
 
+def share_groups_of(translations: Iterable[GroupTranslation]) -> set[str]:
+    return {translation.group for translation in translations if translation.kind == SHARE}
+
+
 def next_record(found: GroupTranslation, stored: GroupRecord | None) -> GroupRecord:
     """The record to store before `found` is committed.
 
@@ -128,7 +143,7 @@ def next_record(found: GroupTranslation, stored: GroupRecord | None) -> GroupRec
     carried = found.source_offset if is_carried else None if stored is None else stored.carried
     record = GroupRecord(
         found.source_offset, found.metadata, found.read_ms, found.generation, written, found.inverted, carried
-    )
+    )._replace(kind=found.kind, share=found.share)
     return stored if stored is not None and record._replace(read_ms=stored.read_ms) == stored else record
 
 

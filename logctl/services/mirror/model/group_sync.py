@@ -14,6 +14,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import NamedTuple
 
+from logctl.client.admin.group_kinds import SHARE, STREAMS
 from logctl.client.admin.offsets import Failures, OffsetAndMetadata, OffsetsByGroup, commit_offsets, fetch_offsets
 from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline, now_ms
@@ -21,7 +22,7 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.services.mirror.model.control import ControlReader, ControlWriter, MirrorControl
 from logctl.services.mirror.model.definition import MirrorDefinition
-from logctl.services.mirror.model.group_offsets import explain_denials, group_states
+from logctl.services.mirror.model.group_offsets import explain_denials, listed_groups
 from logctl.services.mirror.model.group_records import (
     GroupPartition,
     GroupRecord,
@@ -36,22 +37,27 @@ from logctl.services.mirror.model.group_rules import (
     is_followed,
     next_record,
     original_topic,
+    share_groups_of,
     target_topic,
 )
+from logctl.services.mirror.model.group_settings import group_settings_entries, read_group_settings
 from logctl.services.mirror.model.group_translator import GroupTranslator
 from logctl.services.mirror.model.mirror_maker_records import MirrorMakerTopics
+from logctl.services.mirror.model.share_groups import group_obstacles, read_offsets, read_share_positions, share_names
 from logctl.services.mirror.model.source_history import SourceHistory
 
 
 class GroupsPlan(NamedTuple):
     """`translations`: sorted by group and partition. `failures`: why groups may be missing. `read_ms`: when all groups
     of the source were read; None if that was not done. `gone`: the stored offsets that the source no longer has, and
-    whether the target still has their translation."""
+    whether the target still has their translation. `unstarted`: the partitions that a share group subscribes to, but
+    has not fetched from."""
 
     translations: list[GroupTranslation]
     failures: Failures
     read_ms: int | None = None
     gone: tuple[tuple[GroupPartition, bool], ...] = ()
+    unstarted: tuple[GroupTranslation, ...] = ()
 
 
 class GroupActiveOnTarget(OperationFailed):
@@ -115,21 +121,14 @@ class GroupSync:
         found = self._stored_offsets(deadline) if source is None else self._source_offsets(source, failures, deadline)
         gone: set[GroupPartition] = set()
         if source is not None and not failures:
-            gone = set(self._read_records(deadline)) - {(one.group, one.partition) for one in found}
+            started = {(one.group, one.partition) for one in found if one.source_offset >= 0}
+            gone = set(self._read_records(deadline)) - started
             gone = {place for place in gone if is_followed(self.definition, place[0])}
         groups = {one.group for one in found} | {group for group, _ in gone}
-        self._coordinators.of.clear()
-        states: dict[str, str] = {}
-        if groups:
-            states = group_states(self._target, groups.__contains__, failures, deadline, self._coordinators)
-        present = fetch_offsets(self._target, sorted(groups), failures, deadline, self._coordinators)
-        explain_denials(failures, "target")
+        found, present = self._with_target_offsets(found, groups, failures, deadline)
+        unstarted = tuple(one for one in found if one.source_offset < 0)
+        found = [one for one in found if one.source_offset >= 0]
         records = self._read_records(deadline)
-        found = [
-            one._replace(target=present[one.group].get(one.target_partition), target_state=states.get(one.group))
-            for one in found
-            if one.group in present
-        ]
         if found:
             self._translator.refresh(source, found, self._control, settled, deadline)
         translations = []
@@ -144,7 +143,28 @@ class GroupSync:
             for group, (topic, number) in gone
             if group in present
         )
-        return GroupsPlan(translations, failures, None if source is None or failures else read_ms, left)
+        return GroupsPlan(translations, failures, None if source is None or failures else read_ms, left, unstarted)
+
+    def _with_target_offsets(
+        self, found: list[GroupTranslation], groups: set[str], failures: Failures, deadline: Deadline
+    ) -> tuple[list[GroupTranslation], OffsetsByGroup]:
+        """Returns the entries of the groups that could be read on the target, and the offsets of all `groups` there."""
+        target, known = self._target, self._coordinators
+        known.of.clear()
+        listed = listed_groups(target, groups.__contains__, failures, deadline, known) if groups else {}
+        present = read_offsets(target, groups, share_names(listed.values()), failures, deadline, known)
+        explain_denials(failures, "target")
+        obstacles = group_obstacles(target, {entry.group: entry.kind for entry in found}, listed, deadline)
+        completed = [
+            entry._replace(
+                target=None if entry.group in obstacles else present[entry.group].get(entry.target_partition),
+                target_state=listed[entry.group].state if entry.group in listed else None,
+                obstacle=obstacles.get(entry.group, ""),
+            )
+            for entry in found
+            if entry.group in present
+        ]
+        return completed, present
 
     def _name_on_target(self, topic: str) -> str:
         """Also of a topic that is left out: its offsets remain the mirror's, in case the topic is selected again."""
@@ -152,13 +172,27 @@ class GroupSync:
 
     def _source_offsets(self, source: Cluster, failures: Failures, deadline: Deadline) -> list[GroupTranslation]:
         read_ms, coordinators = now_ms(), Coordinators(source)
-        states = group_states(source, partial(is_followed, self.definition), failures, deadline, coordinators)
-        offsets = fetch_offsets(source, sorted(states), failures, deadline, coordinators)
+        groups = listed_groups(source, partial(is_followed, self.definition), failures, deadline, coordinators)
+        shares = share_names(groups.values())
+        offsets = fetch_offsets(source, sorted(groups.keys() - shares), failures, deadline, coordinators)
+        positions = read_share_positions(coordinators, shares, failures, deadline)
+        for group, by_partition in positions.items():
+            offsets[group] = {partition: OffsetAndMetadata(share.offset) for partition, share in by_partition.items()}
         explain_denials(failures, "source")
         topics = {topic for committed in offsets.values() for topic, _ in committed}
         copies = {topic: copy for topic in topics if (copy := target_topic(self.definition, topic))}
         return [
-            GroupTranslation(group, (topic, number), (copies[topic], number), offset, metadata, read_ms, states[group])
+            GroupTranslation(
+                group,
+                (topic, number),
+                (copies[topic], number),
+                offset,
+                metadata,
+                read_ms,
+                groups[group].state,
+                kind=groups[group].kind if groups[group].kind in (SHARE, STREAMS) else "",
+                share=positions[group][topic, number] if group in positions else None,
+            )
             for group, committed in offsets.items()
             for (topic, number), (offset, metadata) in committed.items()
             if topic in copies
@@ -179,6 +213,8 @@ class GroupSync:
                 max(read_ms, record.read_ms),
                 generation=record.generation,
                 inverted=record.inverted,
+                kind=record.kind,
+                share=record.share,
             )
             for (group, (topic, number)), record in records.items()
             if record.source_offset is not None and group in groups and (copy := copies[topic])
@@ -191,7 +227,8 @@ class GroupSync:
         asked before each write. A group that has joined on the target since the plan is among the failures."""
         failures: Failures = {}
         groups = sorted({one.group for one in plan.translations if one.needs_commit(renew)})
-        present = fetch_offsets(self._target, groups, failures, deadline, self._coordinators)
+        shares = share_groups_of(plan.translations)
+        present = read_offsets(self._target, groups, shares, failures, deadline, self._coordinators)
         stored = self._read_records(deadline)
         wanted: dict[GroupPartition, GroupRecord | None] = {
             place: stored[place]._replace(source_offset=None) if is_on_target else None
@@ -218,12 +255,19 @@ class GroupSync:
         if entries and may_commit():
             self._writer.write(entries, deadline)
         if commits and may_commit():
-            for group in commit_offsets(self._target, commits, failures, deadline, self._coordinators):
+            for group in commit_offsets(self._target, commits, failures, deadline, self._coordinators, shares):
                 failures[f"group {group}"] = _in_use(group, "members")
             if self.definition.has_prefix and may_commit():
                 self._forget_replaced(plan, commits, failures, deadline)
         explain_denials(failures, "target")
         return failures
+
+    def store_settings(self, groups: set[str], deadline: Deadline) -> None:
+        """Store the settings that these groups have on the source, for a failover without the source."""
+        if self._source is not None:
+            settings = read_group_settings(self._source, groups, deadline)
+            if entries := group_settings_entries(self.read_control(deadline), settings):
+                self._writer.write(entries, deadline)
 
     def _forget_replaced(self, plan: GroupsPlan, done: OffsetsByGroup, failures: Failures, deadline: Deadline) -> None:
         """With mirrors in both directions, the group may itself return to an offset that the mirror has replaced."""

@@ -118,6 +118,8 @@ class OppositeMap:
         record = self.records.get((group, partition))
         if record is None or record.source_offset is None:
             return False
+        if record.share is not None and offset == record.share.start:
+            return True
         is_old = first_copied_back is None or offset <= first_copied_back
         return offset == record.source_offset or (self.is_source_lost and record.source_offset < offset and is_old)
 
