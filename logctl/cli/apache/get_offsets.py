@@ -12,6 +12,7 @@ from logctl.cli.apache.options import GivenOptions
 from logctl.cli.apache.session import connected
 from logctl.cli.apache.topic_patterns import topic_pattern
 from logctl.common.errors import LogctlError
+from logctl.common.patterns import regex_hint
 
 PURPOSE = "An interactive shell for getting topic-partition offsets."
 OPTIONS = """
@@ -49,6 +50,8 @@ def run(given: GivenOptions) -> int:
             if chooses(topic.name, one.partition_index)
         )
         if not places:
+            if hint := regex_hint(given.text("topic") or ""):
+                session.front_end.warn(hint)
             raise ScriptFailure("Could not match any topic-partitions with the specified filters")
         found = spots_at(session.cluster, places, when, False, session.deadline)
     for place in places:

@@ -143,6 +143,7 @@ def show_command(
     """
     from logctl.common.metrics.exposition import render
     from logctl.services.exporter.server.exporter import ClusterExporter
+    from logctl.services.exporter.server.filter_check import filter_warnings
     from logctl.services.exporter.server.reading import ClusterReader
 
     scope = _scope(
@@ -153,6 +154,8 @@ def show_command(
     _print(render(ClusterExporter().families(reading)))
     if reading.metadata is None:
         raise reading.failures[reading.parts[0]][0]
+    for sentence in filter_warnings(session.cluster, scope, session.renewed().deadline):
+        session.front_end.warn(sentence)
     if reading.failures:
         sentences = (f"{part}: {error}" for part, errors in reading.failures.items() for error in errors)
         raise PartialFailure("some of the cluster's metrics could not be read", list(dict.fromkeys(sentences)))

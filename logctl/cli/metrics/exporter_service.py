@@ -16,6 +16,7 @@ from logctl.common.metrics.exposition import Family
 from logctl.common.metrics.process import process_families
 from logctl.services.exporter.model.scope import METADATA, ExportScope
 from logctl.services.exporter.server.exporter import ClusterExporter
+from logctl.services.exporter.server.filter_check import filter_warnings
 from logctl.services.exporter.server.reading import ClusterReader, ClusterReading, checked_metadata
 from logctl.services.runtime.listening import local_url
 from logctl.services.runtime.process import Problem, Service
@@ -37,6 +38,7 @@ class ExporterService:
         self._service = service
         self._context = call.connection_settings.context
         self._reader = ClusterReader(call.connection_settings, call.target, scope)
+        self._unchecked_scope: ExportScope | None = scope
         self._timeout_s = timeout_s
         self._exporter = ClusterExporter()
         self._cluster_error: LogctlError | None = None
@@ -79,6 +81,10 @@ class ExporterService:
         else:
             self._cluster_error = self._latest_error = None
             self._service.report_problem(None)
+            if (scope := self._unchecked_scope) is not None:
+                self._unchecked_scope = None
+                for sentence in filter_warnings(cluster, scope, self._service.deadline(_PROBE_TIMEOUT_S)):
+                    self._service.log("warning", sentence)
 
     def _unready(self) -> str:
         error = self._latest_error

@@ -176,7 +176,7 @@ def run_command(
     New topics, new partitions and changed settings are copied too. The mirror keeps its state on the target, and never
     writes to the source. Instances with the same mirror name share the partitions; the options of the instance that
     started last decide what all instances copy. With --once, the exit code is 1 if a problem has stopped the
-    copying of a partition.
+    copying of a partition, or if no topic is selected.
 
     \b
     Examples:

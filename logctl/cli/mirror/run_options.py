@@ -12,6 +12,7 @@ from logctl.common.durations import parse_timeout_s
 from logctl.common.errors import UsageError
 from logctl.common.files import yaml_text
 from logctl.common.files.text import read_text
+from logctl.common.patterns import refuse_regexes
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.names import check_mirror_name
 
@@ -116,6 +117,7 @@ def _check_patterns(options: Mapping[str, Any]) -> None:
         )
     for pattern in topics:
         if not _TOPIC_PATTERN.fullmatch(pattern):
+            refuse_regexes([pattern], "--topic" if pattern in options.get("topics", ()) else "--exclude")
             raise UsageError(
                 f"no valid topic name can match the pattern {pattern!r}",
                 "give a topic name or a shell pattern such as 'orders-*', one per --topic or --exclude option",

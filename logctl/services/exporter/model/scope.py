@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from typing import Final, NamedTuple
 
 from logctl.common.errors import UsageError
+from logctl.common.patterns import regex_hint, unmatched_regex
 
 METADATA: Final = "metadata"
 OFFSETS: Final = "offsets"
@@ -30,6 +31,15 @@ class NameFilter(NamedTuple):
         if self.include and not any(pattern.search(name) for pattern in self.include):
             return False
         return not any(pattern.search(name) for pattern in self.exclude)
+
+    def unmatched(self, noun: str, names: Collection[str]) -> list[str]:
+        """Return a sentence for each expression that matches none of the names."""
+        return [
+            unmatched_regex(pattern.pattern, noun, f"--{noun}-{option}").sentence
+            for option, patterns in (("filter", self.include), ("exclude", self.exclude))
+            for pattern in patterns
+            if not any(map(pattern.search, names))
+        ]
 
 
 class ExportScope(NamedTuple):
@@ -61,7 +71,7 @@ def _pattern(option: str, text: str) -> re.Pattern[str]:
     try:
         return re.compile(text)
     except (re.error, OverflowError, RecursionError) as error:
-        raise UsageError(f"{option} {text!r} is not a regular expression: {error}", hint) from None
+        raise UsageError(f"{option} {text!r} is not a regular expression: {error}", regex_hint(text) or hint) from None
 
 
 def parts_without(skipped: Iterable[str]) -> tuple[str, ...]:

@@ -119,13 +119,15 @@ class SourceAccount(NamedTuple):
     """`items` are in the order of kinds and names. `unlisted`: by kind, why the source may have further items.
 
     `stored_ms` is None if the source was read just now. A stored account has only the items that reports name;
-    `omitted` counts the others, and `omitted_missing` those of them that are missing."""
+    `omitted` counts the others, and `omitted_missing` those of them that are missing. `pattern_warnings` name the
+    patterns that match nothing, or that may be meant as regular expressions."""
 
     items: tuple[AccountItem, ...]
     unlisted: Mapping[AccountKind, str] = MappingProxyType({})
     stored_ms: int | None = None
     omitted: Mapping[tuple[AccountKind, AccountClass], int] = MappingProxyType({})
     omitted_missing: int = 0
+    pattern_warnings: tuple[str, ...] = ()
 
     def counts(self) -> Counter[tuple[AccountKind, AccountClass]]:
         return Counter((item.kind, item.account_class) for item in self.items) + Counter(self.omitted)

@@ -25,6 +25,7 @@ from logctl.services.mirror.model.control_json import ControlEntry, decode, enco
 _KEY: Final = "account"
 _LEFT: Final = "left/"
 _MAX_ITEM_BYTES: Final = 256 << 10
+_MAX_PATTERN_WARNINGS: Final = 100
 
 
 def account_entries(control: MirrorControl, account: SourceAccount, time_ms: int) -> list[ControlEntry]:
@@ -45,6 +46,7 @@ def account_entries(control: MirrorControl, account: SourceAccount, time_ms: int
         "unlisted": dict(sorted(account.unlisted.items())),
         "omitted": sorted((*key, count) for key, count in omitted.items()),
         "omitted_missing": omitted_missing,
+        "pattern_warnings": account.pattern_warnings[:_MAX_PATTERN_WARNINGS],
     }
     if _KEY in control.records:
         with reading(control.name, _KEY):
@@ -73,6 +75,7 @@ def stored_account(control: MirrorControl) -> SourceAccount | None:
             int(fields["stored_ms"]),
             {(AccountKind(kind), AccountClass(name)): int(count) for kind, name, count in fields["omitted"]},
             int(fields["omitted_missing"]),
+            tuple(fields.get("pattern_warnings", ())),
         )
 
 

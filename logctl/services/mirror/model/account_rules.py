@@ -14,6 +14,7 @@ from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.group_records import GroupPartition, GroupRecord
 from logctl.services.mirror.model.group_rules import is_followed, original_topic
 from logctl.services.mirror.model.names import GROUP_PREFIX
+from logctl.services.mirror.model.pattern_checks import pattern_warnings
 from logctl.services.mirror.model.selection import is_never_copied
 from logctl.services.mirror.model.source_inventory import InventoryGroup, SourceInventory
 
@@ -53,7 +54,10 @@ def classify(definition: MirrorDefinition, inventory: SourceInventory, coverage:
         for kind, names in ((AccountKind.USER, inventory.users), (AccountKind.QUOTA, inventory.quotas))
         for name in names
     ]
-    return with_items(SourceAccount((), dict(inventory.unlisted)), [*topics.values(), *groups, *others])
+    names = {AccountKind.TOPIC: inventory.topics.keys(), AccountKind.GROUP: inventory.groups.keys()}
+    listed = {kind: names[kind] for kind in names if names[kind] or kind not in inventory.unlisted}
+    account = SourceAccount((), dict(inventory.unlisted), pattern_warnings=tuple(pattern_warnings(definition, listed)))
+    return with_items(account, [*topics.values(), *groups, *others])
 
 
 def with_items(account: SourceAccount, items: Iterable[AccountItem]) -> SourceAccount:
@@ -73,7 +77,7 @@ def group_rule(definition: MirrorDefinition, group: str) -> str | None:
     """The operator's rule that excludes the group. A group's name may contain the characters of a pattern."""
 
     def matching(patterns: Sequence[str]) -> list[str]:
-        return [pattern for pattern in patterns if pattern == group or matches(group, (pattern,))]
+        return [pattern for pattern in patterns if matches(group, (pattern,))]
 
     if patterns := matching(definition.excluded_groups):
         return f"--exclude-group {patterns[0]}"

@@ -24,6 +24,7 @@ from logctl.services.mirror.model.acls import read_acls
 from logctl.services.mirror.model.control import ControlWriter, create_state_topics
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.instance_status import MirrorProblem
+from logctl.services.mirror.model.pattern_checks import check_patterns, read_source_names
 from logctl.services.mirror.model.state_topics import check_state_topics, record_state_topics
 from logctl.services.mirror.server.copy_worker import CopyWorker
 from logctl.services.mirror.server.leader_tasks import ROUND_TIMEOUT_S, GroupMover, LeaderTask, TopicPublisher
@@ -175,12 +176,16 @@ class MirrorSupervisor:
         self._source.refresh(self._deadline())
         deadline = self._deadline(ROUND_TIMEOUT_S)
         self._definition = resolve_definition(requested, self._source, self._target, control, expected_id, deadline)
+        names = read_source_names(self._source, requested, deadline)
+        pattern_warnings = check_patterns(requested, names, control.definition)
         if requested.copies_acls:  # options that cannot be carried out are refused before anything is written
             read_acls(self._source, "source", deadline)
             read_acls(self._target, "target", deadline)
         if requested.copies_schemas:
             self._settings.schemas.check(deadline)
         create_state_topics(self._target, self._mirror, deadline)
+        for sentence in pattern_warnings:
+            self._service.log("warning", sentence)
         if self._definition != control.definition:
             ControlWriter(self._target, self._mirror).write_definition(self._definition, deadline)
             if control.definition is not None and (changes := definition_changes(control.definition, self._definition)):
