@@ -68,6 +68,17 @@ A text that a spreadsheet would take for a formula (it begins with `=`, `+`, `-`
 Times are ISO 8601 in UTC. `--watch`, where a command has this option, repeats the listing in the same format; JSON then
 has one line a round.
 
+## Patterns
+
+A pattern matches a whole name with `*`, `?`, `[a-z]` and `[!a-z]`; `[*]` is a literal `*`. An existing name always
+matches itself. Only options that show *REGEX*, and Apache's scripts, take regular expressions.
+
+| Pattern | Result |
+| --- | --- |
+| matches nothing | a warning; a change is refused, unless it has `--if-exists` |
+| `.*cards`, `^a`, `a{2}`, `a,b`, or another regular expression | exit code 2, with the shell spelling |
+| `orders.*` | matches `orders.eu`, and warns if `orders` or `orders-v2` exists; `orders[.]*` does not warn |
+
 """
 
 _COMMON_OPTIONS = """\

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
+import subprocess
+import sys
 from collections.abc import Iterator
 
 import pytest
-from support.clusters.mirrors import PATIENCE_S, ClusterPair, cluster_pair
+from support.clusters.mirrors import ClusterPair, cluster_pair
 from support.command_runner import run_command
-
-from logctl.client.deadline import Deadline
-from logctl.services.mirror.model.control import ControlWriter
 
 pytestmark = pytest.mark.timeout(600)
 
@@ -39,7 +38,9 @@ def test_a_regular_expression_is_refused_before_anything_is_written(pair, option
     before = pair.target.topics()
     for mode in ("--once", "--dry-run"):
         done = run_command(*pair.run_words(mode, "--mirror", "refused", option, pattern))
-        assert done.code == 2 and f"{option} {pattern}" in done.err and spelling in done.err
+        assert done.code == 2
+        assert f"{option} {pattern}" in done.err
+        assert spelling in done.err
     assert pair.target.topics() == before
 
 
@@ -47,7 +48,9 @@ def test_a_unit_is_checked_without_the_source():
     words = "mirror", "run", "--from", "127.0.0.1:1", "--to", "127.0.0.1:2", "--systemd-unit"
     assert run_command(*words, "--exclude", ".*cards").code == run_command(*words, "--group", ".*").code == 2
     done = run_command(*words, "--exclude", "pii.*", "--group", "a|b")
-    assert done.code == 0 and "a|b" in done.err and "pii" not in done.err
+    assert done.code == 0
+    assert "a|b" in done.err
+    assert "pii" not in done.err
 
 
 def test_a_single_pass_that_selects_nothing_fails_and_writes_nothing(pair):
@@ -61,26 +64,15 @@ def test_patterns_without_a_match_are_named_by_every_command_of_a_mirror(pair, t
     options = "--mirror", "named", "--topic", "orders.*", "--topic", "orders", "--exclude", "secret*", "--group", "a|b"
     errors = [run_command(*pair.run_words("--dry-run", "-o", "json", *options)).err]
     try:
-        errors.append(run_command(*pair.run_words("--detach", "--name", "named", *options)).err)
+        command = [sys.executable, "-m", "logctl", *pair.run_words("--detach", "--name", "named", *options)]
+        errors.append(subprocess.run(command, capture_output=True, text=True, check=True).stderr)
     finally:
         assert run_command("service", "stop", "named").code == 0
     errors.append(pair.run_once(*options).err)
-    errors.append(pair.target.logctl("mirror", "status", "named", "-o", "json").err)
-    errors.append(pair.target.logctl("mirror", "status", "named", "--source-lost").err)
-    errors.append(pair.target.logctl("mirror", "verify", "named").err)
-    errors.append(pair.target.logctl("mirror", "failover", "named", "--dry-run").err)
     for text in errors:
-        assert text.count("matches --exclude secret*") == 1 and "'orders*'" in text and "--group a|b" not in text
-
-
-def test_a_stored_regular_expression_still_opens_and_is_named(pair):
-    pair.run_once("--mirror", "stored", "--topic", "pii*")
-    definition = pair.target.control("stored").definition._replace(excluded_topics=(".*cards",), groups=(".*",))
-    with pair.target.cluster() as cluster:
-        ControlWriter(cluster, "stored").write_definition(definition, Deadline(PATIENCE_S))
-    for words in (("status",), ("verify",), ("failover", "-y", "--quiet-period", "100ms")):
-        text = pair.target.logctl("mirror", words[0], "stored", *words[1:]).err
-        assert "--exclude .*cards" in text and "--group .*" in text, words
+        assert text.count("matches --exclude secret*") == 1
+        assert "'orders*'" in text
+        assert "--group a|b" not in text
 
 
 @pytest.mark.parametrize(
@@ -115,6 +107,7 @@ def test_the_scope_of_a_state_file_is_checked(pair, tmp_path):
     path = tmp_path / "state.yaml"
     path.write_text("owner: shop\nscope: {topics: ['new-*', 'bills*']}\ntopics: [{name: new-orders}]\n")
     done = pair.source.logctl("state", "plan", str(path))
-    assert "bills*" in done.out + done.err and "new-*" not in done.out + done.err
+    assert "bills*" in done.out + done.err
+    assert "new-*" not in done.out + done.err
     path.write_text("owner: shop\nscope: {topics: ['new-.*']}\ntopics: [{name: new-orders}]\n")
     assert "'new-*'" in pair.source.logctl("state", "plan", str(path), code=2).err

@@ -13,6 +13,7 @@ from logctl.services.connect.admin.actions import ACTIONS
 from logctl.services.connect.admin.settling import Expectation, Settling
 from logctl.services.connect.admin.status import Connector, Instance, root_cause
 from logctl.services.connect.admin.supervision import RestartSchedule
+from logctl.services.connect.model.masking import MaskingRules, is_harmless
 
 
 @pytest.mark.parametrize(
@@ -113,3 +114,13 @@ def test_a_pattern_that_matches_nothing_needs_no_broker(monkeypatch, tmp_path):
         result = run_command("connector", "stop", "--matching", "x*", "--connect", worker.url)
     assert result.code == 1
     assert "no connector matches x*" in result.err
+
+
+def test_a_masking_pattern_that_is_a_regular_expression_reveals_nothing(monkeypatch, tmp_path):
+    monkeypatch.setenv("XDG_DATA_HOME", str(tmp_path))
+    with scripted_http(OneConnector()) as worker:
+        result = run_command("connector", "export", "-X", "logctl.connector.mask=.*tenant", "--connect", worker.url)
+    assert (result.code, result.out) == (2, "")
+    assert "'*tenant'" in result.err
+    assert is_harmless("tenant_name", "shop")
+    assert not is_harmless("tenant_name", "shop", MaskingRules(masked=("tenant.*",)))
