@@ -92,7 +92,8 @@ def newest_records(
     cluster: Cluster, held: Mapping[TopicPartition, Range], deadline: Deadline, *, is_exhaustive: bool
 ) -> OffsetsAndTimestamps:
     """Return the first record with the largest timestamp of each partition. Where the broker names a marker or an
-    aborted record, the last records are compared, and with `is_exhaustive` all that can be newer than those."""
+    aborted record, the last records are compared, and with `is_exhaustive` all that can be newer than those. Without
+    `is_exhaustive`, a partition that cannot be read keeps the broker's answer."""
     answers = spots_at(cluster, held, MAX_TIMESTAMP, False, deadline)
     corrections = _Corrections({}, {})
     newest = corrections.records
@@ -133,6 +134,8 @@ def newest_records(
         starts = list_offsets(cluster, times_ms, False, deadline) if times_ms else {}
         scan({partition: (start, held[partition].end) for partition, start in starts.items() if start >= 0}, compare)
         corrections.warn_unchecked(cluster, "can be that of a marker")
+    else:
+        corrections.errors.clear()
     return corrections.applied_to(answers)
 
 

@@ -36,7 +36,8 @@ def writer(pair):
     settings = {"transactional.id": "writer", "linger.ms": 1, "retry.backoff.ms": 5, "batch.num.messages": 4}
     producer = confluent_kafka.Producer({"bootstrap.servers": pair.target.address, **settings})
     producer.init_transactions(PATIENCE_S)
-    return producer
+    yield producer
+    producer.close()
 
 
 def write(producer, topic, partition, times_ms, size=1):
