@@ -108,7 +108,8 @@ class MirrorMakerTopics:
     def write_checkpoints(
         self, translations: Iterable[GroupTranslation], deadline: Deadline, source: Cluster | None = None
     ) -> None:
-        """Only checkpoints that differ from those of the previous call are written."""
+        """Only checkpoints that differ from those of the previous call are written. Share groups get none, because a
+        reader of checkpoints commits them for consumer groups."""
         topic = checkpoints_topic(self._definition.source_alias)
         if (producer := self._producer(topic, source, deadline)) is None:
             self._checkpoints.clear()
@@ -116,7 +117,7 @@ class MirrorMakerTopics:
         records = {
             checkpoint_record(one.group, *one.target_partition, one.source_offset, one.translation.offset, one.metadata)
             for one in translations
-            if one.translation is not None
+            if one.translation is not None and one.share is None
         }
         new = sorted(records - self._checkpoints, key=lambda record: record.key or b"")
         self._checkpoints &= records

@@ -18,6 +18,8 @@ from logctl.services.mirror.model.source_history import SourceHistory
 
 _RENEWAL_S: Final = 600.0
 """How often unchanged offsets are committed again, so that offsets.retention.minutes never passes."""
+_SETTINGS_S: Final = 60.0
+"""How often the settings of groups are read."""
 _SOURCE_PROBE_S: Final = 5.0
 
 
@@ -43,6 +45,7 @@ class GroupFollower:
         self._is_leading = is_leading
         self._clock = clock
         self._renewed_s: float | None = None
+        self._settings_due_s = clock()
 
     def run_once(self, deadline: Deadline) -> list[MirrorProblem]:
         """Returns the problems of this round, and raises none of the clusters' errors. While the source is away, the
@@ -58,6 +61,12 @@ class GroupFollower:
 
     def _may_write(self, deadline: Deadline) -> bool:
         return not self._sync.read_control(deadline).phase.is_failed_over and self._is_leading()
+
+    def _store_settings(self, deadline: Deadline) -> None:
+        groups = {entry.group for entry in (*self.plan.translations, *self.plan.unstarted)}
+        if groups and self.plan.read_ms is not None and self._clock() >= self._settings_due_s:
+            self._settings_due_s = self._clock() + _SETTINGS_S
+            self._sync.store_settings(groups, deadline)
 
     def _follow(self, errors: list[LogctlError], deadline: Deadline) -> None:
         has_source = True
@@ -77,6 +86,7 @@ class GroupFollower:
         self._renewed_s = started_s if renew else self._renewed_s
         if self._may_write(deadline):
             try:
+                self._store_settings(deadline)
                 self._topics.write_checkpoints(self.plan.translations, deadline, self._source if has_source else None)
             except LogctlError as error:
                 errors.append(error)
