@@ -44,6 +44,7 @@ _NOT_MOVED: Final = {
     GroupVerdict.ACTIVE_ON_TARGET: "the groups have members on the target cluster",
     GroupVerdict.FOREIGN_OFFSET: "the groups have offsets on the target cluster that the mirror did not write",
     GroupVerdict.NOT_TRANSLATED: "some of the offsets cannot be translated",
+    GroupVerdict.LEFT_BEHIND: "the target cluster serves no share groups, or has other types of groups with these ids",
 }
 
 
