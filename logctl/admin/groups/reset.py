@@ -40,7 +40,6 @@ from logctl.client.deadline import Deadline
 from logctl.client.names import near_names, unknown_topics
 from logctl.client.positions import Range, TopicPartition, ranges
 from logctl.client.routing import Cluster
-from logctl.client.time_search import offsets_at_time
 from logctl.common.errors import OperationFailed, UsageError
 
 _DURATION: Final = re.compile(
@@ -259,6 +258,8 @@ def prepare(
     held = ranges(cluster, there, False, deadline) if there else {}
     times: dict[TopicPartition, int] = {}
     if target.to is ResetTo.TIME and there:
+        from logctl.client.time_search import offsets_at_time
+
         times = offsets_at_time(cluster, there, target.value, deadline)
     meant = None if scope.topics is None else places
     readable = {name: [at for at in partitions if at in held] for name, partitions in of_group.items()}

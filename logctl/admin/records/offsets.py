@@ -14,7 +14,6 @@ from logctl.client.coordinators import newest
 from logctl.client.deadline import Deadline
 from logctl.client.positions import Range, TopicPartition, parse_time_ms
 from logctl.client.routing import Cluster
-from logctl.client.time_search import newest_records, records_at_time
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.wire.special_timestamps import EARLIEST, LATEST, MAX_TIMESTAMP
 
@@ -62,6 +61,8 @@ def look_up(
 
     Raises NotOffered for a special time that the cluster does not know.
     """
+    from logctl.client.time_search import newest_records, records_at_time
+
     asked = list(places)
     timestamp = default_when(cluster, deadline) if when is None else when
     _check_known(cluster, timestamp, deadline)

@@ -50,7 +50,6 @@ from logctl.client.positions import (
     parse_time_ms,
 )
 from logctl.client.routing import Cluster, refusal
-from logctl.client.time_search import offsets_at_time, resolve
 from logctl.common.durations import span_ms
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
@@ -221,6 +220,8 @@ class TrimAsListed(NamedTuple):
 def trim_before(cluster: Cluster, wanted: Wanted, cut: Position, deadline: Deadline) -> Trim:
     """The trim that `cut` means in these partitions. Raises OperationFailed, with near names, for a topic or partition
     that does not exist."""
+    from logctl.client.time_search import offsets_at_time, resolve
+
     places = _places(cluster, wanted, deadline)
     if cut.kind is PositionKind.OFFSET:
         return Trim(dict.fromkeys(places, cut.value))
