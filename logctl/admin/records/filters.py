@@ -57,6 +57,14 @@ class Filters(NamedTuple):
                 problem = f"{option} takes a shell pattern, but {pattern} looks like a regular expression"
                 yield f"{problem}; {' or '.join(advice)}" if advice else problem
 
+    def pattern_words(self) -> Iterable[str]:
+        """Yield each pattern that a wanted record must match, with its option."""
+        given = [("--key", self.key), ("--key-regex", self.key_regex), ("--value-regex", self.value_regex)]
+        for option, pattern in () if self.inverted else (*given, *(("--header", text) for text in self.headers)):
+            if pattern is not None:
+                hint = regex_hint(pattern) if option.endswith("-regex") else ""
+                yield f"{option} {pattern} ({hint})" if hint else f"{option} {pattern}"
+
     def _tests(self) -> Iterable[Keep]:
         if self.tombstones:
             yield lambda record: record.value is None

@@ -20,6 +20,7 @@ from logctl.common.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
+    from logctl.admin.records.filters import Filters, Keep
     from logctl.admin.records.text import Forms
     from logctl.cli.record.output import Printed
     from logctl.client.consumer import ConsumeOptions
@@ -215,15 +216,11 @@ def consume_command(
       logctl record consume orders --group billing
     """
     from logctl.admin.records.filters import Filters
-    from logctl.cli.record.output import read_records, searched
+    from logctl.cli.record.output import read_records
 
     idle = idle if timeout_ms is None else f"{timeout_ms}ms"
     _check_group(group, count, partitions)
-    terms, words = searched(session, search, invert)
-    filters = Filters(key, key_regex, grep, tuple(headers or ()), tombstones, invert, terms)
-    keep = filters.keep()
-    for sentence in filters.warnings():
-        session.front_end.warn(sentence)
+    keep, words = _filtered(session, Filters(key, key_regex, grep, tuple(headers or ()), tombstones, invert), search)
     flags = {part: flag.value for part, flag in (("key", key_form), ("value", value_form)) if flag}
     printed = _printed(form, shape, formatter, flags, null_value)._replace(searched=words)
     decoded = _decoded_parts(form, flags, {"key": decode_key, "value": decode})
@@ -232,6 +229,17 @@ def consume_command(
     chosen, matches = _topics(session, topics, named, include)
     printed = _with_decoding(session, printed, chosen, decoded, None if form is RecordForm.RAW else flags)
     return read_records(session, group, chosen, options._replace(keep=keep, wants_topic=matches), printed, count)
+
+
+def _filtered(session: Session, filters: Filters, search: str | None) -> tuple[Keep | None, str]:
+    """Return the test of records, and its terms and patterns in words for a read without a match."""
+    from logctl.cli.record.output import searched
+
+    terms, words = searched(session, search, filters.inverted)
+    keep = filters._replace(search=terms).keep()
+    for sentence in filters.warnings():
+        session.front_end.warn(sentence)
+    return keep, " and ".join(filter(None, (words, *filters.pattern_words())))
 
 
 def _decoded_parts(form: RecordForm, flags: dict[str, str], wanted: dict[str, bool]) -> list[str]:

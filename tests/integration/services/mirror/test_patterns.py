@@ -87,6 +87,7 @@ def test_patterns_without_a_match_are_named_by_every_command_of_a_mirror(pair, t
         ("config set --topics-matching .*cards retention.ms=1h -y", 2, "'*cards'"),
         ("reassign execute --balance replicas --pin bills* --dry-run", 1, "--pin bills*"),
         ("record consume .*cards", 2, "'*cards'"),
+        ("record consume orders --key absent*", 0, "no match in 3 records; searched for --key absent*"),
         ("record consume orders --key .*1", 0, "'*1'"),
         ("record consume orders -X logctl.mask=header:.*token", 2, "'*token'"),
         ("group list a|b audit* absent", 0, "no group matches absent"),

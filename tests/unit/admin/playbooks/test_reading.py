@@ -239,3 +239,8 @@ def test_a_ready_made_playbook_that_restarts_nodes_can_accept_an_outage() -> Non
         for change in changes(open_playbook(listed["name"]).steps):
             if find(change.noun, change.verb).fields_named("blocking"):
                 assert "blocking" in change.arguments, listed["name"]
+
+
+def test_a_regular_expression_among_the_contexts_is_a_fault() -> None:
+    [fault] = faults(f"{HEAD}contexts: [staging.*, 'dev|test']\nsteps: [{{tell: hello}}]\n")
+    assert "dev|test" in fault
