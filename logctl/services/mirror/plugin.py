@@ -40,7 +40,7 @@ PLUGIN = Plugin(
             observe=f"{_STATES}:observe_failovers",
             shown_by="mirror list",
             names_plan=True,
-            consequences=(".mirror.admin.client_effects:of_failover",),
+            consequences=(".mirror.admin.client_effects:of_failover", ".mirror.admin.streams_applications:of_failover"),
         ),
         _part("mirror-group", observe=f"{_STATES}:observe_groups", shown_by="mirror groups"),
         _part("mirror-stop", observe=f"{_STATES}:observe_stops", shown_by="mirror status"),

@@ -37,10 +37,13 @@ class Committed:
             raise WireError(group.error_code)
         return {one.partition_index: one.committed_offset for topic in group.topics for one in topic.partitions}
 
-    def put(self, topic: str, offsets: Mapping[int, int]) -> None:
+    def put(self, topic: str, offsets: Mapping[int, int], metadata: str = "") -> None:
         """As somebody who is no member; waits until there is a coordinator. Raises `WireError`."""
         wait_until(self._is_coordinated, "a coordinator")
-        parts = [OffsetCommitRequestPartition(partition, offset) for partition, offset in offsets.items()]
+        parts = [
+            OffsetCommitRequestPartition(partition, offset, committed_metadata=metadata)
+            for partition, offset in offsets.items()
+        ]
         topics = [OffsetCommitRequestTopic(topic, partitions=parts)]
         answer = self._ask_coordinator(OffsetCommitRequest(self._group, -1, "", topics=topics))
         for one in answer.topics[0].partitions:

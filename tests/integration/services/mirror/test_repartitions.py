@@ -10,6 +10,8 @@ from support.clusters.mirrors import ClusterPair, cluster_pair
 from support.command_runner import run_command
 
 OF_STREAMS = {"cleanup.policy": "delete", "retention.ms": "-1"}
+STREAM_TIME = "AgAAAaLBx8Uj"
+"""The metadata of an offset that Kafka Streams 4.4 has committed."""
 
 
 @pytest.fixture(scope="module")
@@ -103,3 +105,28 @@ def test_the_copy_keeps_what_a_group_has_not_read_on_the_target(pair):
     application.purge(8)
     application.copy()
     assert application.copied_keys() == list(range(4, 30))
+
+
+@pytest.mark.parametrize(
+    ("name", "run_options", "failover_options", "kinds"),
+    [
+        ("whole", (), (), ["local-state"]),
+        ("lost", (), ("--source-lost",), ["local-state", "inconsistent-state"]),
+        ("prefixed", ("--prefix",), (), ["local-state", "prefixed-topics"]),
+        ("partial", ("--exclude", "*-changelog"), (), ["local-state", "topics-left-out"]),
+        ("groupless", ("--exclude-group", "groupless"), (), ["group-left-out"]),
+    ],
+)
+def test_the_failover_says_what_an_application_needs(pair, name, run_options, failover_options, kinds):
+    for topic in (f"{name}-input", f"{name}-counts-changelog"):
+        pair.source.create(topic)
+        pair.source.fill(topic, 3)
+    Committed(pair.source.address, name).put(f"{name}-input", {0: 2}, STREAM_TIME)
+    Committed(pair.source.address, f"plain-{name}").put(f"{name}-input", {0: 2}, "a consumer's note")
+    pair.run_once("--mirror", name, "--topic", f"{name}-*", *run_options)
+    words = "mirror", "failover", name, "--to", pair.target.address, "--dry-run", "-o", "json"
+    done = run_command(*words, *failover_options)
+    assert done.code == 0, done.err
+    consequences = [entry for entry in json.loads(done.out)["consequences"] if entry["kind"].startswith("streams-")]
+    assert [entry["kind"].removeprefix("streams-") for entry in consequences] == kinds
+    assert all(entry["fields"]["applications"] == [name] for entry in consequences)
