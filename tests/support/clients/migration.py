@@ -1,4 +1,4 @@
-"""The applications of a cluster that is being migrated. They use librdkafka, and no code of logctl."""
+"""The applications of a cluster that is being migrated. They use librdkafka and Kafka Streams."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from threading import Event
 from typing import Any, Final, NamedTuple
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Message, Producer, TopicPartition
+from support.clients.shop import Shop, ShopJvm
 from support.clients.watermarks import watermarks
 from support.waiting import wait_until
 
@@ -83,13 +84,14 @@ class Writers:
 
 
 @contextmanager
-def writing(writers: Writers) -> Iterator[None]:
-    """Writes while the block runs. No transaction is open afterwards."""
+def writing(*rounds: Callable[[], None]) -> Iterator[None]:
+    """Repeats these writes while the block runs. No transaction is open afterwards."""
     stop = Event()
 
     def write() -> None:
         while not stop.wait(0.03):
-            writers.write_round()
+            for write_round in rounds:
+                write_round()
 
     with ThreadPoolExecutor(1) as thread:
         written = thread.submit(write)
@@ -118,6 +120,71 @@ class MigratedGroup:
             if offsets:
                 committed = consumer.commit(offsets=offsets, asynchronous=False)
                 assert [partition.error for partition in committed if partition.error] == []
+
+
+class MigratedApplication:
+    """A Kafka Streams application that repartitions orders and adds them up in a store, on one cluster after the
+    other. The timestamps of the orders are 12 hours old."""
+
+    NAME: Final = "sales"
+    ORDERS: Final = "sales.orders"
+
+    def __init__(self, jvm: ShopJvm, bootstrap: str) -> None:
+        self.shop = Shop(bootstrap, f"{self.NAME}.", "totals")
+        self._jvm = jvm
+        self._starts = 0
+
+    def start(self, cluster: ClientSettings) -> None:
+        """Start an instance with an empty state directory, as the failover advises."""
+        self._starts += 1
+        self.shop.connect(cluster)
+        config = {"repartition.purge.interval.ms": "200", "commit.interval.ms": "200", **_java_login(cluster)}
+        self._jvm.start(str(self._starts), self.shop, self.NAME, config)
+
+    def check(self) -> bool:
+        """Return whether the instance has its tasks. Fails if the instance has failed."""
+        return bool(self._jvm.threads(str(self._starts)))
+
+    def wait_for_purge(self, cluster: ClientSettings) -> None:
+        """Wait until records that are written from now on have been purged from the repartition topic."""
+        topic = f"{self.NAME}-totals-repartition"
+        wait_until(self.check, "the application's tasks", PATIENCE_S)
+        with closing(_consumer(cluster, "unused")) as consumer:
+            end = watermarks(consumer, topic, 0)[1]
+
+            def is_purged() -> bool:
+                self.check()
+                return watermarks(consumer, topic, 0)[0] > end
+
+            wait_until(is_purged, f"a purge of {topic}", PATIENCE_S)
+
+    def stop_with_work_left(self) -> None:
+        self.check()
+        self.shop.order(50)
+        self.shop.flush()
+        self._jvm.leave(str(self._starts))
+        self.shop.order(50)
+        self.shop.flush()
+
+
+def _java_login(cluster: ClientSettings) -> dict[str, str]:
+    if "sasl.username" not in cluster:
+        return {}
+    login = f'username="{cluster["sasl.username"]}" password="{cluster["sasl.password"]}"'
+    return {
+        "security.protocol": cluster["security.protocol"],
+        "sasl.mechanism": cluster["sasl.mechanism"],
+        "sasl.jaas.config": f"org.apache.kafka.common.security.scram.ScramLoginModule required {login};",
+        "ssl.truststore.type": "PEM",
+        "ssl.truststore.location": cluster["ssl.ca.location"],
+    }
+
+
+def offsets_for_time(cluster: ClientSettings, topic: str, partitions: int, time_ms: int) -> dict[int, int]:
+    """Return the broker's own answers, by partition."""
+    with closing(_consumer(cluster, "unused")) as consumer:
+        wanted = [TopicPartition(topic, number, time_ms) for number in range(partitions)]
+        return {answer.partition: answer.offset for answer in consumer.offsets_for_times(wanted, PATIENCE_S)}
 
 
 def read_topics(cluster: ClientSettings, isolation: str = "read_committed") -> dict[tuple[str, int], list[Message]]:

@@ -107,6 +107,10 @@ class ShopJvm(Jvm):
     def stop(self, instance: str) -> None:
         self._ask("stop", instance)
 
+    def leave(self, instance: str) -> None:
+        """Stop the instance without leaving its members in the group."""
+        self._ask("leave", instance)
+
     def threads(self, instance: str) -> dict[str, dict[str, list[str]]]:
         """The tasks of each thread; empty unless the instance is running. Fails if the instance has failed."""
         status = self._ask("status", instance)
@@ -130,11 +134,16 @@ class Shop:
         self._began_ms = int(time.time() * 1000) - 12 * 60 * _MINUTE_MS  # brokers refuse times in the future
         names = ("orders", "payments", "customers", *_OUTPUTS) if topology == "shop" else ("orders", "totals")
         logctl(bootstrap, "topic", "create", *(prefix + name for name in names), "--partitions", "2", *topic_flags)
-        config = {"bootstrap.servers": bootstrap, "enable.idempotence": True, "partitioner": "murmur2", "log_level": 0}
-        self._producer = Producer({**config, "reconnect.backoff.max.ms": 500})
+        self.connect({"bootstrap.servers": bootstrap})
         self._failures: list[KafkaError] = []
         for customer, region in _CUSTOMERS.items() if topology == "shop" else ():
             self._send("customers", customer, region, self._began_ms)
+
+    def connect(self, cluster: Mapping[str, Any]) -> None:
+        """Write the next orders to the cluster that these properties of librdkafka reach."""
+        self.bootstrap = cluster["bootstrap.servers"]
+        config = {"enable.idempotence": True, "partitioner": "murmur2", "log_level": 0}
+        self._producer = Producer({**cluster, **config, "reconnect.backoff.max.ms": 500})
 
     def order(self, count: int) -> None:
         """Write orders; every second order is paid."""

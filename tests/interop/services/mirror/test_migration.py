@@ -1,4 +1,5 @@
 """From Apache Kafka to three secured logctl nodes and back, under load, with the mirror and brokers killed.
+A Kafka Streams application moves with the topics and groups.
 
 The seed chooses the records, the order of the faults and their moments. MIRROR_SEED=N repeats a printed seed.
 """
@@ -21,13 +22,16 @@ from support.clients.migration import (
     PARTITIONS,
     PATIENCE_S,
     ClientSettings,
+    MigratedApplication,
     MigratedGroup,
     Writers,
     contents,
     end_offsets,
+    offsets_for_time,
     read_topics,
     writing,
 )
+from support.clients.shop import ShopJvm
 from support.clusters.apache import apache_node
 from support.clusters.data_folder import DataFolder, data_folder
 from support.clusters.mirrors import MirrorProcess
@@ -41,6 +45,7 @@ BOTH_ENGINES = {
     "transaction.state.log.num.partitions": "3",
     "group.initial.rebalance.delay.ms": "0",
     "log.cleaner.backoff.ms": "200",
+    "transaction.abort.timed.out.transaction.cleanup.interval.ms": "1000",
 }
 COMPACTED_SOON = (
     "--config=cleanup.policy=compact", "--config=segment.ms=500", "--config=min.cleanable.dirty.ratio=0.01"
@@ -52,9 +57,10 @@ RIGHTS = {
     },
     "target": {
         "--topic=orders --topic=customers --topic=clicks": ("create", "read", "write", "alter", "alter-configs"),
+        "--topic=sales --pattern=prefixed": ("create", "read", "write", "delete", "alter", "alter-configs"),
         "--topic=__mirror.apache. --pattern=prefixed": ("create", "read", "write", "describe-configs"),
         "--topic=heartbeats --topic=apache.heartbeats --topic=apache.checkpoints.internal": ("create", "write"),
-        "--group=logctl-mirror.apache --group=behind --group=close --group=current": ("read",),
+        "--group=logctl-mirror.apache --group=behind --group=close --group=current --group=sales": ("read",),
         "--transactional-id=logctl-mirror.apache. --pattern=prefixed": ("write",),
     },
 }
@@ -132,7 +138,7 @@ def secured(tmp_path, seed):
             folder.manage("node", "start", node_id, "--detach")
 
         folder.up("--nodes", 3, "--secure", *(f"-c{name}={value}" for name, value in BOTH_ENGINES.items()))
-        login = folder.add_user("shop", "secret", "--topic", "*", "--group", "*", "--transactional-id", "shop")
+        login = folder.add_user("shop", "secret", "--topic", "*", "--group", "*", "--transactional-id", "*")
         contexts = (add_mirror_user(folder, side, rights) for side, rights in RIGHTS.items())
         yield MigratedCluster("secured", *contexts, {"bootstrap.servers": folder.address, **login}, crash)
 
@@ -149,7 +155,7 @@ def fill(cluster: MigratedCluster, seed: int) -> None:
         has_aborts = any(message.value() == ABORTED for message in stored["orders", 0])
         return has_gaps and has_aborts and all(len(stored[partition]) > 70 for partition in ALL_PARTITIONS)
 
-    with writing(Writers(cluster.clients, seed)):
+    with writing(Writers(cluster.clients, seed).write_round):
         wait_until(has_gaps_and_aborts, "compaction on the source", PATIENCE_S)
     # The two sides would compact at different times. These settings follow to the target, and keep all later records.
     keep_records = "min.compaction.lag.ms=1d", "segment.ms=1d"
@@ -167,19 +173,28 @@ def has_problems(target: MigratedCluster) -> bool:
     return bool(mirror["problems"] or mirror["stopped"])
 
 
-def migrate(source: MigratedCluster, target: MigratedCluster, groups: Groups, seed: int, folder: Path) -> None:
+def migrate(
+    source: MigratedCluster,
+    target: MigratedCluster,
+    groups: Groups,
+    application: MigratedApplication,
+    seed: int,
+    folder: Path,
+) -> None:
+    """The application runs on the source before, and on the target afterwards."""
     chance = random.Random(seed)
     with MirrorProcess(folder / f"mirror-to-{target.context}", source.as_source, target.as_target) as mirror:
 
         def crash_mirror() -> None:
             mirror.kill()
+            application.wait_for_purge(source.clients)
             starts = mirror.log.count("is ready")
             mirror.launch()
             mirror.wait_for_log("is ready", starts + 1)
 
         faults = [crash_mirror, crash_mirror, source.crash_broker, target.crash_broker]
         chance.shuffle(faults)
-        with writing(Writers(source.clients, seed)):
+        with writing(Writers(source.clients, seed).write_round, lambda: application.shop.order(1)):
             groups.behind.read(source.clients, chance.randint(1, 15))
             mirror.wait_for_log("is ready")
             for number, fault in enumerate(faults):
@@ -188,12 +203,33 @@ def migrate(source: MigratedCluster, target: MigratedCluster, groups: Groups, se
                     groups.close.read(source.clients)
                 time.sleep(chance.random() * 0.6)  # the random point, within a transaction of the mirror or between two
                 fault()
+        application.stop_with_work_left()
         groups.behind.read(source.clients, chance.randint(1, 15))
         groups.current.read(source.clients)
         wait_until(lambda: not has_problems(target), "the mirror to report no problem", PATIENCE_S)
-        logctl("mirror", "failover", "--to", target.context, "-y")
+        failover = run_command("mirror", "failover", "--to", target.context, "-y", "--timeout", f"{PATIENCE_S}s")
+        assert failover.code == 0, failover.out + failover.err
+        assert f"Kafka Streams application {application.NAME}" in failover.err
         assert mirror.wait() == 0
     logctl("mirror", "verify", "--to", target.context)
+    application.start(target.clients)
+
+
+def assert_searches_by_time_agree(clusters: Sequence[MigratedCluster], application: MigratedApplication) -> None:
+    """logctl finds the same orders on both clusters. A client may be sent to an earlier offset, never to a later."""
+    orders, topic = application.shop.orders, application.ORDERS
+    for index in (1, len(orders) // 3, len(orders) * 2 // 3, len(orders) - 40):
+        time_ms, keys = orders[index][-1], sorted(order[0] for order in orders[index:])
+        for cluster in clusters:
+            options = "--isolation", "read_committed", "--format", r"%p %o %k\n", "-C", cluster.context
+            lines = logctl("record", "consume", topic, "--from", f"@{time_ms}", *options).splitlines()
+            records = [(int(number), int(offset), key) for number, offset, key in map(str.split, lines)]
+            assert sorted(key for _, _, key in records) == keys, (cluster.context, index)
+            firsts = {number: offset for number, offset, _ in reversed(records)}
+            listing = json.loads(logctl("record", "offsets", topic, "--time", time_ms, "-o", "json", *options[-2:]))
+            assert {row["partition"]: row["offset"] for row in listing["partitions"]} == firsts, cluster.context
+            answers = offsets_for_time(cluster.clients, topic, len(firsts), time_ms)
+            assert all(0 <= answers[number] <= first for number, first in firsts.items()), (cluster.context, answers)
 
 
 def assert_equal(found, expected) -> None:
@@ -205,16 +241,25 @@ def assert_equal(found, expected) -> None:
             assert copy == original, f"record {index} of {partition}"
 
 
-def test_topics_are_equal_and_groups_read_each_record_once(seed, apache, secured, tmp_path):
+@pytest.fixture
+def application(apache, tmp_path):
+    with ShopJvm(tmp_path / "application") as jvm:
+        yield MigratedApplication(jvm, apache.clients["bootstrap.servers"])
+
+
+def test_topics_are_equal_and_groups_read_each_record_once(seed, apache, secured, application, tmp_path):
+    application.start(apache.clients)
     fill(apache, seed)
     groups = Groups(*map(MigratedGroup, Groups._fields))
 
-    migrate(apache, secured, groups, seed + 1, tmp_path)
+    migrate(apache, secured, groups, application, seed + 1, tmp_path)
+    assert_searches_by_time_agree((apache, secured), application)
     migrated = contents(apache.clients)
     assert_equal(contents(secured.clients), migrated)
     assert all(0 < len(groups.behind.seen[partition]) < len(records) for partition, records in migrated.items())
 
-    migrate(secured, apache, groups, seed + 2, tmp_path)
+    migrate(secured, apache, groups, application, seed + 2, tmp_path)
+    assert_searches_by_time_agree((apache, secured), application)
     returned = contents(secured.clients)
     assert_equal(contents(apache.clients), returned)
     assert all(len(returned[partition]) > len(records) for partition, records in migrated.items())
@@ -222,3 +267,4 @@ def test_topics_are_equal_and_groups_read_each_record_once(seed, apache, secured
     for group in groups:
         group.read(apache.clients)
         assert_equal(group.seen, returned)
+    application.shop.check_output(application.check)

@@ -1,3 +1,5 @@
+import static org.apache.kafka.streams.CloseOptions.GroupMembershipOperation.LEAVE_GROUP;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.BufferedReader;
@@ -10,6 +12,7 @@ import java.util.Map;
 import java.util.Properties;
 import java.util.TreeSet;
 import org.apache.kafka.common.serialization.Serdes;
+import org.apache.kafka.streams.CloseOptions;
 import org.apache.kafka.streams.KafkaStreams;
 import org.apache.kafka.streams.KeyValue;
 import org.apache.kafka.streams.StreamsBuilder;
@@ -25,6 +28,7 @@ import org.apache.kafka.streams.kstream.TimeWindows;
  * <pre>
  * {"do": "start", "instance": NAME, "topology": "shop" or "totals", "topics": PREFIX, "config": {...}}
  * {"do": "stop", "instance": NAME}
+ * {"do": "leave", "instance": NAME}      stops, and leaves the group at once
  * {"do": "status", "instance": NAME}     the state, and the active and standby tasks of each thread
  * </pre>
  *
@@ -46,6 +50,7 @@ public final class Shop {
             switch (command.get("do").asText()) {
                 case "start" -> INSTANCES.put(name, start(command));
                 case "stop" -> INSTANCES.get(name).close();
+                case "leave" -> INSTANCES.get(name).close(CloseOptions.groupMembershipOperation(LEAVE_GROUP));
                 default -> { }
             }
             System.out.println(JSON.writeValueAsString(status(INSTANCES.get(name))));
