@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from typing import Final, NamedTuple
 
 from logctl.admin.contexts.session import Session
@@ -22,6 +23,7 @@ from logctl.services.mirror.admin.verify_spans import CopyMaps, MappedCopy
 from logctl.services.mirror.admin.verify_tails import CopiedBack, ForeignRecords, first_record, tail_records
 from logctl.services.mirror.admin.verify_verdict import uncompared_reasons, worst
 from logctl.services.mirror.admin.verify_waiting import is_copying
+from logctl.services.mirror.model.repartitions import purged_partitions
 from logctl.wire import errors
 
 _NO_TOPIC_ID: Final = bytes(16)
@@ -136,6 +138,10 @@ class PartitionVerifier:
         self._foreign = ForeignRecords(session.cluster, verified.mirror.name)
         self._partitions, self._begun = partitions, 0
         self._unreachable: Unreachable | None = None
+        self._purged: set[TopicPartition] = set()
+        with suppress(LogctlError):  # the check of the groups reports a coordinator that fails
+            firsts = {partition: bounds.first for partition, bounds in verified.bounds.items()}
+            self._purged = purged_partitions(source, firsts, self._deadline())
 
     def verify_topic(self, topic: str, numbers: Sequence[int]) -> list[VerifiedCopy]:
         target_topic = self._mirror.definition.target_topic(topic)
@@ -197,6 +203,8 @@ class PartitionVerifier:
         for missing in self._verified.missing_offsets.get(partition, ()):
             row["unmoved_groups"].append(missing.group)
             lower(row, "incomplete", missing.problem)
+        if partition in self._purged and row["problem"] is None:
+            row["problem"] = f"offsets before {first} not compared: Kafka Streams has processed and purged them"
         return row
 
     def _check_source_tail(

@@ -48,7 +48,7 @@ def uncompared_reasons(row: VerifiedCopy) -> str:
 
 def summed(rows: Sequence[VerifiedCopy]) -> VerifiedCopy:
     """Return the row of a topic, with the problem of its worst partition."""
-    total = min(rows, key=lambda row: _WORST_FIRST.index(row["verdict"])).copy()
+    total = min(rows, key=lambda row: (_WORST_FIRST.index(row["verdict"]), row["problem"] is None)).copy()
     for field in ("equal", "different", "expired", "expired_on_target", "compacted", "unmapped", "skipped"):
         total[field] = sum(row[field] for row in rows)
     lags = [row["lag"] for row in rows]

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Final, NamedTuple
 
 from logctl.client.admin.configs import TopicSettings, topic_settings
@@ -39,27 +39,19 @@ class RepartitionReaders(NamedTuple):
         return sorted(group for group, offset in self.offsets.items() if offset < first_offset)
 
     def have_purged(self, first_offset: int) -> bool:
-        has_application = any(is_application_of(group, self.topic) for group in self.offsets)
+        """An application's id is the name of its group, and begins the names of its internal topics."""
+        has_application = any(self.topic.startswith(f"{group}-") for group in self.offsets)
         return has_application and not self.behind(first_offset)
-
-
-def has_repartition_name(topic: str) -> bool:
-    return _NAME.fullmatch(topic) is not None
-
-
-def is_application_of(group: str, topic: str) -> bool:
-    """An application's id is the name of its group, and begins the names of its internal topics."""
-    return topic.startswith(f"{group}-")
 
 
 def may_be_repartition(topic: str, settings: Mapping[str, str]) -> bool:
     """Whether the name and the settings are those of a repartition topic. The groups decide the rest."""
     has_defaults = any(settings.get(name) == value for name, value in _SET_BY_STREAMS.items())
-    return has_defaults and settings.get("cleanup.policy") == "delete" and has_repartition_name(topic)
+    return has_defaults and settings.get("cleanup.policy") == "delete" and bool(_NAME.fullmatch(topic))
 
 
 def read_readers(
-    source: Cluster, partitions: Mapping[TopicPartition, int], deadline: Deadline
+    source: Cluster, partitions: Collection[TopicPartition], deadline: Deadline
 ) -> dict[TopicPartition, RepartitionReaders]:
     """Read the offsets of all groups that the user may describe, except console consumers. Raises if a coordinator
     does not answer."""
@@ -74,14 +66,15 @@ def read_readers(
             raise failure
     offsets: dict[TopicPartition, dict[str, int]] = defaultdict(dict)
     for group, by_partition in committed.items():
-        for partition in by_partition.keys() & partitions.keys():
-            offsets[partition][group] = by_partition[partition].offset
+        for partition, entry in by_partition.items():
+            if partition in partitions:
+                offsets[partition][group] = entry.offset
     return {partition: RepartitionReaders(partition[0], offsets[partition]) for partition in partitions}
 
 
 def purged_partitions(source: Cluster, firsts: Mapping[TopicPartition, int], deadline: Deadline) -> set[TopicPartition]:
     """Return the partitions whose records before these first offsets were purged by their application."""
-    named = {partition: first for partition, first in firsts.items() if first and has_repartition_name(partition[0])}
+    named = {partition: first for partition, first in firsts.items() if first and _NAME.fullmatch(partition[0])}
     settings = topic_settings(source, {topic for topic, _ in named}, deadline)
     topics = {
         topic

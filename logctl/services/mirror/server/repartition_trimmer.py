@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import Final
 
 from logctl.client.admin.offsets import Failures, fetch_offsets
@@ -13,8 +13,8 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError
 from logctl.services.mirror.model.definition import MirroredTopic
 from logctl.services.mirror.model.group_rules import GroupTranslation
-from logctl.services.mirror.model.offset_map import Accuracy, OffsetTranslator
-from logctl.services.mirror.model.repartitions import read_readers
+from logctl.services.mirror.model.repartitions import purged_partitions
+from logctl.services.mirror.model.source_starts import SourceStarts
 from logctl.services.mirror.server.shared_control import SharedControl
 from logctl.wire.special_timestamps import EARLIEST
 
@@ -30,9 +30,7 @@ class RepartitionTrimmer:
         self._target = target
         self._shared = shared
         self._log = log
-        self._map = OffsetTranslator(target, shared.control.name)
-        self._done: dict[TopicPartition, int] = {}
-        """The source's first offset at the last complete trim."""
+        self._starts: SourceStarts | None = None
         self._logged: set[str] = set()
 
     def trim(self, translations: Sequence[GroupTranslation], deadline: Deadline) -> None:
@@ -57,45 +55,43 @@ class RepartitionTrimmer:
             for partition, topic in self._shared.published.copied().items()
             if topic.may_be_repartition and not (partition in statuses and statuses[partition].stop)
         }
-        firsts = self._new_purges(topics, deadline) if topics else {}
-        if not firsts:
-            return []
-        self._map.refresh(deadline)
-        committed = self._committed([entry for entry in translations if entry.partition in firsts], deadline)
-        cuts, complete = {}, {}
-        for partition, first in firsts.items():
-            topic, position = topics[partition], self._map.position(partition)
-            if position is None or position[:2] != (topic.source_id, topic.target_id) or position.target_only.records:
-                continue
-            translation, copy = self._map.translate(partition, first), (topic.target, partition[1])
-            if translation is not None and translation.accuracy is not Accuracy.BEFORE_MAP:
-                cuts[copy] = min(translation.offset, committed.get(partition, translation.offset))
-                if translation == (cuts[copy], Accuracy.EXACT):
-                    complete[copy] = partition
+        cuts = self._cuts(topics, deadline) if topics else {}
+        entries = [entry for entry in translations if entry.target_partition in cuts]
+        for copy, offset in self._committed(entries, deadline):
+            cuts[copy] = min(cuts[copy], offset)
         outcomes = delete_records(self._target, cuts, deadline) if cuts else {}
-        for copy, error in outcomes.items():
-            if copy in complete and (error is None or isinstance(error, AccessDenied)):
-                self._done[complete[copy]] = firsts[complete[copy]]
         return [error for error in outcomes.values() if error is not None]
 
-    def _new_purges(
-        self, topics: Mapping[TopicPartition, MirroredTopic], deadline: Deadline
-    ) -> dict[TopicPartition, int]:
-        """Return the source's first offsets in the partitions that were purged since their last trim."""
-        self._source.refresh(deadline, by_topic(topics))
-        firsts = list_offsets(self._source, dict.fromkeys(topics, EARLIEST), False, deadline)
-        firsts = {partition: first for partition, first in firsts.items() if first != self._done.get(partition, 0)}
-        readers = read_readers(self._source, firsts, deadline)
-        return {partition: first for partition, first in firsts.items() if readers[partition].have_purged(first)}
+    def _cuts(self, topics: Mapping[TopicPartition, MirroredTopic], deadline: Deadline) -> dict[TopicPartition, int]:
+        """Return the offsets before which the copies still have purged records."""
+        if self._starts is None:
+            assert self._shared.control.definition is not None, "a published topic has a definition"
+            self._starts = SourceStarts(self._source, self._target, self._shared.control.definition)
+        starts = self._starts.read({topic.source: topic.target_id for topic in topics.values()}, deadline)
+        copies = {partition: (topic.target, partition[1]) for partition, topic in topics.items()}
+        copies = {partition: copy for partition, copy in copies.items() if copy in starts}
+        held = _first_offsets(self._target, copies.values(), deadline)
+        longer = [partition for partition, copy in copies.items() if held[copy] < starts[copy]]
+        purged = purged_partitions(self._source, _first_offsets(self._source, longer, deadline), deadline)
+        return {copies[partition]: starts[copies[partition]] for partition in purged}
 
-    def _committed(self, translations: Sequence[GroupTranslation], deadline: Deadline) -> dict[TopicPartition, int]:
-        """Return the lowest offset of the groups on the target, by source partition."""
+    def _committed(
+        self, translations: Sequence[GroupTranslation], deadline: Deadline
+    ) -> Iterator[tuple[TopicPartition, int]]:
+        """Yield the groups' present offsets on the target."""
         failures: Failures = {}
         present = fetch_offsets(self._target, sorted({entry.group for entry in translations}), failures, deadline)
         for failure in failures.values():
             raise failure
-        lowest: dict[TopicPartition, int] = {}
         for entry in translations:
             if (committed := present[entry.group].get(entry.target_partition)) is not None:
-                lowest[entry.partition] = min(committed.offset, lowest.get(entry.partition, committed.offset))
-        return lowest
+                yield entry.target_partition, committed.offset
+
+
+def _first_offsets(
+    cluster: Cluster, partitions: Collection[TopicPartition], deadline: Deadline
+) -> dict[TopicPartition, int]:
+    if not partitions:
+        return {}
+    cluster.refresh(deadline, by_topic(partitions))
+    return list_offsets(cluster, dict.fromkeys(partitions, EARLIEST), False, deadline)

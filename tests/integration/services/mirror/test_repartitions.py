@@ -61,6 +61,9 @@ def test_purged_records_stop_nothing_and_leave_the_copy(pair):
     offset = pair.target.records(application.topic)[0][0].offset
     assert Committed(pair.target.address, "purging").look() == {0: offset}
     assert " exact " in application.mirror("groups").out
+    row = application.row("verify", "--strict")
+    assert (row["verdict"], row["equal"], row["different"]) == ("equal", 5, 0)
+    assert "before 25 not compared" in row["problem"]
 
     pair.source.fill(application.topic, 5, first=30)
     application.purge(35)
