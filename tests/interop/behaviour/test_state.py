@@ -45,7 +45,8 @@ def test_topics_become_what_is_declared_and_nothing_else_is_touched(
     assert f"create topic {team}.in with 2 partitions" in planned.out
     in_scope = f"topic {undeclared}, which is in the scope of owner {team} (`scope.topics`)"
     assert f"{in_scope}, is not declared" in planned.err
-    assert stranger not in planned.out + planned.err
+    assert f"topic {stranger}" not in planned.out + planned.err
+    assert f"as a regular expression it would also match {stranger}" in planned.out
     assert f"{team}.in" not in reference.admin.list_topics()
     logctl("state", "apply", path)
     wait_until(lambda: f"{team}.in" in reference.admin.list_topics(), "the topic to be seen by others")
