@@ -58,10 +58,13 @@ def of_retention(plan: Plan, session: Session) -> Iterator[Consequence]:
     """Yield what a shorter retention deletes now, and the groups that have not read those records."""
     if plan.risk is not Risk.DESTRUCTIVE:
         return
+    harmless = {resource for step in plan.steps if step.risk is Risk.SAFE for resource in step.about}
+    harmless -= {resource for step in plan.steps if step.risk is not Risk.SAFE for resource in step.about}
+    plan = plan._replace(changes=tuple(change for change in plan.changes if change.resource not in harmless))
     positions, wanted = GroupPositions(session), _new_limits(plan, "", session)
     for topic, limits in list(wanted.items())[:_TOPICS_ASSESSED]:
         try:
-            yield _deletion(session, topic, limits, positions)
+            yield deletion_by_limits(session, topic, limits, positions)
         except LogctlError as error:
             yield unknown(f"topic {topic}: cannot estimate how much data the new retention deletes ({error.message})")
     if rest := list(wanted)[_TOPICS_ASSESSED:]:
@@ -188,7 +191,9 @@ def _new_limits(plan: Plan, prefix: str, session: Session) -> dict[str, dict[str
     return limits
 
 
-def _deletion(session: Session, topic: str, limits: Mapping[str, int], positions: GroupPositions) -> Consequence:
+def deletion_by_limits(
+    session: Session, topic: str, limits: Mapping[str, int], positions: GroupPositions
+) -> Consequence:
     """Estimate what the limits delete. They are those of the whole log, with its remote part."""
     cluster, deadline = session.cluster, session.deadline
     sizes, tiered = _sizes(cluster, topic, deadline), _remote_parts(cluster, topic, deadline)

@@ -5,6 +5,7 @@ from functools import partial
 from logctl.admin.plugins import Plugin, ResourceKind, ServiceCheck, ServiceCommand, StateTopic, ViewEntry
 
 _STATES = ".mirror.admin.states"
+_EFFECTS = ".mirror.admin.retention_effects"
 _part = partial(ResourceKind, previews_states=False, name_ends_at="/")
 """A kind whose resources are named 'MIRROR/...'."""
 
@@ -33,7 +34,17 @@ PLUGIN = Plugin(
     },
     resources=(
         ResourceKind(
-            "mirror", ".mirror.admin.actions", f"{_STATES}:observe_mirrors", "mirror list", previews_states=False
+            "mirror",
+            ".mirror.admin.actions",
+            f"{_STATES}:observe_mirrors",
+            "mirror list",
+            consequences=(
+                f"{_EFFECTS}:of_accepted_settings",
+                f"{_EFFECTS}:of_released_retention",
+                f"{_EFFECTS}:of_deleted_mirror",
+            ),
+            previews_states=False,
+            names_plan=True,
         ),
         _part(
             "mirror-failover",
@@ -43,6 +54,7 @@ PLUGIN = Plugin(
             consequences=(".mirror.admin.client_effects:of_failover", ".mirror.admin.streams_applications:of_failover"),
         ),
         _part("mirror-group", observe=f"{_STATES}:observe_groups", shown_by="mirror groups"),
+        _part("mirror-setting", observe=".mirror.admin.setting_decisions:observe_settings", shown_by="mirror status"),
         _part("mirror-stop", observe=f"{_STATES}:observe_stops", shown_by="mirror status"),
     ),
     check=ServiceCheck(

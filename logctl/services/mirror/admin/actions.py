@@ -23,6 +23,7 @@ from logctl.services.mirror.admin.groups import by_group, group_exceptions, grou
 from logctl.services.mirror.admin.held_back import held_back_digest, held_back_plans
 from logctl.services.mirror.admin.partition_progress import running_statuses
 from logctl.services.mirror.admin.resume import accept_stops
+from logctl.services.mirror.admin.setting_decisions import decide_settings
 from logctl.services.mirror.admin.states import (
     FailoverStage,
     MirrorArguments,
@@ -238,5 +239,6 @@ ACTIONS: Final = {
     "move_groups": _move_groups,
     "complete": _complete,
     "resume": accept_stops,
+    "decide": decide_settings,
     "delete": delete_mirror,
 }

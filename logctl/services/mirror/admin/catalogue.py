@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated, Literal
 
 from logctl.admin.catalogue.read_registry import Repeat, RowsFact, read
 from logctl.admin.changes.arguments import Argument
@@ -183,7 +183,7 @@ def failover(
     return FailOverMirror(mirror, source, source_lost, quiet_period)
 
 
-@change(actions="mirror.resume", risk=Risk.DESTRUCTIVE, example={"topics": ["orders:3"]})
+@change(actions="mirror.resume mirror.decide", risk=Risk.DESTRUCTIVE, example={"topics": ["orders:3"]})
 def resume(
     topics: Annotated[
         tuple[str, ...],
@@ -191,14 +191,28 @@ def resume(
     ],
     *,
     mirror: _MirrorOption = None,
+    follow: Annotated[
+        tuple[str, ...],
+        Argument("Give the copies the source's value of this setting, and let it follow the source.", "SETTING"),
+    ] = (),
+    keep: Annotated[
+        tuple[str, ...],
+        Argument("Refuse the source's waiting change of this setting, and keep the copies' value for good.", "SETTING"),
+    ] = (),
 ) -> Unresolved:
     """Continue copying stopped partitions, and accept the loss or the mixed data that the preview names.
 
     A stop whose cause can be removed, such as a missing permission, ends by itself and needs no command.
+
+    For a topic without a stopped partition, the command accepts the source's changes of settings that wait because they
+    would delete copied records, such as a lower retention.ms. With --follow or --keep it decides only on the named
+    settings: `--keep retention.ms` refuses that change, and `--follow retention.ms` gives up a value that you have set
+    on the target.
     """
     from logctl.services.mirror.admin.resume import ResumeMirror
+    from logctl.services.mirror.admin.setting_decisions import SettingChoice
 
-    return ResumeMirror(topics, mirror)
+    return ResumeMirror(topics, mirror, SettingChoice(follow, keep))
 
 
 @change(actions="mirror.delete", risk=Risk.DESTRUCTIVE, example={"mirror": "old"})
@@ -206,6 +220,13 @@ def delete(
     mirror: Annotated[str, Argument("The name of the mirror.", "MIRROR")],
     *,
     if_exists: Annotated[bool, Argument("Do not fail if the mirror does not exist.")] = False,
+    apply: Annotated[
+        Literal["retention", "all", "none"] | None,
+        Argument(
+            "What to apply first of all that a mirror holds back until its failover: the copies' retention, also their "
+            "timestamp settings and ACLs, or nothing. Default: retention."
+        ),
+    ] = None,
 ) -> Unresolved:
     """Delete a mirror's definition, positions and offset map. The copied topics and the groups' offsets remain.
 
@@ -213,4 +234,4 @@ def delete(
     """
     from logctl.services.mirror.admin.delete import DeleteMirror
 
-    return DeleteMirror(mirror, if_exists)
+    return DeleteMirror(mirror, if_exists, apply)

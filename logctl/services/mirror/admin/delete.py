@@ -1,9 +1,11 @@
-"""`mirror delete`: removes a mirror's state from its target, and keeps the copies."""
+"""`mirror delete`: removes a mirror's state from its target, and keeps the copies.
+
+No mirror applies the copies' retention afterwards, so by default the brokers get that setting first."""
 
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import NamedTuple
+from typing import Literal, NamedTuple, NotRequired
 
 from logctl.admin.changes.events import Outcomes, explained
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
@@ -14,23 +16,32 @@ from logctl.admin.topics import changes as topic_changes
 from logctl.admin.wording import listed
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.common.errors import OperationFailed
+from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.services.mirror.admin.finding import mirror_name
+from logctl.services.mirror.admin.held_back import held_back_plans, settings_plans
 from logctl.services.mirror.admin.states import (
     FailoverStage,
     MirrorArguments,
     PlannedMirrorChange,
     failover_stage,
+    joined_plans,
     mirror_resource,
     observe_mirrors,
 )
 from logctl.services.mirror.model.control import fence_slots, read_control, running_instances
 from logctl.services.mirror.model.names import check_mirror_name, control_topic, mirror_group, state_topics
+from logctl.services.mirror.model.topic_plan import held_back_settings
+from logctl.services.mirror.model.topic_settings import RETENTION_MS
+
+
+class DeleteArguments(MirrorArguments):
+    apply: NotRequired[str]  # what the plan applies of the held-back settings and ACLs
 
 
 class DeleteMirror(NamedTuple):
     name: str
     if_exists: bool = False
+    apply: Literal["retention", "all", "none"] | None = None
 
     def check(self) -> None:
         check_mirror_name(self.name)
@@ -45,14 +56,35 @@ class DeleteMirror(NamedTuple):
         _refuse_running(cluster, name, session.deadline)
         resource = mirror_resource(name)
         sentence = f"delete the configuration, the copy progress and the offset translations of mirror {name}"
-        step = Step("mirror.delete", sentence, MirrorArguments(mirror=name), Risk.DESTRUCTIVE, (resource,))
+        arguments = DeleteArguments(mirror=name, apply=self.apply or "retention")
+        step = Step("mirror.delete", sentence, arguments, Risk.DESTRUCTIVE, (resource,))
         # An interrupted deletion leaves the control topic, which is deleted last.
         before = {"topics": {topic: found for topic, found in state["topics"].items() if topic == control_topic(name)}}
         warnings = (_consequence(cluster, name, session.deadline),)
         changes = (Change(resource, before, None),)
-        return PlannedMirrorChange(
-            Plan(title, changes, (step,), warnings=warnings, wants=SnapshotRequest(resources=(resource,)))
-        )
+        deletion = Plan(title, changes, (step,), warnings=warnings, wants=SnapshotRequest(resources=(resource,)))
+        return PlannedMirrorChange(joined_plans(title, [*self._held_back_plans(session), deletion]))
+
+    def _held_back_plans(self, session: Session) -> list[Plan]:
+        """State that cannot be read prevents the deletion only with --apply; otherwise a consequence reports it."""
+        if self.apply == "none":
+            return []
+        try:
+            control = read_control(session.cluster, self.name, session.deadline)
+            if control.definition is None or failover_stage(control) is FailoverStage.COMPLETE:
+                return []
+            if self.apply == "all":
+                return held_back_plans(session, control.definition)
+            retentions = {
+                topic: {name: value for name, value in settings.items() if name.endswith(RETENTION_MS)}
+                for topic, settings in held_back_settings(session.cluster, control.definition, session.deadline).items()
+                if RETENTION_MS in settings
+            }
+            return settings_plans(session, retentions)
+        except (AccessDenied, OperationFailed):
+            if self.apply is not None:
+                raise
+            return []
 
 
 def _consequence(cluster: Cluster, name: str, deadline: Deadline) -> str:

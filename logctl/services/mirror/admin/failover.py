@@ -6,14 +6,12 @@ about every resource of the plan, so nothing else is done if that step fails.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from typing import Final, NamedTuple, NotRequired
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.units import time_text
-from logctl.admin.topics.changes import merged
 from logctl.admin.wording import counted, listed
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import DeadlineExceeded, Unreachable, UsageError
@@ -28,6 +26,7 @@ from logctl.services.mirror.admin.held_back import (
     wait_for_last_changes,
 )
 from logctl.services.mirror.admin.partition_progress import running_statuses
+from logctl.services.mirror.admin.setting_reports import waiting_lines
 from logctl.services.mirror.admin.states import (
     FailoverStage,
     MirrorArguments,
@@ -36,6 +35,7 @@ from logctl.services.mirror.admin.states import (
     failover_stage,
     failover_state,
     group_resource,
+    joined_plans,
 )
 from logctl.services.mirror.admin.status import mirror_problems, reported_losses
 from logctl.services.mirror.model.definition import MirrorDefinition
@@ -97,7 +97,7 @@ class FailOverMirror(NamedTuple):
                 raise catch_up.refusal(changed, FOLLOW_HINT)
             mirror = read_mirror(target, name, deadline)
             warnings += _schema_id_warnings(reading, session, mirror.definition)
-        warnings += acl_warnings(source, target, mirror, deadline)
+        warnings += [*waiting_lines(mirror.control), *acl_warnings(source, target, mirror, deadline)]
         digest = held_back_digest(mirror.control)
         stopping = StopArguments(mirror=name, source=self.source, source_lost=is_source_lost, held_back=digest)
         stops = () if stage is FailoverStage.STOPPED else (self._stop_step(stopping),)
@@ -108,7 +108,7 @@ class FailOverMirror(NamedTuple):
             *held_back_plans(session, mirror.definition),
             _completion_plan(name, stage),
         ]
-        return PlannedMirrorChange(_joined(title, plans))
+        return PlannedMirrorChange(joined_plans(title, plans))
 
     def _stop_step(self, arguments: StopArguments) -> Step:
         name = arguments["mirror"]
@@ -144,17 +144,6 @@ def refuse_groups(name: str, groups: GroupsPlan, *, is_copied: bool = True) -> N
         )
     for _, problem, advice in unmoved_groups(groups.translations, is_copied=is_copied):
         raise FailoverRefused(f"cannot fail over mirror {name}: {problem}", advice)
-
-
-def _joined(title: str, plans: Sequence[Plan]) -> Plan:
-    """No step can be undone: without its deferred settings and ACLs, a failed-over target would be unusable."""
-    return Plan(
-        title,
-        tuple(change for plan in plans for change in plan.changes),
-        tuple(step._replace(undo=None) for plan in plans for step in plan.steps),
-        warnings=tuple(dict.fromkeys(warning for plan in plans for warning in plan.warnings)),
-        wants=merged([plan.wants for plan in plans]),
-    )
 
 
 def _completion_plan(name: str, stage: FailoverStage) -> Plan:

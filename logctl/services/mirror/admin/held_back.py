@@ -131,7 +131,9 @@ def settings_plans(session: Session, by_topic: Mapping[str, Mapping[str, str]]) 
         alike.setdefault(tuple(sorted(settings.items())), []).append(Entity("topic", topic))
     operations = [ChangeSettings(first, dict(settings), tuple(more)) for settings, (first, *more) in alike.items()]
     return [
-        plan._replace(steps=(plan.steps[0]._replace(sentence=_settings_sentence(plan), risk=Risk.SAFE),), warnings=())
+        plan._replace(
+            steps=(plan.steps[0]._replace(sentence=_settings_sentence(plan), risk=Risk.SAFE),), notes=(), warnings=()
+        )
         for plan in planned_operations(session, operations)
     ]
 
@@ -139,7 +141,7 @@ def settings_plans(session: Session, by_topic: Mapping[str, Mapping[str, str]]) 
 def _settings_sentence(plan: Plan) -> str:
     topics = [change.resource.name for change in plan.changes]
     named = f"{'topic' if len(topics) == 1 else 'topics'} {listed(topics)}"
-    return f"apply to {named} on the target cluster the source topic settings that were deferred until failover"
+    return f"apply to {named} on the target cluster the source topic settings that the mirror has held back"
 
 
 def acl_plans(session: Session, definition: MirrorDefinition) -> list[Plan]:

@@ -73,6 +73,12 @@ class ListedMirrorTopic(TypedDict):
     cause: Annotated[str | None, "why the mirror has stopped copying a partition, as a code such as records_expired"]
     problem: str | None
     advice: Annotated[str | None, "what to do about a partition that the mirror has stopped copying"]
+    own_settings: Annotated[
+        dict[str, str], "the copy's settings that an operator has chosen, and that the mirror keeps"
+    ]
+    waiting_settings: Annotated[
+        dict[str, str], "the source topic's values that would delete copied records, and wait for `mirror resume`"
+    ]
 
 
 class ListedMirrorGroup(TypedDict):

@@ -1,4 +1,7 @@
-"""`mirror resume`: stores the operator's acceptance of stops, and waits until the partitions are copied again."""
+"""`mirror resume`: stores the operator's acceptance of stops, and waits until the partitions are copied again.
+
+Changes of settings are accepted only for a topic without such a stop, or by name: a purge of the source often causes
+both, and an operator who accepts the gap has not agreed to lose the copy."""
 
 from __future__ import annotations
 
@@ -15,10 +18,18 @@ from logctl.admin.wording import counted
 from logctl.client.deadline import Backoff
 from logctl.client.names import or_near
 from logctl.client.positions import TopicPartition
-from logctl.common.errors import DeadlineExceeded, OperationFailed
+from logctl.common.errors import DeadlineExceeded, OperationFailed, UsageError
 from logctl.services.mirror.admin.finding import FoundMirror, find_mirror
 from logctl.services.mirror.admin.partition_progress import running_statuses
-from logctl.services.mirror.admin.states import MirrorArguments, PlannedMirrorChange, stop_resource, stop_state
+from logctl.services.mirror.admin.setting_decisions import SettingChoice
+from logctl.services.mirror.admin.setting_reports import copy_settings
+from logctl.services.mirror.admin.states import (
+    MirrorArguments,
+    PlannedMirrorChange,
+    joined_plans,
+    stop_resource,
+    stop_state,
+)
 from logctl.services.mirror.model.control import ControlReader, ControlWriter, MirrorControl, is_accepted
 from logctl.services.mirror.model.control_json import stop_from_json, stop_to_json
 from logctl.services.mirror.model.positions import read_positions
@@ -44,34 +55,40 @@ class ResumeArguments(MirrorArguments):
 class ResumeMirror(NamedTuple):
     topics: tuple[str, ...]
     mirror: str | None = None
+    settings: SettingChoice = SettingChoice()
 
     def check(self) -> None:
-        parse_places(self.topics)
+        places, (follow, keep) = parse_places(self.topics), self.settings
+        if both := sorted({*follow} & {*keep}):
+            raise UsageError(f"--follow and --keep both name {both[0]}", "leave out one of the two options")
+        if (follow or keep) and any(numbers is not None for numbers in places.values()):
+            raise UsageError("--follow and --keep concern whole topics", "name the topics without partitions")
 
     def resolve(self, session: Session) -> PlannedMirrorChange:
         mirror = find_mirror(session, self.mirror)
         if mirror.control.phase.is_failed_over:
             raise OperationFailed(f"mirror {mirror.name} has failed over, so copying cannot be resumed")
         positions = read_positions(session.cluster, mirror.name, session.deadline)
-        stops, notes = self._chosen_stops(mirror, {*positions, *mirror.control.partitions})
-        title = f"resume {counted(len(stops), 'partition')} of mirror {mirror.name}"
-        if not stops:
-            return PlannedMirrorChange(Plan(title, notes=notes))
-        changes = tuple(Change(stop_resource(mirror.name, one), stop_state(stop), None) for one, stop in stops.items())
-        resources = tuple(change.resource for change in changes)
-        arguments: ResumeArguments = {
-            "mirror": mirror.name,
-            "stops": [[*partition, stop_to_json(stop)] for partition, stop in stops.items()],
-            "diff": [
-                *(line for one, stop in stops.items() for line in _described(one, stop, positions.get(one))),
-                *_new_settings(mirror.control, stops),
-            ],
-        }
-        step = Step("mirror.resume", title, arguments, Risk.DESTRUCTIVE, resources)
-        return PlannedMirrorChange(Plan(title, changes, (step,), notes, wants=SnapshotRequest(resources=resources)))
+        known, places = {*positions, *mirror.control.partitions}, parse_places(self.topics)
+        if any(self.settings):
+            for topic in places:
+                _named_partitions(mirror.name, topic, None, known)
+            return PlannedMirrorChange(self.settings.plan(mirror, places))
+        waiting = {topic for topic, memory in copy_settings(mirror.control).items() if memory.waiting}
+        stopped = {topic for topic, number in known if mirror.control.stop_of((topic, number))}
+        decided = [topic for topic, numbers in places.items() if numbers is None and topic in waiting - stopped]
+        stops, notes = self._chosen_stops(mirror, known, decided)
+        notes += tuple(
+            f"the source's settings that would delete records of topic {topic} still wait: use --follow or --keep"
+            for topic in places
+            if topic in waiting and topic not in decided
+        )
+        plans = [_stops_plan(mirror, stops, positions)._replace(notes=notes)]
+        plans += [self.settings.plan(mirror, decided)] if decided else []
+        return PlannedMirrorChange(joined_plans(plans[0 if stops else -1].title, plans))
 
     def _chosen_stops(
-        self, mirror: FoundMirror, known: set[TopicPartition]
+        self, mirror: FoundMirror, known: set[TopicPartition], decided: list[str]
     ) -> tuple[dict[TopicPartition, PartitionStop], tuple[str, ...]]:
         """The stops to accept, and notes. Raises OperationFailed if a named topic has only stops that need a repair."""
         control, stops, notes = mirror.control, {}, []
@@ -92,10 +109,30 @@ class ResumeMirror(NamedTuple):
                     notes.append(f"mirroring of partition {place_text(partition)} has been resumed already")
                 else:
                     stops[partition] = stop
-            if not found:
+            if not found and topic not in decided:
                 named = "named " if numbers else ""
                 notes.append(f"nothing to resume: no {named}partition of topic {topic} is stopped in the mirror")
         return stops, tuple(notes)
+
+
+def _stops_plan(
+    mirror: FoundMirror, stops: Mapping[TopicPartition, PartitionStop], positions: Mapping[TopicPartition, CopyPosition]
+) -> Plan:
+    title = f"resume {counted(len(stops), 'partition')} of mirror {mirror.name}"
+    if not stops:
+        return Plan(title)
+    changes = tuple(Change(stop_resource(mirror.name, key), stop_state(stop), None) for key, stop in stops.items())
+    resources = tuple(change.resource for change in changes)
+    arguments: ResumeArguments = {
+        "mirror": mirror.name,
+        "stops": [[*partition, stop_to_json(stop)] for partition, stop in stops.items()],
+        "diff": [
+            *(line for key, stop in stops.items() for line in _described(key, stop, positions.get(key))),
+            *_new_settings(mirror.control, stops),
+        ],
+    }
+    step = Step("mirror.resume", title, arguments, Risk.DESTRUCTIVE, resources)
+    return Plan(title, changes, (step,), wants=SnapshotRequest(resources=resources))
 
 
 def _named_partitions(

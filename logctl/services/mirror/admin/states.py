@@ -5,12 +5,14 @@ A failover stores its stage in the control topic, so that a repeated command doe
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from enum import IntEnum
 from typing import Any, NamedTuple, TypedDict
 
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, SnapshotRequest, State, topics_of
 from logctl.admin.contexts.session import Session
+from logctl.admin.topics.changes import merged
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
@@ -54,6 +56,18 @@ class PlannedMirrorChange(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         return self.planned
+
+
+def joined_plans(title: str, plans: Sequence[Plan]) -> Plan:
+    """No step can be undone: without its deferred settings and ACLs, a target whose mirror has ended is unusable."""
+    return Plan(
+        title,
+        tuple(change for plan in plans for change in plan.changes),
+        tuple(step._replace(undo=None) for plan in plans for step in plan.steps),
+        tuple(note for plan in plans for note in plan.notes),
+        tuple(dict.fromkeys(warning for plan in plans for warning in plan.warnings)),
+        wants=merged([plan.wants for plan in plans]),
+    )
 
 
 def failover_stage(control: MirrorControl) -> FailoverStage:

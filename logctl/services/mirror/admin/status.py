@@ -37,9 +37,11 @@ from logctl.services.mirror.admin.partition_progress import (
     source_fault,
     with_purges,
 )
+from logctl.services.mirror.admin.setting_reports import copy_settings, own_setting_lines, waiting_lines
 from logctl.services.mirror.admin.states import FailoverStage, failover_stage
 from logctl.services.mirror.model.control import ACCEPTED_ADVICE, MirrorControl, is_accepted
 from logctl.services.mirror.model.control_json import UnreadableControl
+from logctl.services.mirror.model.copy_settings import CopySettings
 from logctl.services.mirror.model.instance_status import MirrorProblem, PartitionStatus
 from logctl.services.mirror.model.mirror_maker_records import unwritten_notes
 from logctl.services.mirror.model.positions import read_positions
@@ -66,6 +68,7 @@ class _MirrorFigures:
         self._positions = read_positions(session.cluster, mirror.name, session.deadline)
         self._logs = SourceLogs({}, {}, frozenset(), {}, False)
         self._backlogs: dict[TopicPartition, MirrorBacklog] = {}
+        self._settings = copy_settings(mirror.control)
         self.lost: dict[TopicPartition, PartitionStop] = {}
         self.state = "running" if self.running else "unassigned"
         if mirror.control.phase.is_failed_over:
@@ -124,6 +127,7 @@ class _MirrorFigures:
             stop = stop._replace(advice=ACCEPTED_ADVICE)
         if self.state == "failed-over":
             stop = None
+        settings = self._settings.get(partition[0], CopySettings())
         row: ListedMirrorTopic = {
             "name": key(partition),
             "mirror": self.mirror.name,
@@ -145,6 +149,8 @@ class _MirrorFigures:
             "cause": None if stop is None else stop.cause.value,
             "problem": None if stop is None else stop.problem,
             "advice": None if stop is None else stop.advice,
+            "own_settings": {name: difference.copy for name, difference in settings.own.items()},
+            "waiting_settings": {name: difference.source for name, difference in settings.waiting.items()},
         }
         if bounds is None:
             _add_reported(row, position, reported, time_ms)
@@ -278,7 +284,7 @@ def _listed(figures: _MirrorFigures) -> ListedMirror:
         "reported_ms": max((status.updated_ms for status in control.instances.values()), default=None),
         "failed_over_ms": control.phase.failed_over_ms,
         "reverses": definition.reverses,
-        "problems": mirror_problems(control),
+        "problems": [*mirror_problems(control), *waiting_lines(control)],
     }
 
 
@@ -350,6 +356,8 @@ def _notes(figures: _MirrorFigures, rows: Sequence[ListedMirrorTopic]) -> list[s
     notes = [f"mirror {name} {state}{loss}"]
     notes += [f"mirror {name}: {problem}" for problem in mirror_problems(figures.mirror.control)]
     notes += [f"mirror {name}: {note}" for note in unwritten_notes(figures.mirror.control)]
+    notes += [f"mirror {name}: {line}" for line in waiting_lines(figures.mirror.control)]
+    notes += own_setting_lines(figures.mirror.control, {row["topic"] for row in rows})
     stopped = [row for row in _by_topic(rows) if row["stopped"]]
     for row in stopped[:_MAX_NOTED_STOPS]:
         partitions = counted(row["stopped"], "partition")

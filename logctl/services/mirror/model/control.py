@@ -10,6 +10,7 @@ version is refused. The topic is not transactional: the last record of a key hol
     failover/TOPIC/GROUP           the group's offsets on the target at the failover
     slot/N                         the transactional id of slot N may have been used
     accept/TOPIC/PARTITION         the stop that an operator has accepted with `mirror resume`
+    decision/TOPIC/SETTING         see topic_records.py
     state-topics                   see state_topics.py
     instance/ID, partitions/ID/N   see instance_status.py
 
@@ -49,6 +50,7 @@ from logctl.services.mirror.model.progress import PartitionStop
 from logctl.wire import errors
 from logctl.wire.records import NewRecord
 
+DECISION_PREFIX: Final = "decision/"
 STOPPED_KEY: Final = "phase/stopped"
 COMPLETE_KEY: Final = "phase/complete"
 ACCEPTED_ADVICE: Final = "the partition is resumed, but not copied yet; start `logctl mirror run` if it is not running"
@@ -114,6 +116,10 @@ class MirrorControl:
         with reading(self.name, "accept"):
             places = {tuple(key.split("/")): value for key, value in self.with_prefix("accept/").items()}
             return {(topic, int(number)): stop_from_json(decode(value)) for (topic, number), value in places.items()}
+
+    @cached_property
+    def decisions(self) -> dict[str, bytes]:
+        return self.with_prefix(DECISION_PREFIX)
 
     @cached_property
     def instances(self) -> dict[str, InstanceStatus]:

@@ -13,12 +13,11 @@ import uuid
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
-from logctl.services.mirror.model.control import MirrorControl
+from logctl.services.mirror.model.control import DECISION_PREFIX, MirrorControl
 from logctl.services.mirror.model.control_json import ControlEntry, decode, encode, reading
 from logctl.services.mirror.model.copy_settings import CopySettings, SettingDifference
 
 _PREFIX: Final = "topic/"
-_DECISION_PREFIX: Final = "decision/"
 _IDS: Final = ("target_id", "source_id", "recreated_id")
 
 
@@ -48,7 +47,7 @@ def stored_topics(control: MirrorControl) -> dict[str, StoredTopic]:
         topics = {topic: _stored_topic(fields) for topic, fields in records.items()}
     with reading(control.name, "decision"):
         decided: dict[str, list[str]] = {}
-        for key, value in sorted(control.with_prefix(_DECISION_PREFIX).items()):
+        for key, value in sorted(control.decisions.items()):
             (topic, name), fields = key.split("/", 1), decode(value)
             stored = topics.get(topic)
             if stored and stored.settings and stored.target_id == bytes.fromhex(fields["target_id"]):
@@ -69,7 +68,7 @@ def _with_decision(settings: CopySettings, name: str, fields: Mapping[str, Any])
 def decision_entry(topic: str, target_id: bytes, name: str, difference: SettingDifference, keeps: bool) -> ControlEntry:
     """Return the record by which a copy keeps its value of a setting, or gets the source's value."""
     fields = {"id": uuid.uuid4().hex, "target_id": target_id.hex(), "keeps": keeps, **difference._asdict()}
-    return f"{_DECISION_PREFIX}{topic}/{name}", encode(fields)
+    return f"{DECISION_PREFIX}{topic}/{name}", encode(fields)
 
 
 def _stored_topic(fields: Mapping[str, Any]) -> StoredTopic:

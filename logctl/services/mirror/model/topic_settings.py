@@ -130,6 +130,10 @@ def deleting_changes(present: Mapping[str, str], changes: Mapping[str, str]) -> 
     return deleting
 
 
+def compacts(values: Mapping[str, str]) -> bool:
+    return "compact" in _words(values.get(_POLICY, ""))
+
+
 def expires_by_time(values: Mapping[str, str]) -> bool:
     """Whether a topic with these settings deletes records because of their age."""
     return "delete" in _words(values.get(_POLICY, "")) and _limit(values.get(RETENTION_MS, "-1")) < int(UNLIMITED)
@@ -138,7 +142,7 @@ def expires_by_time(values: Mapping[str, str]) -> bool:
 def tombstone_retention_ms(values: Mapping[str, str]) -> int | None:
     """None if the topic is not compacted, or keeps tombstones for ever."""
     retention_ms = _number(values.get("delete.retention.ms", "-1"))
-    return retention_ms if "compact" in _words(values.get(_POLICY, "")) and retention_ms >= 0 else None
+    return retention_ms if compacts(values) and retention_ms >= 0 else None
 
 
 def _words(text: str) -> set[str]:

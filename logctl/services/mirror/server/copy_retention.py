@@ -101,7 +101,7 @@ class CopyRetention:
 def _problems(errors: Mapping[TopicPartition, LogctlError]) -> Iterator[MirrorProblem]:
     denied = {topic: error for (topic, _), error in errors.items() if isinstance(error, AccessDenied)}
     failed = {topic: error for (topic, _), error in errors.items() if topic not in denied}
-    for failures in filter(None, (denied, failed)):
+    for failures in [failures for failures in (denied, failed) if failures]:
         first, more = min(failures), len(failures) - 1
         problem = f"expired records stay in topic {first}{f' and {more:,} more' * bool(more)} on the target cluster"
         if failures is denied:

@@ -41,7 +41,7 @@ class LeaderTask:
         self._lock = threading.Lock()
 
     def run(self, is_leader: Callable[[], bool], lifetime: Deadline) -> None:
-        """A round is due after the interval, and when the definition or an acceptance has changed."""
+        """A round is due after the interval, and when the definition, an acceptance or a decision has changed."""
         while not lifetime.cancelled:
             try:
                 if is_leader() and (time.monotonic() >= self._due_s or self._read_inputs() != self._inputs):
@@ -66,7 +66,8 @@ class LeaderTask:
             self._due_s = time.monotonic() + self._interval_s
 
     def _read_inputs(self) -> object:
-        return self._shared.control.definition, self._shared.control.acceptances
+        control = self._shared.control
+        return control.definition, control.acceptances, control.decisions
 
 
 class TopicPublisher:

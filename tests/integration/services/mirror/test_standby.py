@@ -1,0 +1,176 @@
+"""A copy's settings and retention: purges of the source, an operator's values, and the end of a mirror."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+from support.clusters.mirrors import PATIENCE_S, ClusterPair, MirrorProcess, MirrorSide, cluster_pair
+from support.waiting import wait_until
+
+from logctl.client.deadline import now_ms
+from logctl.services.mirror.model.copy_settings import HELD_RETENTION
+from logctl.wire.records import NewRecord
+
+pytestmark = pytest.mark.timeout(600)
+
+SETTINGS = {
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "allow.everyone.if.no.acl.found": "true",
+    "log.retention.check.interval.ms": "100",
+    "log.initial.task.delay.ms": "0",
+}
+RETENTION, DAY_MS = "retention.ms", 86_400_000
+WEEK = str(7 * DAY_MS)
+
+
+@pytest.fixture(scope="module")
+def pair(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ClusterPair]:
+    with cluster_pair(tmp_path_factory.mktemp("pair"), SETTINGS) as pair:
+        yield pair
+
+
+def run(pair: ClusterPair, name: str, code: int = 0) -> str:
+    """One round of the mirror that has the name of its only topic."""
+    done = pair.run_once("--mirror", name, "--topic", name, code=code)
+    return done.out + done.err
+
+
+def value(side: MirrorSide, topic: str, name: str = RETENTION) -> str | None:
+    return side.admin.value("topic", topic, name)
+
+
+def change(side: MirrorSide, topic: str, text: str, name: str = RETENTION) -> None:
+    side.admin.change("topic", topic, {name: text})
+    wait_until(lambda: value(side, topic, name) == text, "the setting", PATIENCE_S)
+
+
+def count(side: MirrorSide, topic: str) -> int:
+    return sum(map(len, side.records(topic).values()))
+
+
+def produce(side: MirrorSide, topic: str, number: int, age_ms: int) -> None:
+    side.produce(topic, [NewRecord(b"k", b"v", (), now_ms() - age_ms)] * number)
+
+
+def purge(side: MirrorSide, topic: str) -> None:
+    change(side, topic, "1")
+    wait_until(lambda: not count(side, topic), "the purge", PATIENCE_S)
+
+
+def differences(pair: ClusterPair, name: str) -> tuple[dict[str, str], dict[str, str]]:
+    [row] = json.loads(pair.target.logctl("mirror", "status", name, "-o", "json").out)["topics"]
+    return row["own_settings"], row["waiting_settings"]
+
+
+def consequences(side: MirrorSide, *words: str) -> dict[str, Any]:
+    plan = json.loads(side.logctl("mirror", *words, "--dry-run", "-o", "json").out)
+    return {entry["kind"]: entry["fields"] for entry in plan.get("consequences", ())}
+
+
+def test_a_purge_waits_lapses_and_deletes_only_when_it_is_accepted(pair: ClusterPair) -> None:
+    source, target = pair
+    source.create("purged")
+    source.fill("purged", 30)
+    run(pair, "purged")
+    purge(source, "purged")
+    assert "logctl mirror resume purged" in run(pair, "purged")
+    assert differences(pair, "purged") == ({}, {RETENTION: "1"})
+    assert "retention.ms=1 " in target.logctl("cluster", "health", "mirror", "-o", "json", code=1).out
+    change(source, "purged", WEEK)
+    source.fill("purged", 5)
+    run(pair, "purged")
+    assert (differences(pair, "purged"), count(target, "purged")) == (({}, {}), 35)
+    purge(source, "purged")
+    run(pair, "purged")
+    resume = "resume", "purged", "--mirror", "purged"
+    assert consequences(target, *resume)["records-deleted"]["records"] >= 35
+    target.logctl("mirror", *resume, "--yes")
+    run(pair, "purged")
+    assert count(target, "purged") == 0
+    change(source, "purged", WEEK)
+    source.fill("purged", 5)
+    run(pair, "purged")
+    purge(source, "purged")
+    run(pair, "purged")
+    assert (differences(pair, "purged"), count(target, "purged")) == (({}, {RETENTION: "1"}), 5)
+    done = target.logctl("mirror", "failover", "purged", "--quiet-period", "0s", "--yes")
+    assert "retention.ms=1 " in done.err
+    assert (value(target, "purged"), count(target, "purged")) == (WEEK, 5)
+
+
+def test_an_operators_settings_stay_until_they_are_given_up(pair: ClusterPair, tmp_path: Path) -> None:
+    source, target = pair
+    source.create("own", 1, {"segment.ms": "600000"})
+    source.fill("own", 3)
+    run(pair, "own")
+    change(target, "own", "-1")
+    change(target, "own", "700000", "segment.ms")
+    change(source, "own", "1000000", "retention.bytes")
+    resume = "mirror", "resume", "own", "--mirror", "own", "--yes"
+    with MirrorProcess(tmp_path, source.address, target.address, "--mirror", "own", "--topic", "own") as mirror:
+        mirror.wait_for_log("waits for `logctl mirror resume own`")
+        assert differences(pair, "own") == ({RETENTION: "-1", "segment.ms": "700000"}, {"retention.bytes": "1000000"})
+        assert "retention.byts" in target.logctl(*resume, "--keep", "retention.byts", code=1).err
+        target.logctl(*resume, "--keep", "retention.bytes", "--follow", "segment.ms")
+        mirror.stop()
+    run(pair, "own")
+    assert differences(pair, "own") == ({RETENTION: "-1", "retention.bytes": "-1"}, {})
+    change(target, "own", "5000", "message.timestamp.after.max.ms")
+    target.logctl("mirror", "failover", "own", "--source-lost", "--yes")
+    names = RETENTION, "retention.bytes", "segment.ms", "message.timestamp.after.max.ms"
+    assert [value(target, "own", name) for name in names] == ["-1", "-1", "600000", "5000"]
+
+
+def old_and_new(pair: ClusterPair, topic: str) -> None:
+    """Copy 20 expired records, which share the source's segment with 10 new records, in a transaction of their own."""
+    pair.source.create(topic, 1, {RETENTION: "-1", "segment.ms": str(100 * DAY_MS)})
+    produce(pair.source, topic, 20, 13 * DAY_MS)
+    run(pair, topic)
+    pair.source.fill(topic, 10)
+    change(pair.source, topic, WEEK)
+    run(pair, topic)
+    pair.target.logctl("mirror", "resume", topic, "--mirror", topic, "--yes")
+    run(pair, topic)
+
+
+def test_the_copy_keeps_expired_records_while_the_source_does_and_the_failover_names_them(pair: ClusterPair) -> None:
+    source, target = pair
+    old_and_new(pair, "old")
+    source.admin.delete_before("old", 0, 2)
+    source.logctl("record", "consume", "old", "--group", "slow", "--max-messages", "3")
+    run(pair, "old")
+    assert value(target, "old") == HELD_RETENTION
+    pair.assert_equal("old")
+    assert consequences(target, "failover", "old")["copies-expire"] == {
+        "topics": {"old": 18}, "records": 18, "unread": {"slow": 15}
+    }  # fmt: skip
+
+
+def test_the_mirror_deletes_only_the_expired_records_of_a_trimmed_source_and_needs_the_right(pair: ClusterPair) -> None:
+    source, target = pair
+    old_and_new(pair, "aged")
+    source.admin.delete_before("aged", 0, 30)
+    acl = "User:ANONYMOUS", "--topic", "aged", "--yes", "--force"
+    target.logctl("acl", "grant", "--principal", *acl, "--operation", "all")
+    target.logctl("acl", "grant", "--deny-principal", *acl, "--operation", "delete")
+    assert "Delete" in run(pair, "aged", code=1)
+    assert count(target, "aged") == 30
+    target.logctl("acl", "revoke", "--deny-principal", *acl)
+    run(pair, "aged")
+    assert count(target, "aged") == 10
+
+
+def test_a_deleted_mirror_leaves_the_retention_and_names_the_rest(pair: ClusterPair) -> None:
+    source, target = pair
+    source.create("ended", 1, {"message.timestamp.type": "LogAppendTime"})
+    run(pair, "ended")
+    assert consequences(target, "delete", "ended", "--apply", "none")["retention-held-back"] == {"topics": ["ended"]}
+    assert not {"retention-held-back", "settings-held-back"} & {
+        *consequences(target, "delete", "ended", "--apply", "all")
+    }
+    assert "message.timestamp.type=LogAppendTime" in target.logctl("mirror", "delete", "ended", "--yes").err
+    assert (value(target, "ended"), value(target, "ended", "message.timestamp.type")) == (WEEK, "CreateTime")
