@@ -19,7 +19,7 @@ from logctl.services.mirror.admin.groups import by_group
 from logctl.services.mirror.admin.held_back import planned_operations
 from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.group_offsets import named_groups
-from logctl.services.mirror.model.group_rules import GroupTranslation
+from logctl.services.mirror.model.group_rules import GroupTranslation, is_followed, share_groups_of
 from logctl.services.mirror.model.group_settings import SettingsByGroup, read_group_settings, stored_group_settings
 from logctl.services.mirror.model.group_sync import GroupsPlan
 
@@ -31,10 +31,14 @@ def handover_plans(session: Session, source: Cluster | None, control: MirrorCont
     names = {entry.group for entry in entries}
     if source is None:
         left = {entry.group for entry in groups.translations if entry.obstacle}
-        wanted = {group: values for group, values in stored_group_settings(control).items() if group not in left}
+        wanted = {
+            group: values
+            for group, values in stored_group_settings(control).items()
+            if group not in left and control.definition and is_followed(control.definition, group)
+        }
     else:
         wanted = read_group_settings(source, names, deadline)
-    present = read_group_settings(target, wanted.keys() | {e.group for e in entries if e.kind == SHARE}, deadline)
+    present = read_group_settings(target, wanted.keys() | share_groups_of(entries), deadline)
     changes, warnings = _settings_changes(wanted, present)
     for group, reason in _refusals(target, changes, deadline).items():
         warnings.append(
@@ -99,8 +103,12 @@ def share_warnings(entries: Collection[GroupTranslation], settings: Mapping[str,
     for group, partitions in sorted(shares.items()):
         counts = [entry.share.finished for entry in partitions if entry.share and entry.share.start >= 0]
         if None in counts or any(counts):
-            records = "any records" if None in counts else counted(sum(filter(None, counts)), "record")
-            yield f"share group {group} gets {records} again that it has acknowledged beyond its start offsets"
+            records = (
+                "an unknown number of records"
+                if None in counts
+                else f"up to {counted(sum(filter(None, counts)), 'record')}"
+            )
+            yield f"share group {group} has acknowledged {records} beyond its start offsets, which are delivered again"
         if unstarted := [place_text(entry.target_partition) for entry in partitions if entry.source_offset < 0]:
             reset = settings[group].get("share.auto.offset.reset", "latest")
             yield (

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+import json
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -11,8 +12,10 @@ from support.clusters.mirrors import ClusterPair, MirrorSide, cluster_pair
 from support.clusters.registry import avro_record, running_registry
 from support.command_runner import CommandResult, run_command
 
+from logctl.client.deadline import Deadline
 from logctl.services.mirror.admin import actions, catch_up
 from logctl.services.mirror.model.control import ControlWriter
+from logctl.services.mirror.model.group_settings import read_group_settings
 
 pytestmark = pytest.mark.timeout(600)
 
@@ -167,3 +170,58 @@ def test_a_deleted_or_recreated_copy_counts_as_lost(pair: ClusterPair, name: str
         assert problem in pair.target.logctl("mirror", "failover", name, "--source-lost", "--dry-run").err
         if name not in pair.target.topics():
             pair.target.create(name)
+
+
+@pytest.mark.parametrize("lost", [(), ("--source-lost",)])
+def test_a_group_gets_its_settings_but_keeps_the_values_of_the_target(
+    pair: ClusterPair, name: str, lost: tuple[str, ...]
+) -> None:
+    timeout, interval = "consumer.session.timeout.ms", "consumer.heartbeat.interval.ms"
+    pair.source.logctl("group", "reset", name, "--topic", name, "--to-offset", "1", "-y")
+    pair.source.logctl("config", "set", "--group", name, f"{timeout}=50000", f"{interval}=6000", "-y")
+    pair.target.logctl("config", "set", "--group", name, f"{interval}=7000", "-y")
+    copy(pair, name)
+    done = pair.target.logctl("mirror", "failover", name, *(lost or ("--quiet-period", "1ms")), "-y")
+    assert f"{interval}=6000" in done.err
+    with pair.target.cluster() as target:
+        assert read_group_settings(target, {name}, Deadline(120)) == {name: {timeout: "50000", interval: "7000"}}
+
+
+def test_records_of_every_wave_and_of_the_failback_are_decoded(pair: ClusterPair, name: str) -> None:
+    first, second, new_topic = f"{name}-first", f"{name}-second", f"{name}-new"
+
+    def logctl(*words: str, stdin: bytes = b"") -> CommandResult:
+        done = run_command(*words, "--timeout", "2m", stdin=stdin)
+        assert done.code == 0, done.err
+        return done
+
+    def write(context: str, topic: str, field: str) -> None:
+        logctl("topic", "create", topic, "--if-not-exists", "-C", context)
+        registries[context].register(f"{topic}-value", avro_record(field))
+        logctl("record", "produce", topic, "--encode", "-C", context, stdin=b'{"%s": 1}' % field.encode())
+
+    def migrate(source: str, target: str, mirror: str, *topics: str) -> None:
+        selection = [f"--topic={topic}" for topic in topics]
+        logctl("mirror", "run", "--from", source, "--to", target, "--mirror", mirror, *selection, "--schemas", "--once")
+        assert "schema" not in logctl("mirror", "failover", mirror, "--to", target, "--quiet-period", "1ms", "-y").err
+
+    def fields(context: str, topic: str) -> list[str]:
+        lines = logctl("record", "consume", topic, "--decode", "-C", context).out.splitlines()
+        return [field for line in lines for field in json.loads(line)]
+
+    with running_registry() as old, running_registry() as new:
+        registries = {"old": old, "new": new}
+        for context, side in zip(registries, pair, strict=True):
+            url = registries[context].url
+            run_command("context", "add", context, "-b", side.address, "-X", f"schema.registry.url={url}")
+        write("old", first, "a")
+        write("old", second, "b")
+        migrate("old", "new", first, first)
+        write("new", first, "c")
+        write("new", new_topic, "d")
+        write("old", second, "e")
+        migrate("old", "new", second, second)
+        assert (fields("new", first), fields("new", second)) == (["a", "c"], ["b", "e"])
+        migrate("new", "old", f"{name}-back", first, new_topic)
+        assert (fields("old", first), fields("old", new_topic)) == (["a", "c"], ["d"])
+        assert old.get("/subjects") == new.get("/subjects") == sorted(f"{t}-value" for t in (first, second, new_topic))
