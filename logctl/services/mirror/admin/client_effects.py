@@ -56,6 +56,8 @@ def client_effects(
 ) -> Iterator[Consequence]:
     """Yield the effects in the copies of these source topics, or of all. `source` is None for a lost source. What
     cannot be measured before the deadline is named as unknown."""
+    if topics is not None and not topics:
+        return
     try:
         copies = _Copies(target, definition, topics, deadline)
         yield from _aborted_effect(copies, deadline.at_most(deadline.left_s / 2))

@@ -16,6 +16,7 @@ from logctl.client.positions import TopicPartition, by_topic
 from logctl.common.errors import LogctlError
 from logctl.common.patterns import is_pattern, matches, require_matches
 from logctl.services.mirror.admin.account import mirror_account
+from logctl.services.mirror.admin.client_effects import client_effects
 from logctl.services.mirror.admin.finding import FoundMirror, find_mirror, open_source
 from logctl.services.mirror.admin.partition_progress import SourceLogs, known_partitions, read_source_logs, with_purges
 from logctl.services.mirror.admin.verify_groups import GroupCheck, MissingOffset
@@ -45,6 +46,10 @@ def verify_mirror(
     mirror = find_mirror(session, name)
     with open_source(session, mirror.definition, source) as opened, session.front_end.progress() as show:
         verified = _verify(session, opened, mirror, patterns, show)
+        copied = {topic for topic, rows in verified.rows.items() if any(row["equal"] for row in rows)}
+        show("measuring the effects on other clients")
+        deadline = session.deadline.at_least(session.timeout_s)
+        effects = list(client_effects(opened.cluster, session.cluster, mirror.definition, copied, deadline))
     session.deadline.renew()
     totals = [summed(rows) for rows in verified.rows.values()]
     verdict = whole_verdict(verified.judged, (total["verdict"] for total in totals))
@@ -52,8 +57,12 @@ def verify_mirror(
     verdict = worst([verdict, "unknown" if verified.failures else "incomplete" if is_blind else "equal"])
     for line in _notes(mirror, verified, totals, verdict, patterns):
         session.front_end.note(line)
+    for effect in effects:
+        session.front_end.warn(effect.sentence)
     items = [row for rows in verified.rows.values() for row in rows] if by_partition else totals
-    view = VERIFIED_COPIES.view(items, verified.failures, verdict=verdict)
+    view = VERIFIED_COPIES.view(
+        items, verified.failures, verdict=verdict, client_effects=[effect.document() for effect in effects]
+    )
     return view._replace(
         outcome=outcome_of(verdict, totals, strict=strict), empty=f"mirror {mirror.name} has no topics"
     )

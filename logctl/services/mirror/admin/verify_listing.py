@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Annotated, Any, Final, Literal, TypedDict
 
+from logctl.admin.changes.consequence import ListedConsequence
 from logctl.admin.listings.columns import USEFUL, Column, count, plain
 from logctl.admin.listings.listing import Listing, OfCluster
 from logctl.admin.listings.units import count_text
@@ -69,6 +70,10 @@ class VerifiedSource(OfCluster):
         CopyVerdict,
         "the verdict on all selected topics and groups; equal only if something was compared, and nothing selected is "
         "left behind or hidden from the user",
+    ]
+    client_effects: Annotated[
+        list[ListedConsequence],
+        "what the mirror's transactions do to other clients of the target: aborted-records, time-search-early",
     ]
 
 

@@ -168,6 +168,9 @@ def test_a_copy_is_searched_like_its_source_and_its_effects_on_other_clients_are
     aborted = {"aborted-records": {"topics": {"days": 7}, "is_complete": True}}
     assert effects(pair, "days") == {**aborted, "time-search-early": {"topics": {"days": 200}}}
     assert effects(pair, "days", "--source-lost") == {**aborted, "time-search-early": {"topics": {"days": None}}}
+    verified = pair.target.logctl("mirror", "verify", "days", "-o", "json")
+    reported = {entry["kind"]: entry["fields"] for entry in json.loads(verified.out)["client_effects"]}
+    assert (reported, "read_committed" in verified.err) == (effects(pair, "days"), True)
 
     time = f"@{OLD_MS + 50 * DAY_MS}"
     for side, gaps in ((pair.source, 0), (pair.target, 10)):
