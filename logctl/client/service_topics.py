@@ -21,7 +21,7 @@ from itertools import islice
 from typing import Any, Final, NamedTuple
 
 from logctl.client.aborted import batches_read
-from logctl.client.admin.configs import TopicSettings, topic_settings
+from logctl.client.admin.configs import topic_chunks, topic_configs
 from logctl.client.admin.partition_offsets import edges
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.fetch_session import FetchCursor, FetchOptions, fetch_once
@@ -34,6 +34,7 @@ from logctl.wire.errors import WireError
 from logctl.wire.records import Record, check_batch, iter_records
 
 _VENDOR_NAMES: Final = re.compile(r"_confluent[-_].*|__?redpanda[._].*|__amazon_msk_.*")
+_POLICY: Final = "cleanup.policy"
 _SAMPLED_PARTITIONS: Final = 3
 _SAMPLED_RECORDS: Final = 50
 """From each position."""
@@ -79,37 +80,33 @@ class RecognisedTopic(NamedTuple):
         return f"the topic holds {content}"
 
 
-def recognise_topics(
-    cluster: Cluster,
-    topics: Collection[str],
-    deadline: Deadline,
-    settings: Mapping[str, TopicSettings | LogctlError] | None = None,
-) -> dict[str, RecognisedTopic]:
-    """Return the topics that are, or may be, a service's; all others are an application's, or do not exist. `settings`
-    are read unless they are given. Raises the errors of a cluster that does not answer."""
-    if not topics:
-        return {}
-    settings = topic_settings(cluster, topics, deadline) if settings is None else settings
-    vendors = {topic for topic in topics if topic in settings and _VENDOR_NAMES.fullmatch(topic)}
+def recognise_topics(cluster: Cluster, topics: Collection[str], deadline: Deadline) -> dict[str, RecognisedTopic]:
+    """Return the topics that are, or may be, a service's; all others are an application's, or do not exist. Raises the
+    errors of a cluster that does not answer."""
+    compacted = _compaction(cluster, topics, deadline)
+    vendors = set(filter(_VENDOR_NAMES.fullmatch, compacted))
     recognised = dict.fromkeys(vendors, RecognisedTopic(TopicEvidence.VENDOR_NAME))
-    names = [
-        topic
-        for topic in topics
-        if topic in settings and topic not in vendors and (_is_compacted(settings[topic]) or customary_format(topic))
-    ]
+    names = sorted(topic for topic in compacted.keys() - vendors if compacted[topic] or customary_format(topic))
     for topic, partitions, sample in _samples(cluster, names, deadline) if names else ():
         customary = customary_format(topic)
         if isinstance(sample, LogctlError):
             recognised[topic] = RecognisedTopic(TopicEvidence.UNREADABLE, customary, sample)
-        elif not sample and customary and _is_compacted(settings[topic]):
+        elif not sample and customary and compacted[topic] is not False:
             recognised[topic] = RecognisedTopic(TopicEvidence.EMPTY, customary)
         elif sample and (content := format_of(sample, topic, partitions)):
             recognised[topic] = RecognisedTopic(TopicEvidence.RECORDS, content)
     return recognised
 
 
-def _is_compacted(settings: TopicSettings | LogctlError) -> bool:
-    return isinstance(settings, TopicSettings) and settings.values.get("cleanup.policy", "").strip() == "compact"
+def _compaction(cluster: Cluster, topics: Collection[str], deadline: Deadline) -> dict[str, bool | None]:
+    """Return for each existing topic whether it is only compacted; None if its settings cannot be read."""
+    compacted: dict[str, bool | None] = {}
+    for names in topic_chunks(dict.fromkeys(topics, 1)):
+        described, refused = topic_configs(cluster, names, deadline, [_POLICY])
+        compacted |= dict.fromkeys(refused)
+        for topic, entries in described.items():
+            compacted[topic] = any((entry.name, entry.value) == (_POLICY, "compact") for entry in entries)
+    return compacted
 
 
 def _samples(

@@ -49,6 +49,14 @@ _Acls = Annotated[bool, typer.Option("--acls", help="Also copy the ACLs of the m
 _Schemas = Annotated[
     bool, typer.Option("--schemas", help="Also copy the schemas of the mirrored topics, keeping the schema ids.")
 ]
+_NoMirrorMakerTopics = Annotated[
+    bool,
+    typer.Option(
+        "--no-mirror-maker-topics",
+        help="Do not write MirrorMaker's heartbeats and checkpoints to the target cluster. In a file: "
+        "`mirror-maker-topics: false`.",
+    ),
+]
 _Rate = Annotated[
     str | None, _option("--rate", "SIZE", "Maximum bytes per second that this mirror instance copies, such as 50MiB.")
 ]
@@ -166,7 +174,7 @@ def run_command(
     prefix: _Prefix = False, acls: _Acls = False, schemas: _Schemas = False, rate: _Rate = None,
     once: _Once = False, dry_run: _DryRun = False, form: _Output = None, file: _File = None,
     mirror: _Mirror = None, source_alias: _SourceAlias = None, target_alias: _TargetAlias = None,
-    replication_factor: _Replicas = None,
+    replication_factor: _Replicas = None, no_mirror_maker_topics: _NoMirrorMakerTopics = False,
     source_registry: _SourceRegistry = None, target_registry: _TargetRegistry = None,
     session_timeout: _SessionTimeout = None, topic_interval: _TopicInterval = None,
     group_interval: _GroupInterval = None, status_interval: _StatusInterval = None,
@@ -200,6 +208,7 @@ def run_command(
         "from": source, "to": target, "mirror": mirror, "source-alias": source_alias, "target-alias": target_alias,
         "topics": topics, "exclude": exclude, "groups": groups, "exclude-groups": exclude_groups,
         "prefix": prefix or None, "acls": acls or None, "schemas": schemas or None, "rate": rate,
+        "mirror-maker-topics": False if no_mirror_maker_topics else None,
         "source-registry": source_registry, "target-registry": target_registry,
         "replication-factor": replication_factor, "session-timeout": session_timeout,
         "topic-interval": topic_interval, "group-interval": group_interval, "status-interval": status_interval,

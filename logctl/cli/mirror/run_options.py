@@ -20,7 +20,7 @@ _FIELDS: Final[Mapping[str, type]] = {
     "from": str, "to": str, "mirror": str, "source-alias": str, "target-alias": str,
     "topics": list, "exclude": list, "groups": list, "exclude-groups": list,
     "prefix": bool, "acls": bool, "schemas": bool, "source-registry": str, "target-registry": str,
-    "replication-factor": int, "rate": str,
+    "replication-factor": int, "rate": str, "mirror-maker-topics": bool,
     "session-timeout": str, "topic-interval": str, "group-interval": str, "status-interval": str,
 }  # fmt: skip
 _KINDS: Final = {str: "text", list: "a list of patterns", bool: "true or false", int: "a whole number"}
@@ -103,6 +103,7 @@ def requested_definition(options: Mapping[str, Any], source: str | None, target:
         excluded_groups=tuple(options.get("exclude-groups", ())),
         copies_acls=options.get("acls", False),
         copies_schemas=options.get("schemas", False),
+        writes_mirror_maker_topics=options.get("mirror-maker-topics", True),
         replication_factor=options.get("replication-factor"),
     )
 

@@ -10,6 +10,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.columns import USEFUL, count, plain, size
 from logctl.admin.listings.listing import Listing, View
 from logctl.admin.listings.units import size_text
+from logctl.admin.topics.tier_status import remote_parts
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.log_dirs import describe_log_dirs
 from logctl.client.admin.offsets import fetch_offsets
@@ -45,7 +46,7 @@ class DryRunTopic(TypedDict):
     records: Annotated[
         int | None, "upper bound of the records to copy; includes transaction markers, aborted and compacted records"
     ]
-    size_bytes: Annotated[int | None, "bytes to copy, estimated from the size of the logs on the source cluster"]
+    size_bytes: Annotated[int | None, "bytes to copy, estimated from the source's logs, including remote storage"]
     settings: Annotated[dict[str, str], "topic settings that would be set on the target cluster now"]
     held_back: Annotated[dict[str, str], "topic settings that the mirror would not set on the target until a failover"]
     left_out: Annotated[dict[str, str], "the source topic's settings that would not be copied, with the reasons"]
@@ -71,6 +72,8 @@ class DryRunFacts(TypedDict):
     active_groups: Annotated[
         list[str], "groups whose offsets would not be copied: they have members on the target cluster"
     ]
+    adopted_topics: Annotated[list[str], "existing topics of the target cluster that the mirror would take over"]
+    warnings: list[str]
     acls: DryRunAcls | None
     schemas: DryRunSchemas | None
 
@@ -129,6 +132,8 @@ def dry_run(reading: Session, writing: Session, definition: MirrorDefinition) ->
         reverses=definition.reverses,
         groups=groups,
         active_groups=active,
+        adopted_topics=sorted(topic.target for topic in plan.adopted()),
+        warnings=plan.tiering_warnings(),
         acls=_acls(source, target, plan, control, failures, deadline) if definition.copies_acls else None,
         schemas=_schemas(reading, writing, plan, failures) if definition.copies_schemas else None,
     )
@@ -172,6 +177,7 @@ def _add_amounts(
     found = edges(source, wanted, deadline)
     failures.update(found.failures)
     sizes = _log_sizes(source, wanted, deadline) if wanted else {}
+    _add_remote_sizes(source, {name for name, topic in plan.topics.items() if topic.is_tiered}, sizes, deadline)
     for name, topic in plan.topics.items():
         firsts, ends = found.first.of(name), found.stable.of(name)
         records, size_bytes, known, topic_ids = 0, 0.0, 0, (topic.source_id, topic.target_id)
@@ -199,6 +205,22 @@ def _log_sizes(source: Cluster, wanted: Mapping[str, range], deadline: Deadline)
         partition = replica.topic, replica.partition
         sizes[partition] = max(sizes.get(partition, 0), replica.size_bytes)
     return sizes
+
+
+def _add_remote_sizes(source: Cluster, tiered: set[str], sizes: dict[TopicPartition, int], deadline: Deadline) -> None:
+    """Replace the local sizes of tiered topics by their totals, or remove them. Apache Kafka reports no remote sizes,
+    so its remote records count with the mean size of the local ones."""
+    parts = remote_parts(source, tiered, deadline) if tiered else {}
+    for partition in [partition for partition in sizes if partition[0] in tiered]:
+        del sizes[partition]
+    for partition, part in parts.items():
+        if part.local_bytes is None or part.remote_only_records is None:
+            continue
+        local_records = (part.end_offset or 0) - (part.local_start_offset or 0)
+        if part.remote_only_bytes is not None:
+            sizes[partition] = part.local_bytes + part.remote_only_bytes
+        elif local_records > 0:
+            sizes[partition] = part.local_bytes + part.local_bytes * part.remote_only_records // local_records
 
 
 def _groups(
@@ -251,6 +273,8 @@ def dry_run_lines(view: View) -> Iterator[str]:
     yield from _shared_lines(rows, "set", lambda row: [f"{name}={value}" for name, value in row["settings"].items()])
     yield from _shared_lines(rows, "set at failover", lambda row: [f"{n}={v}" for n, v in row["held_back"].items()])
     yield from _shared_lines(rows, "not set", lambda row: [f"{n}, {reason}" for n, reason in row["left_out"].items()])
+    if facts["adopted_topics"]:
+        yield f"existing target topics that the mirror takes over: {listed(facts['adopted_topics'], _SHOWN)}"
     yield f"groups: {listed(facts['groups'], _SHOWN) or 'none'}"
     if facts["active_groups"]:
         active = listed(facts["active_groups"], _SHOWN)

@@ -20,6 +20,7 @@ from logctl.services.mirror.model.instance_status import InstanceStatus
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause
 from logctl.services.mirror.model.repartitions import purged_partitions
 from logctl.services.mirror.model.selection import is_selected
+from logctl.services.mirror.model.service_selection import stored_names, withheld_topics
 from logctl.services.mirror.model.topic_records import stored_topics
 
 Positions = Mapping[TopicPartition, CopyPosition]
@@ -104,7 +105,10 @@ def read_source_logs(
         for topic in other.copies
     }
     topics = {topic for topic, _ in known}
-    topics.update(name for name in names if name not in copies and is_selected(definition, name))
+    new = {name for name in names if name not in topics and name not in copies and is_selected(definition, name)}
+    if new:
+        stored = stored_names(read_control(target, definition.name, deadline))
+        topics |= new.difference(withheld_topics(source, definition, new, stored, deadline))
     firsts = first_positions(source, target, definition, deadline)
     bounds, failures = read_bounds(source, topics, deadline)
     deleted = frozenset(topics - {topic for topic, _ in bounds} - failures.keys())

@@ -7,6 +7,7 @@ from types import MappingProxyType
 
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.client.service_topics import RecognisedTopic
 from logctl.services.mirror.model.account import AccountReason, SourceAccount
 from logctl.services.mirror.model.account_rules import MirrorCoverage, classify
 from logctl.services.mirror.model.control import MirrorControl
@@ -14,9 +15,10 @@ from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.failback import OppositeMirror, opposite_mirrors
 from logctl.services.mirror.model.group_offsets import group_states, has_members
 from logctl.services.mirror.model.group_records import group_records
-from logctl.services.mirror.model.names import HEARTBEATS_TOPIC, checkpoints_topic
+from logctl.services.mirror.model.names import mirror_maker_topics
 from logctl.services.mirror.model.progress import StopCause
 from logctl.services.mirror.model.selection import is_requested, skip_reason
+from logctl.services.mirror.model.service_selection import withheld_reason, withheld_topics
 from logctl.services.mirror.model.source_inventory import read_inventory
 from logctl.services.mirror.model.topic_plan import TopicsPlan
 from logctl.services.mirror.model.topic_records import stored_topics
@@ -39,9 +41,11 @@ def read_account(
     opposite, _ = opposite_mirrors(source, inventory.topics, target.refresh(deadline).cluster_id, deadline)
     states = group_states(target, inventory.groups.__contains__, {}, deadline) if inventory.groups else {}
     stops = {topic: (AccountReason.STOPPED, problem) for topic, problem in _stops(control, plan).items()}
+    copied = stored_topics(control).keys() if plan is None else plan.topics.keys()
+    withheld = withheld_topics(source, definition, inventory.topics, copied, deadline)
     coverage = MirrorCoverage(
-        topics=stored_topics(control).keys() if plan is None else plan.topics.keys(),
-        uncopied=stops | _skipped(definition, inventory.topics, opposite),
+        topics=copied,
+        uncopied=stops | _skipped(definition, inventory.topics, opposite, withheld),
         group_records=group_records(control),
         moves_all_groups=plan is not None or any(mirror.failed_over_ms is None for mirror in opposite),
         active_on_target={group for group, state in states.items() if has_members(state)},
@@ -66,7 +70,10 @@ def _stops(control: MirrorControl, plan: TopicsPlan | None) -> dict[str, str]:
 
 
 def _skipped(
-    definition: MirrorDefinition, topics: Collection[str], opposite: Collection[OppositeMirror]
+    definition: MirrorDefinition,
+    topics: Collection[str],
+    opposite: Collection[OppositeMirror],
+    withheld: Mapping[str, RecognisedTopic],
 ) -> dict[str, tuple[AccountReason, str]]:
     """The requested topics that the mirror skips. Applications may write to the copies of a failed-over mirror."""
     copied_by = {
@@ -75,22 +82,15 @@ def _skipped(
         if mirror.definition.has_prefix or (definition.has_prefix and mirror.failed_over_ms is None)
         for name in mirror.copies
     }
-    aliases = [mirror.definition.source_alias for mirror in opposite]
-    written = {
-        name
-        for alias in aliases
-        for name in (HEARTBEATS_TOPIC, f"{alias}.{HEARTBEATS_TOPIC}", checkpoints_topic(alias))
-    }
+    written = {name for mirror in opposite for name in mirror_maker_topics(mirror.definition.source_alias)}
     skipped = {}
     for name in (name for name in topics if is_requested(definition, name)):
         if (mirror := copied_by.get(name)) is not None:
             skipped[name] = AccountReason.LOOP if mirror.failed_over_ms is None else AccountReason.PREFIXED_COPY, ""
-        elif (sentence := skip_reason(definition, name)) is None:
-            continue
-        elif name in written:
+        elif name in written and (name in withheld or skip_reason(definition, name)):
             skipped[name] = AccountReason.INTERNAL, ""
-        elif definition.has_prefix and f".{definition.target_alias}." in f".{name}":
+        elif name in withheld:
+            skipped[name] = AccountReason.SERVICE_TOPIC, withheld_reason(withheld[name])
+        elif skip_reason(definition, name):  # `classify` knows the internal topics
             skipped[name] = AccountReason.PREFIXED_COPY, ""
-        else:
-            skipped[name] = AccountReason.SERVICE_TOPIC, sentence
     return skipped

@@ -74,17 +74,19 @@ def translate_acls(
     topics: Collection[str],
     groups: Iterable[str],
     target_only: Collection[str] = (),
+    skipped: Collection[str] = (),
 ) -> TranslatedAcls:
     """`topics`: the mirrored topics. `groups`: all groups of the source. `target_only`: topics of the target that are
-    no copies."""
+    no copies. `skipped`: selected topics that are not copied."""
+
+    def selects_topic(topic: str) -> bool:
+        return is_selected(definition, topic) and topic not in skipped
 
     def selects_group(group: str) -> bool:
         return matches(group, definition.groups) and not matches(group, definition.excluded_groups)
 
     selections = {
-        AclResource.TOPIC: _NameSelection(
-            definition.topics, definition.excluded_topics, topics, lambda topic: is_selected(definition, topic)
-        ),
+        AclResource.TOPIC: _NameSelection(definition.topics, definition.excluded_topics, topics, selects_topic),
         AclResource.GROUP: _NameSelection(
             definition.groups, definition.excluded_groups, list(filter(selects_group, groups)), selects_group
         ),

@@ -15,6 +15,7 @@ from logctl.client.admin.acls import create_acls, delete_acls, describe_acls
 from logctl.client.admin.groups import list_broker_groups
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster, refusal
+from logctl.client.service_topics import recognise_topics
 from logctl.common.errors import LogctlError, OperationFailed
 from logctl.security.acl_index import AclIndex
 from logctl.services.mirror.model.acl_rules import deny_first, is_deny, translate_acls
@@ -30,7 +31,7 @@ from logctl.services.mirror.model.control_json import ControlEntry, decode, enco
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.group_rules import is_followed
 from logctl.services.mirror.model.instance_status import MirrorProblem
-from logctl.services.mirror.model.names import HEARTBEATS_TOPIC, checkpoints_topic, state_topics
+from logctl.services.mirror.model.names import mirror_maker_topics, state_topics
 from logctl.services.mirror.model.topic_plan import TopicsPlan
 from logctl.wire.access_control import EVERY_NAME, AccessControlEntry, AclResource, PatternType
 
@@ -88,7 +89,7 @@ def plan_acls(
     target_only = set(narrowed.values()) if as_last_narrowed else _target_only(target, topics, deadline)
     groups = _groups(source, definition, deadline)
     effective = effective_acls(source, originals, deadline)
-    wanted = translate_acls(definition, effective, topics.partitions.keys(), groups, target_only)
+    wanted = translate_acls(definition, effective, topics.partitions.keys(), groups, target_only, topics.skipped)
     wanted, problems = for_target(target, wanted, deadline)
     made, listed = _stored(control, _MADE), _stored(control, _AT_FAILOVER)
     outlived = topics.outlived_copies()
@@ -153,8 +154,8 @@ def _target_only(target: Cluster, topics: TopicsPlan, deadline: Deadline) -> set
     """The mirror's state counts also before it exists. Its heartbeats and checkpoints are meant for clients."""
     definition, alias = topics.definition, topics.definition.source_alias
     names = {topic.name for topic in target.refresh(deadline, None).topics}.union(state_topics(definition.name))
-    names -= {HEARTBEATS_TOPIC, f"{alias}.{HEARTBEATS_TOPIC}", checkpoints_topic(alias)}
-    return names.difference(map(definition.target_topic, topics.partitions))
+    names.difference_update(map(definition.target_topic, topics.partitions))
+    return names.difference(recognise_topics(target, names.intersection(mirror_maker_topics(alias)), deadline))
 
 
 def surplus_acls(
@@ -166,7 +167,9 @@ def surplus_acls(
     groups = _groups(source, definition, deadline)
 
     def copied(cluster: Cluster, side: str) -> set[AccessControlEntry]:
-        found = translate_acls(definition, read_acls(cluster, side, deadline), topics.partitions, groups, target_only)
+        found = translate_acls(
+            definition, read_acls(cluster, side, deadline), topics.partitions, groups, target_only, topics.skipped
+        )
         return found.now | found.held_back
 
     return sorted(acl for acl in copied(target, "target") - copied(source, "source") if not is_deny(acl))

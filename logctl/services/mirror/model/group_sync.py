@@ -43,6 +43,7 @@ from logctl.services.mirror.model.group_rules import (
 from logctl.services.mirror.model.group_settings import group_settings_entries, read_group_settings
 from logctl.services.mirror.model.group_translator import GroupTranslator
 from logctl.services.mirror.model.mirror_maker_records import MirrorMakerTopics
+from logctl.services.mirror.model.service_selection import stored_names, withheld_topics
 from logctl.services.mirror.model.share_groups import group_obstacles, read_offsets, read_share_positions, share_names
 from logctl.services.mirror.model.source_history import SourceHistory
 
@@ -180,6 +181,8 @@ class GroupSync:
             offsets[group] = {partition: OffsetAndMetadata(share.offset) for partition, share in by_partition.items()}
         explain_denials(failures, "source")
         topics = {topic for committed in offsets.values() for topic, _ in committed}
+        stored = stored_names(self.read_control(deadline))
+        topics.difference_update(withheld_topics(source, self.definition, topics, stored, deadline))
         copies = {topic: copy for topic in topics if (copy := target_topic(self.definition, topic))}
         return [
             GroupTranslation(

@@ -2,19 +2,14 @@
 
 from __future__ import annotations
 
-import re
 from typing import Final
 
 from logctl.common.patterns import matches
 from logctl.services.mirror.model.definition import MirrorDefinition
-from logctl.services.mirror.model.names import HEARTBEATS_TOPIC, mirror_of_topic
+from logctl.services.mirror.model.names import mirror_of_topic
 from logctl.tier.names import METADATA_TOPIC
 
 _BROKER_TOPICS: Final = ("__consumer_offsets", "__transaction_state", "__share_group_state", "__cluster_metadata")
-_MIRROR_MAKER_TOPIC: Final = re.compile(rf"(.*\.)?(mm2-.*\.internal|checkpoints\.internal|{HEARTBEATS_TOPIC})")
-_SERVICE_TOPIC: Final = re.compile(
-    r"__.*|_schemas|_logctl_.*|_confluent.*|_redpanda.*|(.*[-_.])?connect([-_.].*)?[-_.](config|offset|status)(s|es)?"
-)
 
 
 def is_requested(definition: MirrorDefinition, topic: str) -> bool:
@@ -28,7 +23,7 @@ def is_never_copied(topic: str) -> bool:
 
 
 def skip_reason(definition: MirrorDefinition, topic: str) -> str | None:
-    """Why a requested topic is left out. The topic of a service is copied if the definition has its exact name."""
+    """Why a requested topic is left out by its name. `service_selection.py` judges the contents."""
     if is_never_copied(topic):
         return "the topic is internal, and its records are valid on one cluster only"
     if definition.has_prefix and f".{definition.target_alias}." in f".{topic}":
@@ -36,11 +31,6 @@ def skip_reason(definition: MirrorDefinition, topic: str) -> str | None:
             f"the topic's name marks it as mirrored from the target cluster (alias {definition.target_alias}); "
             "copying it back would be a loop"
         )
-    if topic not in definition.topics:
-        if _MIRROR_MAKER_TOPIC.fullmatch(topic):
-            return "the topic holds a mirror's heartbeats, checkpoints or state; to copy it, name it with --topic"
-        if _SERVICE_TOPIC.fullmatch(topic):
-            return "the topic holds the state of a service, such as Kafka Connect; to copy it, name it with --topic"
     return None
 
 

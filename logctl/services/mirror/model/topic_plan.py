@@ -20,6 +20,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.names import legal
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, refusal
+from logctl.client.service_topics import RecognisedTopic, recognise_topics
 from logctl.common.errors import AccessDenied, LogctlError
 from logctl.common.patterns import is_pattern
 from logctl.services.mirror.model import topic_stops
@@ -34,10 +35,12 @@ from logctl.services.mirror.model.copy_settings import (
 )
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.failback import OppositeMirror, first_positions, opposite_mirrors
-from logctl.services.mirror.model.names import mirror_names
+from logctl.services.mirror.model.names import mirror_maker_topics, mirror_names
+from logctl.services.mirror.model.other_mirrors import copies_of_other_sources
 from logctl.services.mirror.model.positions import read_positions
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause
 from logctl.services.mirror.model.selection import is_never_copied, is_requested, is_selected, skip_reason
+from logctl.services.mirror.model.service_selection import judge_topics, withheld_reason
 from logctl.services.mirror.model.topic_records import RecreatedSource, StoredTopic, stored_topics
 from logctl.services.mirror.model.topic_settings import (
     RETENTION_MS,
@@ -46,6 +49,7 @@ from logctl.services.mirror.model.topic_settings import (
     plan_settings,
     restamping,
 )
+from logctl.tier.names import TOPIC_SWITCH
 from logctl.wire import errors
 from logctl.wire.primitives import ZERO_UUID
 
@@ -87,6 +91,10 @@ class PlannedTopic:
     @property
     def is_new(self) -> bool:
         return self.target_id is None
+
+    @property
+    def is_tiered(self) -> bool:
+        return self.source_settings.values.get(TOPIC_SWITCH) == "true"
 
     def plan_settings(
         self, held_back: Mapping[str, str], memory: CopySettings | None, *, is_empty: bool = False
@@ -141,6 +149,24 @@ class TopicsPlan:
         deleted = [name for name, stop in self.stops.items() if stop.cause is StopCause.SOURCE_DELETED]
         recreated = [name for name, topic in self.topics.items() if topic.recreated is not None]
         return set(map(self.definition.target_topic, (*deleted, *recreated)))
+
+    def adopted(self) -> list[PlannedTopic]:
+        """The topics whose target topic exists without other records, and has not been this mirror's copy so far."""
+        owned = {stored.target_id for stored in self.stored.values()}
+        existing = (topic for topic in self.topics.values() if not topic.is_new and not topic.has_other_records)
+        return [topic for topic in existing if topic.target_id not in owned]
+
+    def tiering_warnings(self) -> list[str]:
+        """Return one sentence if tiered topics have copies that are not tiered."""
+        tiered = (topic for topic in self.topics.values() if topic.is_tiered)
+        copies = sorted(topic.target for topic in tiered if topic.target_settings.values.get(TOPIC_SWITCH) != "true")
+        if not copies:
+            return []
+        return [
+            f"the copies of tiered topics are not tiered, so all their records go to the target's disks: "
+            f"{', '.join(copies)}; create them there as tiered topics beforehand, or run "
+            f"`logctl tier enable {copies[0] if len(copies) == 1 else 'TOPIC...'}` on the target cluster"
+        ]
 
     def stop(self, topic: str, stop: PartitionStop) -> None:
         self.topics.pop(topic, None)
@@ -209,6 +235,7 @@ class _TopicPlanner:
         self._read_held_retention()
         self._read_target(missing)
         self._mark_other_records()
+        self._check_owners()
         self._plan_existing([topic for topic in self._plan.topics.values() if not topic.is_new])
         self._plan_new([topic for topic in self._plan.topics.values() if topic.is_new])
         return self._plan
@@ -235,6 +262,8 @@ class _TopicPlanner:
             if mirror.failed_over_ms is None or mirror.definition.has_prefix
             for name in mirror.copies
         }
+        listed = [name for name, topic in found.items() if topic.partitions]
+        judged = judge_topics(self._source, definition, listed, plan.stored, self._deadline)
         selected, missing = [], []
         for name in sorted(name for name in found if is_requested(definition, name)):
             topic, other = found[name], copied_by.get(name)
@@ -246,6 +275,8 @@ class _TopicPlanner:
                 plan.skipped[name] = (
                     f"mirror {other.name} copied the topic in the opposite direction; copying it back would loop"
                 )
+            elif name in judged:
+                self._withhold(topic, judged[name])
             elif topic.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
                 missing.append(name)
             elif topic.error_code == errors.TOPIC_AUTHORIZATION_FAILED:
@@ -261,6 +292,14 @@ class _TopicPlanner:
                     selected.append(topic)
         self._report_skipped()
         return selected, missing
+
+    def _withhold(self, topic: Any, recognised: RecognisedTopic) -> None:
+        """Skip a service's topic. Stop a topic that is only compacted and cannot be read."""
+        if recognised.error is None or recognised.has_sign:
+            self._plan.skipped[topic.name] = withheld_reason(recognised)
+        else:
+            self._plan.partitions[topic.name] = len(topic.partitions)
+            self._plan.stop(topic.name, topic_stops.unchecked(topic.name, recognised.error))
 
     def _report_skipped(self) -> None:
         """Topics that were asked for by name, and copies with a prefix on which the applications now write."""
@@ -367,6 +406,19 @@ class _TopicPlanner:
                 if ends.get(number) is None or firsts.get(number) != ends[number]:
                     position = self._positions.get((topic.source, number))
                     topic.has_other_records |= position is None or position.target_topic_id != topic.target_id
+
+    def _check_owners(self) -> None:
+        """Stop the topics whose copy's name is in use for MirrorMaker's records, or for another source topic."""
+        plan, definition = self._plan, self._definition
+        reserved = mirror_maker_topics(definition.source_alias)
+        taken = {topic.target: topic for topic in plan.topics.values() if topic.has_other_records}
+        for name, recognised in recognise_topics(self._target, taken.keys() & reserved, self._deadline).items():
+            if recognised.is_certain:
+                plan.stop(taken[name].source, topic_stops.taken_by_service(name, recognised.reason))
+        if adopted := plan.adopted():
+            owners = copies_of_other_sources(self._target, definition, self._deadline)
+            for topic in (topic for topic in adopted if topic.target_id in owners):
+                plan.stop(topic.source, topic_stops.taken_by_mirror(topic.target, owners[topic.target_id]))
 
     def _plan_existing(self, topics: list[PlannedTopic]) -> None:
         self._plan_settings(topics)

@@ -57,12 +57,31 @@ def harmful_setting(target_topic: str, harm: str, reason: str) -> PartitionStop:
     )
 
 
-def taken_by_mirror_maker(topic: str, target_topic: str, content: str) -> PartitionStop:
+def unchecked(topic: str, error: LogctlError) -> PartitionStop:
+    """A compacted source topic cannot be read, so it is unknown whether the topic holds a service's state."""
+    if isinstance(error, AccessDenied):
+        return refused(error, "Read", topic, "source")
+    return PartitionStop(
+        StopCause.SOURCE_DAMAGED,
+        f"topic {topic} cannot be read on the source cluster: {error.message}",
+        f"the mirror retries automatically; to copy the topic without a check of its records, add --topic {topic}",
+    )
+
+
+def taken_by_service(target_topic: str, reason: str) -> PartitionStop:
     return PartitionStop(
         StopCause.TARGET_UNSUITABLE,
-        f"topic {target_topic} on the target cluster holds {content}, and cannot take the records of topic {topic}",
-        f"this mirror no longer writes there; stop any other mirror that does, and delete topic {target_topic} on the "
-        f"target cluster; or {_EXCLUDE}",
+        f"topic {target_topic} on the target cluster cannot take the copy: {reason}",
+        f"this mirror no longer writes MirrorMaker's records there; stop any other mirror that does, and delete topic "
+        f"{target_topic} on the target cluster; or {_EXCLUDE}",
+    )
+
+
+def taken_by_mirror(target_topic: str, mirror: str) -> PartitionStop:
+    return PartitionStop(
+        StopCause.TARGET_UNSUITABLE,
+        f"topic {target_topic} on the target cluster is the copy that mirror {mirror} makes from another cluster",
+        f"copy the topic with a mirror that has --prefix, delete mirror {mirror}, or {_EXCLUDE}",
     )
 
 

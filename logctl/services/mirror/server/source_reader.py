@@ -30,6 +30,7 @@ from logctl.services.mirror.server import source_stops
 from logctl.services.mirror.server.batches import OutgoingBatch
 from logctl.services.mirror.server.batches_rewriter import BatchRewriter
 from logctl.services.mirror.server.source_cursor import SourceCursor
+from logctl.services.mirror.server.source_holes import HoleFinder
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 
@@ -43,6 +44,8 @@ _LINGER_S: Final = 0.05
 """The least time between Fetch requests to a leader that has no backlog: a trickle of records costs few requests."""
 _GROUPS_S: Final = 15.0
 """The time for reading the offsets of all groups, during which a transaction of the copier may be open."""
+_HOLE_SEARCH_S: Final = 3.0
+"""For how long the search for the end of damage may hold up the other partitions at a time."""
 _MISSING_S: Final = 1.0
 """For how long a topic must be unknown to count as deleted. A broker may be behind with its metadata."""
 
@@ -99,6 +102,8 @@ class SourceReader(PartitionFetcher[SourceCursor]):
         self._events: list[SourceBatches | SourceStopped] = []
         self._overtaken: dict[SourceCursor, int] = {}
         """Cursors in repartition topics that lie before the log's first offset, with that offset."""
+        self._damaged: list[SourceCursor] = []
+        self._holes = HoleFinder(cluster)
         self.assign(partitions)
 
     @property
@@ -146,6 +151,8 @@ class SourceReader(PartitionFetcher[SourceCursor]):
             self._receive(0.0 if self._events else wait.left_s)
             if self._overtaken:
                 self._pass_purged()
+            while self._damaged:
+                self._stop_damaged(self._damaged.pop())
             if self._events or wait.expired:
                 self._dispatch()
                 events, self._events = self._events, []
@@ -230,9 +237,23 @@ class SourceReader(PartitionFetcher[SourceCursor]):
         if code == errors.TOPIC_AUTHORIZATION_FAILED:
             self._stop(cursor, source_stops.not_authorized(cursor.partition))
         elif code == errors.CORRUPT_MESSAGE:
-            self._stop(cursor, source_stops.unreadable(cursor.partition, cursor.position))
+            self._damaged.append(cursor)
         else:
             self._delay([cursor], refusal(f"partition {cursor.partition[1]} of {cursor.partition[0]}", code))
+
+    def _stop_damaged(self, cursor: SourceCursor) -> None:
+        """While in doubt, the refused offset is the one before the read position, which was copied already."""
+        if not self._is_current(cursor):
+            return
+        try:
+            hole = self._holes.find(cursor.partition, cursor.fetch_offset, Deadline(_HOLE_SEARCH_S))
+        except LogctlError as error:
+            self._delay([cursor], error)
+            return
+        if hole.next_offset <= cursor.offset:
+            cursor.is_in_doubt = False
+        else:
+            self._stop(cursor, source_stops.unreadable(cursor.partition, cursor.position, hole))
 
     def _on_expired(self, cursor: SourceCursor, first_offset: int) -> None:
         if cursor.offset == first_offset:  # only the batch to compare is gone

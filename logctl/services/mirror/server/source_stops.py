@@ -13,6 +13,7 @@ from logctl.services.mirror.model.definition import MirroredTopic
 from logctl.services.mirror.model.group_offsets import named_groups
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause, UnmatchedRecords
 from logctl.services.mirror.server.batches_rewriter import DamagedRecords, OversizedRecord
+from logctl.services.mirror.server.source_holes import SourceHole
 
 TOMBSTONES_GIVEN_UP: Final = 0
 """As `caught_up_ms`: the operator has accepted the loss of tombstones, until the copy reaches the source's end."""
@@ -117,13 +118,19 @@ def damaged(partition: TopicPartition, position: CopyPosition, fault: DamagedRec
     )
 
 
-def unreadable(partition: TopicPartition, position: CopyPosition) -> PartitionStop:
+def unreadable(partition: TopicPartition, position: CopyPosition, hole: SourceHole) -> PartitionStop:
     """The broker itself has found the damage, and sends no batch."""
+    offsets = _offsets(position.source_offset, hole.next_offset)
+    problem = f"the source cluster reports a corrupt log at {offsets} of {_named(partition)}"
+    repair = "make an undamaged replica the leader of the source partition, or repair the partition's log"
+    if hole.is_remote:
+        problem = f"the source cluster's remote storage lacks {offsets} of {_named(partition)}, or holds a damaged copy"
+        repair = f"run `logctl tier verify {partition[0]}` on the source cluster, and restore the objects that it names"
     return PartitionStop(
         StopCause.SOURCE_DAMAGED,
-        f"the source cluster reports a corrupt log at offset {position.source_offset} of {_named(partition)}",
-        "make an undamaged replica the leader of the source partition, or repair the partition's log; "
-        "the mirror then continues copying",
+        problem,
+        f"{repair}; the mirror then continues copying; or {_resume(partition)} to skip {offsets}",
+        _skipped_to(position, hole.next_offset, -1),
     )
 
 

@@ -117,6 +117,7 @@ class TopicFollower:
                     f"Topic {topic.target} on the target cluster keeps {setting}={copy}: the source's value {source} "
                     f"would delete copied records, and waits for `logctl mirror resume {name}`"
                 )
+        lines.update(f"Warning: {warning}" for warning in plan.tiering_warnings())
         for line in sorted(lines - self._left_out):
             self._log(line)
         self._left_out = lines

@@ -56,7 +56,7 @@ def operations(side: MirrorSide, topic: str) -> set[str]:
 
 def test_a_dry_run_writes_nothing_and_counts_what_is_left(pair: ClusterPair) -> None:
     pair.source.create("dry", 2, {"retention.ms": "-1", "message.timestamp.type": "LogAppendTime"})
-    pair.source.create("dry.heartbeats")
+    pair.source.create("dry.heartbeats", 1, {"cleanup.policy": "compact"})
     pair.source.fill("dry", 30)
     pair.source.logctl("group", "reset", "readers", "--topic", "dry", "--to-earliest", "--yes")
     before = pair.source.topics(), pair.target.topics()

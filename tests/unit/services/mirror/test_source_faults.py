@@ -79,7 +79,8 @@ def test_a_passing_error_loses_no_record(logs: ScriptedLogs, read: Reading, trou
 def test_a_refusal_stops_until_its_cause_ends(logs: ScriptedLogs, read: Reading, code: int, cause: StopCause) -> None:
     logs.troubles.append(code)
     stop = read.until_stop()
-    assert (stop.cause, stop.resumed, read.events) == (cause, None, [])
+    assert (stop.cause, read.events) == (cause, [])
+    assert (stop.resumed and stop.resumed.source_offset) == (1 if cause is StopCause.SOURCE_DAMAGED else None)
     read.reader.seek(("t", 0), start_at())
     read.until_offset(3)
 

@@ -19,15 +19,6 @@ UNLIMITED = str(2**63 - 1)
 TYPE, AFTER = "message.timestamp.type", "message.timestamp.after.max.ms"
 
 
-@pytest.mark.parametrize(
-    "topic",
-    ["_schemas", "__x", "connect-offsets", "_logctl_sql_status", "heartbeats", "c.heartbeats", "mm2-status.c.internal"],
-)
-def test_the_topic_of_a_service_is_copied_only_by_its_exact_name(topic: str) -> None:
-    assert not is_selected(ALL, topic)
-    assert is_selected(ALL._replace(topics=(topic,)), topic)
-
-
 @pytest.mark.parametrize("topic", ["__consumer_offsets", "__transaction_state", "__mirror.c.positions"])
 def test_an_internal_topic_is_never_copied(topic: str) -> None:
     assert not is_selected(ALL._replace(topics=(topic,)), topic)

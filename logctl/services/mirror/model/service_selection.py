@@ -1,0 +1,43 @@
+"""Which selected topics a mirror leaves behind, because they hold a service's state, or may hold it.
+
+A topic is judged only until the mirror has stored its record: a topic that is copied stays copied, whatever is written
+to it later. A topic that the definition names exactly is not judged.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.client.service_topics import RecognisedTopic, recognise_topics
+from logctl.services.mirror.model.control import MirrorControl
+from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.selection import is_selected
+
+
+def stored_names(control: MirrorControl) -> Collection[str]:
+    """Return the source topics that the mirror has begun to copy, without decoding their records."""
+    return control.with_prefix("topic/").keys()
+
+
+def judge_topics(
+    source: Cluster, definition: MirrorDefinition, topics: Iterable[str], copied: Collection[str], deadline: Deadline
+) -> dict[str, RecognisedTopic]:
+    """Return those of the topics that are not to be copied now. `copied`: the topics that have a stored record."""
+    named = set(definition.topics)
+    new = [topic for topic in topics if topic not in copied and topic not in named and is_selected(definition, topic)]
+    return recognise_topics(source, new, deadline)
+
+
+def withheld_topics(
+    source: Cluster, definition: MirrorDefinition, topics: Iterable[str], copied: Collection[str], deadline: Deadline
+) -> dict[str, RecognisedTopic]:
+    """Return those of the topics that the mirror skips. An unreadable topic without any sign of a service is not among
+    them: the mirror reports that topic as stopped."""
+    judged = judge_topics(source, definition, topics, copied, deadline)
+    return {topic: recognised for topic, recognised in judged.items() if recognised.has_sign}
+
+
+def withheld_reason(recognised: RecognisedTopic) -> str:
+    return f"{recognised.reason}; to copy it, name it with --topic"
