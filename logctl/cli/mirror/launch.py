@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager, suppress
-from functools import cached_property
+from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Final
 
 import typer
@@ -23,8 +23,8 @@ from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import Declined, LogctlError, OperationFailed, PartialFailure, UsageError
 from logctl.common.patterns import is_pattern, may_be_pattern
-from logctl.services.mirror.model.account import AccountKind
-from logctl.services.mirror.model.control import read_control
+from logctl.services.mirror.model.account import AccountKind, SourceAccount
+from logctl.services.mirror.model.control import MirrorControl, read_control
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.group_rules import GroupVerdict
 from logctl.services.mirror.model.instance_status import MirrorProblem
@@ -67,8 +67,9 @@ def prepare_mirror(
     def main(service: Service) -> None:
         from logctl.services.mirror.server.supervisor import copy_once, serve
 
-        with _registries(source, target) as schemas:
-            settings = MirrorSettings(requested, _mirror_source(source), timing, rate, schemas)
+        with _sessions(source, target) as for_schemas, _sessions(source, target) as for_account:
+            schemas, read_account = _RegistrySchemas(*for_schemas), partial(_read_account, *for_account)
+            settings = MirrorSettings(requested, _mirror_source(source), timing, rate, schemas, read_account)
             if once:
                 result = copy_once(service, settings)
                 _warn_of_transactions(source, result, launch.timeout_s)
@@ -180,12 +181,20 @@ class _RegistrySchemas:
 
 
 @contextmanager
-def _registries(source: ServiceCall, target: ServiceCall) -> Iterator[_RegistrySchemas]:
+def _sessions(source: ServiceCall, target: ServiceCall) -> Iterator[tuple[Session, Session]]:
     with (
         session_with(source.connection_settings, source.target, _REGISTRY_TIMEOUT_S) as reading,
         session_with(target.connection_settings, target.target, _REGISTRY_TIMEOUT_S) as writing,
     ):
-        yield _RegistrySchemas(reading, writing)
+        yield reading, writing
+
+
+def _read_account(
+    reading: Session, writing: Session, definition: MirrorDefinition, control: MirrorControl, deadline: Deadline
+) -> SourceAccount:
+    from logctl.services.mirror.admin.account import source_account
+
+    return source_account(reading.until(deadline), writing.until(deadline), definition, control)
 
 
 def _summarize(mirror: str, result: PassResult) -> None:
@@ -199,6 +208,7 @@ def _summarize(mirror: str, result: PassResult) -> None:
         "offset\n"
     )
     _summarize_groups(result)
+    _summarize_account(mirror, result.account)
     failures = stop_sentences(result.stops)
     failures += ["; ".join(filter(None, (problem, advice))) for _, problem, advice in result.problems]
     for sentence in failures[:_SHOWN_FAILURES]:
@@ -233,6 +243,18 @@ def _warn_of_transactions(source: ServiceCall, result: PassResult, timeout_s: fl
     for name, labels in list(places.items())[:_SHOWN_FAILURES]:
         output.warn(neutral(f"not copied, because {name} was open on the source cluster: {listed(labels, 10)}"))
     output.note("run the mirror again after the transactions have ended; `logctl txn producers --open` shows them")
+
+
+def _summarize_account(mirror: str, account: SourceAccount | None) -> None:
+    from logctl.services.mirror.admin.account_report import account_lines, undecided_warning
+
+    command = f"`logctl mirror account {mirror}`"
+    if account is None:
+        output.warn(f"the account of the source cluster could not be read; {command} reads it again")
+        return
+    output.write("".join(f"{neutral(line)}\n" for line in account_lines(account, command)))
+    if warning := undecided_warning(account):
+        output.warn(neutral(warning))
 
 
 def _summarize_groups(result: PassResult) -> None:

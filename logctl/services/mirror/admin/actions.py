@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from functools import partial
 from itertools import chain
 from typing import Any, Final
 
@@ -15,12 +16,15 @@ from logctl.client.deadline import Backoff, Deadline, now_ms
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError, OperationFailed, StalePlan
+from logctl.services.mirror.admin.account import mirror_account
+from logctl.services.mirror.admin.account_report import left_out_sentence
 from logctl.services.mirror.admin.catch_up import CatchUp, FailoverRefused
 from logctl.services.mirror.admin.delete import delete_mirror
 from logctl.services.mirror.admin.failover import MoveGroupsArguments, StopArguments, refuse_groups, source_for_failover
 from logctl.services.mirror.admin.finding import FoundMirror, read_mirror
 from logctl.services.mirror.admin.groups import by_group, group_exceptions, group_loss, is_movable
 from logctl.services.mirror.admin.held_back import held_back_digest, held_back_plans
+from logctl.services.mirror.admin.left_behind import record_decision, settle_account
 from logctl.services.mirror.admin.partition_progress import running_statuses
 from logctl.services.mirror.admin.resume import accept_stops
 from logctl.services.mirror.admin.setting_decisions import decide_settings
@@ -46,14 +50,13 @@ _REPEAT: Final = "repeat `logctl mirror failover`"
 def _stop(session: Session, arguments: StopArguments, dry: bool) -> Outcomes | RunningAction:
     check_mirror_name(arguments["mirror"])
     quiet_s = None if arguments["source_lost"] else float(arguments["quiet_s"])
-    name, digest = arguments["mirror"], arguments["held_back"]
-    return {} if dry else _stopping(session, name, arguments["source"], quiet_s, digest)
+    return {} if dry else _stopping(session, arguments, quiet_s)
 
 
-def _stopping(
-    session: Session, name: str, source_name: str | None, quiet_s: float | None, digest: str
-) -> RunningAction:
-    """`quiet_s` is None if the source is lost. `digest`: of the held-back settings and ACLs in the plan."""
+def _stopping(session: Session, arguments: StopArguments, quiet_s: float | None) -> RunningAction:
+    """`quiet_s` is None if the source is lost."""
+    name, source_name, digest = arguments["mirror"], arguments["source"], arguments["held_back"]
+    settle = partial(settle_account, session, name, source_name, arguments.get("left", []))
     target, deadline = session.cluster, session.deadline
     mirror, writer = read_mirror(target, name, deadline), ControlWriter(target, name)
     stage = failover_stage(mirror.control)
@@ -61,6 +64,7 @@ def _stopping(
     if stage is FailoverStage.STOPPED:
         return {}
     if quiet_s is None:
+        settle(None)
         writer.write_phase(MirrorPhase(now_ms(), is_source_lost=True), deadline)
         fence_slots(target, name, deadline)
     else:
@@ -69,7 +73,7 @@ def _stopping(
         if stage is FailoverStage.ACTIVE:
             yield from catch_up.wait(quiet_s, deadline)
             refuse_groups(name, plan_groups(source, target, mirror.definition, deadline))
-            deadline.renew()
+            settle(reading)
             _refuse_stale(_unstopped_control(target, name, deadline), digest)
             writer.write_phase(MirrorPhase(now_ms()), deadline)
         try:
@@ -77,6 +81,7 @@ def _stopping(
             if (state := catch_up.check(deadline, is_fenced=True)).pending:
                 raise catch_up.refusal(state.pending, state.hint)
             refuse_groups(name, plan_groups(source, target, mirror.definition, deadline, settled=True))
+            settle(reading)
         except FailoverRefused as refused:
             deadline.renew()
             writer.write_phase(MirrorPhase(), deadline)
@@ -231,13 +236,16 @@ def _complete(session: Session, arguments: MirrorArguments, dry: bool) -> Outcom
             raise OperationFailed(message, _REPEAT)
         backoff.pause(patience)
     write_stage(cluster, name, FailoverStage.COMPLETE, control.phase, deadline)
-    return explained(failover_resource(name), f"mirror {name} has failed over: start the clients on the target cluster")
+    left_out = left_out_sentence(mirror_account(session, read_mirror(cluster, name, deadline), None))
+    sentence = f"mirror {name} has failed over: start the clients on the target cluster"
+    return explained(failover_resource(name), "; ".join(filter(None, (sentence, left_out))))
 
 
 ACTIONS: Final = {
     "stop": _stop,
     "move_groups": _move_groups,
     "complete": _complete,
+    "leave": record_decision,
     "resume": accept_stops,
     "decide": decide_settings,
     "delete": delete_mirror,

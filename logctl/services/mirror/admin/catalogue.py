@@ -9,6 +9,7 @@ from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.admin.listings.listing import View
+from logctl.services.mirror.admin.account_listing import SOURCE_ACCOUNT
 from logctl.services.mirror.admin.listing import (
     MIRROR_GROUPS,
     MIRROR_STATUS,
@@ -81,6 +82,32 @@ def status(
     return mirror_status(session, mirror, source, topics, by_partition=partitions, is_source_lost=source_lost)
 
 
+@read(SOURCE_ACCOUNT, example="--to new\n--to new --status left_behind -o wide")
+def account(
+    session: Session,
+    mirror: _Mirror = None,
+    *,
+    source: _Source = None,
+    kind: Annotated[
+        Literal["topic", "group", "acl", "user", "quota", "subject"] | None, Argument("Show only items of this kind.")
+    ] = None,
+    status: Annotated[
+        Literal["copied", "excluded", "left_behind"] | None, Argument("Show only items with this status.")
+    ] = None,
+    source_lost: Annotated[
+        bool, Argument("Do not connect to the source cluster; show the account that the mirror last stored.")
+    ] = False,
+) -> View:
+    """List every topic, group, ACL, user, quota and schema subject of the source: copied, excluded, or left behind.
+
+    An item is excluded by a rule of the operator, such as --exclude. For an item that is left behind, -o wide shows the
+    cause and the remedy.
+    """
+    from logctl.services.mirror.admin.account_view import list_account
+
+    return list_account(session, mirror, source, kind, status, source_lost)
+
+
 @read(MIRROR_GROUPS, example="--to new\n--to new --group billing --source-lost", watch=Repeat())
 def groups(
     session: Session,
@@ -150,7 +177,7 @@ def verify(
 
 
 @change(
-    actions="mirror.stop mirror.move_groups mirror.complete",
+    actions="mirror.stop mirror.move_groups mirror.complete mirror.leave",
     risk=Risk.DESTRUCTIVE,
     example={"mirror": "old"},
     restricted_by=("mirror",),
@@ -170,6 +197,14 @@ def failover(
             "DURATION",
         ),
     ] = None,
+    leave: Annotated[
+        tuple[str, ...],
+        Argument(
+            "Fail over without this topic or group that the mirror leaves behind, such as topic:_schemas or "
+            "'group:console-*'.",
+            "KIND:NAME",
+        ),
+    ] = (),
 ) -> Unresolved:
     """Stop a mirror permanently, and move the consumer groups to the target.
 
@@ -177,10 +212,13 @@ def failover(
     mirror, commits each group's translated offsets, and applies the settings and ACLs that were held back. While it
     waits, --timeout limits the time without progress. With --source-lost it does not wait, and reports for each group
     how many records may be read again or are lost. A repeated command completes an interrupted failover.
+
+    The command refuses while a selected topic with records, or a selected group with offsets, is left behind, until
+    --leave names it. `logctl mirror account` lists these items.
     """
     from logctl.services.mirror.admin.failover import FailOverMirror
 
-    return FailOverMirror(mirror, source, source_lost, quiet_period)
+    return FailOverMirror(mirror, source, source_lost, quiet_period, leave)
 
 
 @change(actions="mirror.resume mirror.decide", risk=Risk.DESTRUCTIVE, example={"topics": ["orders:3"]})

@@ -15,6 +15,8 @@ from logctl.admin.listings.units import time_text
 from logctl.admin.wording import counted, listed
 from logctl.common.durations import parse_duration_s
 from logctl.common.errors import DeadlineExceeded, Unreachable, UsageError
+from logctl.services.mirror.admin.account import mirror_account
+from logctl.services.mirror.admin.account_report import account_lines, account_warnings
 from logctl.services.mirror.admin.catch_up import FOLLOW_HINT, CatchUp, FailoverRefused
 from logctl.services.mirror.admin.finding import FoundMirror, find_mirror, kept_source, read_mirror
 from logctl.services.mirror.admin.group_handover import handover_plans
@@ -24,6 +26,13 @@ from logctl.services.mirror.admin.held_back import (
     held_back_digest,
     held_back_plans,
     wait_for_last_changes,
+)
+from logctl.services.mirror.admin.left_behind import (
+    LeaveArguments,
+    chosen_items,
+    leave_labels,
+    parse_leave,
+    refuse_undecided,
 )
 from logctl.services.mirror.admin.partition_progress import running_statuses
 from logctl.services.mirror.admin.setting_reports import waiting_lines
@@ -38,6 +47,8 @@ from logctl.services.mirror.admin.states import (
     joined_plans,
 )
 from logctl.services.mirror.admin.status import mirror_problems, reported_losses
+from logctl.services.mirror.model.account import ItemKey, SourceAccount
+from logctl.services.mirror.model.account_records import left_items
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.group_rules import unmoved_groups
 from logctl.services.mirror.model.group_sync import GroupsPlan, plan_groups
@@ -53,6 +64,8 @@ class FailoverArguments(MirrorArguments):
 class StopArguments(FailoverArguments):
     held_back: str  # the digest of the held-back settings and ACLs
     quiet_s: NotRequired[float]  # unless the source is lost
+    left: NotRequired[list[str]]  # the items of --leave, as KIND:NAME
+    diff: NotRequired[list[str]]  # the account of the source
 
 
 class MoveGroupsArguments(FailoverArguments):
@@ -66,6 +79,7 @@ class FailOverMirror(NamedTuple):
     source: str | None = None
     is_source_lost: bool = False
     quiet_period: str | None = None
+    leave: tuple[str, ...] = ()
 
     def check(self) -> None:
         for option, value in (("--from", self.source), ("--quiet-period", self.quiet_period)):
@@ -74,6 +88,7 @@ class FailOverMirror(NamedTuple):
                 raise UsageError(f"{option} cannot be combined with --source-lost", hint)
         if self.quiet_period is not None:
             parse_duration_s(self.quiet_period)
+        parse_leave(self.leave)
 
     def resolve(self, session: Session) -> PlannedMirrorChange:
         target, deadline, mirror = session.cluster, session.deadline, find_mirror(session, self.mirror)
@@ -81,13 +96,15 @@ class FailOverMirror(NamedTuple):
         title = f"fail over mirror {name}"
         if stage is FailoverStage.COMPLETE:
             note = f"mirror {name} already failed over to the target cluster at {time_text(phase.failed_over_ms)}"
-            return PlannedMirrorChange(Plan(title, notes=(note,)))
+            steps = self._late_steps(session, mirror)
+            return PlannedMirrorChange(Plan(title, steps=steps, notes=() if steps else (note,)))
         is_source_lost = self.is_source_lost or phase.is_source_lost
         arguments: FailoverArguments = {"mirror": name, "source": self.source, "source_lost": is_source_lost}
         reading = None if is_source_lost else source_for_failover(session, mirror.definition, self.source)
         source = None if reading is None else reading.cluster
         groups = plan_groups(source, target, mirror.definition, deadline)
-        warnings = _loss_warnings(session, mirror) if source is None else []
+        account, left = self._decided_account(session, mirror, reading)
+        warnings = [*(_loss_warnings(session, mirror, account) if source is None else ()), *account_warnings(account)]
         warnings += [f"{subject}: {error.message}" for subject, error in groups.failures.items()]
         if reading is not None and stage is FailoverStage.ACTIVE:
             refuse_groups(name, groups, is_copied=False)
@@ -100,7 +117,9 @@ class FailOverMirror(NamedTuple):
         warnings += [*waiting_lines(mirror.control), *acl_warnings(source, target, mirror, deadline)]
         digest = held_back_digest(mirror.control)
         stopping = StopArguments(mirror=name, source=self.source, source_lost=is_source_lost, held_back=digest)
-        stops = () if stage is FailoverStage.STOPPED else (self._stop_step(stopping),)
+        stopping["left"] = leave_labels(left)
+        stopping["diff"] = account_lines(account, f"`logctl mirror account {name}`")
+        stops = self._late_steps(session, mirror) if stage is FailoverStage.STOPPED else (self._stop_step(stopping),)
         plans = [
             Plan("", steps=stops, warnings=tuple(warnings)),
             _groups_plan(mirror, groups, arguments),
@@ -109,6 +128,29 @@ class FailOverMirror(NamedTuple):
             _completion_plan(name, stage),
         ]
         return PlannedMirrorChange(joined_plans(title, plans))
+
+    def _decided_account(
+        self, session: Session, mirror: FoundMirror, reading: Session | None
+    ) -> tuple[SourceAccount, set[ItemKey]]:
+        """The account with the operator's decisions, and the items that are left. Raises FailoverRefused for an
+        undecided item, unless the mirror has stopped for good."""
+        account = mirror_account(session, mirror, reading)
+        left = left_items(mirror.control) | chosen_items(account, self.leave)
+        if failover_stage(mirror.control) < FailoverStage.STOPPED:
+            refuse_undecided(session, mirror.definition, account, left, self.source, is_source_lost=reading is None)
+        session.deadline.renew()
+        return account.leaving(left), left
+
+    def _late_steps(self, session: Session, mirror: FoundMirror) -> tuple[Step, ...]:
+        """The step that records --leave for a mirror that has stopped for good, such as one of an earlier release."""
+        if not self.leave:
+            return ()
+        is_lost = self.is_source_lost or (mirror.control.phase.is_source_lost and self.source is None)
+        reading = None if is_lost else source_for_failover(session, mirror.definition, self.source)
+        labels = leave_labels(self._decided_account(session, mirror, reading)[1] - left_items(mirror.control))
+        sentence = f"record the decision to leave {listed(labels, 10)} on the source cluster"
+        arguments = LeaveArguments(mirror=mirror.name, left=labels)
+        return (Step("mirror.leave", sentence, arguments, about=(failover_resource(mirror.name),)),) if labels else ()
 
     def _stop_step(self, arguments: StopArguments) -> Step:
         name = arguments["mirror"]
@@ -154,8 +196,8 @@ def _completion_plan(name: str, stage: FailoverStage) -> Plan:
     return Plan("", (change,), (step,), wants=SnapshotRequest(resources=(resource,)))
 
 
-def _loss_warnings(session: Session, mirror: FoundMirror) -> list[str]:
-    warnings = reported_losses(session, mirror)
+def _loss_warnings(session: Session, mirror: FoundMirror, account: SourceAccount) -> list[str]:
+    warnings = reported_losses(session, mirror, account)
     running = running_statuses(mirror.control)
     if running and not any(status.away for status in running):
         warnings.append("the mirror still reaches the source cluster; leave out --source-lost to lose no records")

@@ -8,6 +8,7 @@ from typing import Annotated, Any, Final, TypedDict
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, count, duration, frequency, moment, plain, rate
 from logctl.admin.listings.listing import Listing, OfCluster
 from logctl.admin.listings.units import count_text
+from logctl.services.mirror.admin.account_listing import WithAccounts
 
 
 class ListedMirror(TypedDict):
@@ -177,7 +178,7 @@ MIRROR_STATUS: Final = Listing(
         plain("PROBLEM", "problem", wide=True, prose=True),
         plain("ADVICE", "advice", wide=True, prose=True),
     ),
-    also=OfCluster,
+    also=WithAccounts,
 )
 MIRROR_GROUPS: Final = Listing(
     "groups",

@@ -58,6 +58,14 @@ class SchemasPlan(NamedTuple):
         return import_order([entry for gap in self.gaps for entry in gap.missing])
 
 
+class SubjectState(NamedTuple):
+    """`uncopied_topic`: the topic with which the subject stays on the source. `conflict`: why it cannot be copied."""
+
+    uncopied_topic: str | None = None
+    conflict: str = ""
+    lacks_versions: bool = False
+
+
 def mirror_registries(
     source: Session, target: Session, deadline: Deadline
 ) -> tuple[SchemaRegistryClient, SchemaRegistryClient]:
@@ -132,6 +140,26 @@ class SchemaCopier:
         usable = {name: gap for name, gap in gaps.items() if gap.subject.name not in problems}
         levels, ids = _levels(source, target, usable), ids_by_context(chain.from_iterable(stored.values()))
         return SchemasPlan(len(subjects), list(usable.values()), levels, [*problems.values()], ids)
+
+
+def subject_states(
+    reading: Session, writing: Session, definition: MirrorDefinition, topics: Collection[str]
+) -> dict[str, SubjectState]:
+    """Every subject of the source. Only a subject that the target does not have verbatim takes requests of its own."""
+    source, target = mirror_registries(reading, writing, writing.deadline)
+    stored, present = (
+        versions_by_subject(registry, lambda line: writing.deadline.renew(), deleted=True)
+        for registry in (source, target)
+    )
+    subjects = _read_subjects(source, stored, definition, topics)
+    comparison = ExportComparison(target, RegistryExport(list(subjects.values()), {}))
+    gaps = {name: comparison.gap(copy) for name, copy in subjects.items() if present.get(copy.name) != copy.versions}
+    conflicts = _conflicts(gaps.values())
+    states = {name: SubjectState(_topic_of(name, topics)) for name in stored if not is_placeholder(name)}
+    for name, copy in subjects.items():
+        conflict = conflicts[copy.name].problem if copy.name in conflicts else ""
+        states[name] = SubjectState(None, conflict, name in gaps and bool(gaps[name].missing))
+    return states
 
 
 def _read_subjects(

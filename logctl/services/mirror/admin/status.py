@@ -17,10 +17,14 @@ from logctl.client.routing import Cluster
 from logctl.common.durations import record_age_ms
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed, UsageError
 from logctl.common.patterns import matches, report_listed
+from logctl.services.mirror.admin.account import mirror_account
+from logctl.services.mirror.admin.account_listing import ListedAccount
+from logctl.services.mirror.admin.account_report import account_document, account_lines, loss_with_account
 from logctl.services.mirror.admin.backlog import MirrorBacklog, count_backlog
 from logctl.services.mirror.admin.finding import (
     FoundMirror,
     UndefinedMirror,
+    kept_source,
     mirror_name,
     names_of_mirrors,
     reachable_source,
@@ -39,6 +43,7 @@ from logctl.services.mirror.admin.partition_progress import (
 )
 from logctl.services.mirror.admin.setting_reports import copy_settings, own_setting_lines, waiting_lines
 from logctl.services.mirror.admin.states import FailoverStage, failover_stage
+from logctl.services.mirror.model.account import SourceAccount
 from logctl.services.mirror.model.control import ACCEPTED_ADVICE, MirrorControl, is_accepted
 from logctl.services.mirror.model.control_json import UnreadableControl
 from logctl.services.mirror.model.copy_settings import CopySettings
@@ -67,6 +72,7 @@ class _MirrorFigures:
         self._patterns = patterns or ("*",)
         self._positions = read_positions(session.cluster, mirror.name, session.deadline)
         self._logs = SourceLogs({}, {}, frozenset(), {}, False)
+        self._is_compared = False
         self._backlogs: dict[TopicPartition, MirrorBacklog] = {}
         self._settings = copy_settings(mirror.control)
         self.lost: dict[TopicPartition, PartitionStop] = {}
@@ -107,7 +113,17 @@ class _MirrorFigures:
             if (start := bounds.copy_start(self._position(partition))) < bounds.stable
             if matches(partition[0], self._patterns)
         }
-        self._backlogs = count_backlog(source, spans, session.deadline)
+        self._backlogs, self._is_compared = count_backlog(source, spans, session.deadline), True
+
+    def account(self, source: str | None) -> SourceAccount:
+        """The stored account, unless `compare` has read the source. `source`: the value of --from."""
+        session, holds = self._session, dict.fromkeys((topic for topic, _ in self._logs.bounds), False)
+        holds.update((topic, True) for (topic, _), bounds in self._logs.bounds.items() if bounds.first < bounds.end)
+        known = {topic: None if topic in self._logs.failures else has for topic, has in holds.items()}
+        if self._is_compared:
+            session.deadline.renew()
+            return mirror_account(session, self.mirror, kept_source(session, self.mirror.definition, source), known)
+        return mirror_account(session, self.mirror, None)
 
     def partitions(self) -> set[TopicPartition]:
         return {*known_partitions(self.mirror, self._positions), *self._logs.bounds}
@@ -306,6 +322,7 @@ def mirror_status(
     names = [mirror_name(session, name)] if is_one else names_of_mirrors(session.cluster, session.deadline)
     items: list[ListedMirrorTopic] = []
     errors: dict[str, LogctlError] = {}
+    accounts: list[ListedAccount] = []
     topics: set[str] = set()
     has_failed = False
     for each in names:
@@ -314,6 +331,7 @@ def mirror_status(
             figures.check_copies()
             if not is_source_lost and (cluster := reachable_source(session, figures.mirror, source)):
                 figures.compare(cluster)
+            account = figures.account(source)
         except LogctlError as error:
             is_undefined = isinstance(error, UndefinedMirror)
             if is_one or (len(names) == 1 and not is_undefined):
@@ -329,28 +347,29 @@ def mirror_status(
         has_failed |= bool(_reported_problems(figures.mirror.control))
         errors.update((f"{each}/{topic}", error) for topic, error in figures.failures.items())
         items += rows if by_partition else _by_topic(rows)
-        for line in _notes(figures, rows):
+        accounts.append(account_document(account, each))
+        for line in _notes(figures, rows, account):
             session.front_end.note(line)
     if not errors:
         report_listed(patterns, topics, "mirrored topic", session.front_end.warn if items else lambda sentence: None)
     if patterns and not items and not errors:
         hint = "use the names that the topics have on the source cluster"
         raise OperationFailed(f"no mirrored topic matches {listed(patterns)}", hint)
-    view = MIRROR_STATUS.view(items, errors)
+    view = MIRROR_STATUS.view(items, errors, accounts=accounts)
     no_mirror = "this cluster is not the target of any mirror; select another cluster with --to"
     empty = "no topic is mirrored" if names else no_mirror
     has_failed |= any(item["stopped"] for item in items)
     return view._replace(outcome="failed" if has_failed else "ok", empty=empty)
 
 
-def _notes(figures: _MirrorFigures, rows: Sequence[ListedMirrorTopic]) -> list[str]:
-    """The state of the mirror, its loss at a failover, its problems, and the first stop of each topic."""
+def _notes(figures: _MirrorFigures, rows: Sequence[ListedMirrorTopic], account: SourceAccount) -> list[str]:
+    """The state of the mirror, its loss at a failover, its problems, the first stop of each topic, and the account."""
     name, failed_over_ms = figures.mirror.name, figures.mirror.control.phase.failed_over_ms
     state = f"runs with {counted(len(figures.running), 'instance')}" if figures.running else "has no running instance"
     if failed_over_ms is not None:
         state = f"failed over at {time_text(failed_over_ms)}"
     present = [row for row in _with_source(rows) if row["topic"] not in figures.deleted_topics]
-    loss = f"; {_loss(_summed(present), failed_over_ms is not None)}" if present else ""
+    loss = f"; {_loss(_summed(present), failed_over_ms is not None, account)}" if present else ""
     if loss and any(row["cause"] == StopCause.RECORDS_LEFT_OUT.value for row in rows):
         loss += "; the target also lacks older records, from before the offsets at which this mirror started"
     notes = [f"mirror {name} {state}{loss}"]
@@ -366,22 +385,23 @@ def _notes(figures: _MirrorFigures, rows: Sequence[ListedMirrorTopic]) -> list[s
     if len(stopped) > _MAX_NOTED_STOPS:
         topics = counted(len(stopped), "topic")
         notes.append(f"mirror {name} has stopped copying partitions of {topics}: -o wide shows each problem")
-    return notes
+    return [*notes, *account_lines(account, f"`logctl mirror account {name}`")]
 
 
-def reported_losses(session: Session, mirror: FoundMirror) -> list[str]:
+def reported_losses(session: Session, mirror: FoundMirror, account: SourceAccount) -> list[str]:
     """What the last reports show of the records that are not copied, and the copies that the target has lost."""
     figures = _MirrorFigures(session, mirror)
     figures.check_copies()
     rows = figures.rows()
-    total = _loss(_summed(rows), False) if rows else f"mirror {mirror.name} has not copied any topic"
+    total = _loss(_summed(rows), False, account) if rows else f"mirror {mirror.name} has not copied any topic"
     return [total, *sorted({stop.problem for stop in figures.lost.values()})]
 
 
-def _loss(total: ListedMirrorTopic, is_failed_over: bool) -> str:
+def _loss(total: ListedMirrorTopic, is_failed_over: bool, account: SourceAccount) -> str:
     if total["behind"] is None:
         return "the number of records that the mirror has not copied is unknown"
     records = f"{'at most ' if total['behind'] and not total['is_exact'] else ''}{counted(total['behind'], 'record')}"
+    records = loss_with_account(records, account)
     if not total["is_exact"] and total["age_ms"]:
         age = duration_text(total["age_ms"])
         return f"not copied at the mirror's last status report, {age} ago: {records}; newer records are not counted"

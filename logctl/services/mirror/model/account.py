@@ -110,6 +110,17 @@ class AccountItem(NamedTuple):
         return self.reason in _OUTSTANDING
 
     @property
+    def is_mirrored(self) -> bool:
+        return self.reason is None or self.is_outstanding
+
+    @property
+    def is_named(self) -> bool:
+        """Whether reports name the item, and do not only count it."""
+        if self.reason is AccountReason.RULE:
+            return self.reads_mirrored_topics
+        return bool(self.uncopied_topics) if self.reason is None else self.reason is not AccountReason.INTERNAL
+
+    @property
     def needs_decision(self) -> bool:
         """Whether a failover refuses until `--leave` names the item."""
         return self.is_missing and not self.is_outstanding
@@ -135,6 +146,9 @@ class SourceAccount(NamedTuple):
     def missing(self) -> list[AccountItem]:
         """While the result has an item, no report may say that the target is equal, or that nothing would be lost."""
         return [item for item in self.items if item.is_missing]
+
+    def mirrored_topics(self) -> set[str]:
+        return {item.name for item in self.items if item.kind is AccountKind.TOPIC and item.is_mirrored}
 
     def undecided(self) -> list[AccountItem]:
         return [item for item in self.items if item.needs_decision]

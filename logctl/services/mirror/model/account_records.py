@@ -34,7 +34,7 @@ def account_entries(control: MirrorControl, account: SourceAccount, time_ms: int
     rows, size_bytes = [], 0
     omitted, omitted_missing = Counter(account.omitted), account.omitted_missing
     for item in sorted(account.items, key=lambda item: (not item.needs_decision, not item.is_missing)):
-        is_stored = _is_stored(item)
+        is_stored = item.is_named or item.reason is AccountReason.INTERNAL
         size_bytes += len(json.dumps(item)) if is_stored else 0
         if is_stored and size_bytes <= _MAX_ITEM_BYTES:
             rows.append(item)
@@ -55,14 +55,9 @@ def account_entries(control: MirrorControl, account: SourceAccount, time_ms: int
     return [(_KEY, encode(fields | {"stored_ms": time_ms}))]
 
 
-def _is_stored(item: AccountItem) -> bool:
-    if item.account_class is AccountClass.COPIED:
-        return bool(item.uncopied_topics)
-    return item.reason is not AccountReason.RULE or item.reads_mirrored_topics
-
-
 def stored_account(control: MirrorControl) -> SourceAccount | None:
-    """The account as the mirror or its failover has stored it last."""
+    """The account as the mirror or its failover has stored it last. The groups that the failover has moved since
+    count as copied."""
     if _KEY not in control.records:
         return None
     with reading(control.name, _KEY):
@@ -70,13 +65,19 @@ def stored_account(control: MirrorControl) -> SourceAccount | None:
         order = list(AccountKind)
         items = sorted(map(_item, fields["items"]), key=lambda item: (order.index(item.kind), item.name))
         return SourceAccount(
-            tuple(items),
+            tuple(_after_failover(item, control.phase.groups) for item in items),
             {AccountKind(kind): sentence for kind, sentence in fields["unlisted"].items()},
             int(fields["stored_ms"]),
             {(AccountKind(kind), AccountClass(name)): int(count) for kind, name, count in fields["omitted"]},
             int(fields["omitted_missing"]),
             tuple(fields.get("pattern_warnings", ())),
         )
+
+
+def _after_failover(item: AccountItem, moved_groups: Collection[str]) -> AccountItem:
+    if item.kind is not AccountKind.GROUP or item.name not in moved_groups:
+        return item
+    return item._replace(reason=None, detail="") if item.is_outstanding else item._replace(next_reason=None)
 
 
 def _item(row: list[Any]) -> AccountItem:

@@ -106,11 +106,7 @@ def _group_item(
     """Offsets in a topic that the source does not list belong to a topic that was deleted meanwhile."""
     offsets = {partition: offset for partition, offset in (group.offsets or {}).items() if partition[0] in topics}
     read = [topics[topic] for topic in sorted({topic for topic, _ in offsets})]
-    mirrored = {
-        topic.name
-        for topic in read
-        if topic.reason is None or topic.is_outstanding or original_topic(definition, topic.name)
-    }
+    mirrored = {topic.name for topic in read if topic.is_mirrored or original_topic(definition, topic.name)}
     uncopied = [topic for topic in read if topic.name not in mirrored]
     item = AccountItem(
         AccountKind.GROUP,
@@ -137,8 +133,6 @@ def _group_item(
         return item._replace(reason=AccountReason.TOPICS_LEFT_BEHIND, is_selected=False)
     if mirrored and not is_followed(definition, name):
         return item._replace(reason=AccountReason.RESERVED_NAME)
-    if mirrored and group.group_type == SHARE:
-        return item._replace(reason=AccountReason.NOT_SUPPORTED)
     unmoved = _unmoved(name, {place: offset for place, offset in offsets.items() if place[0] in mirrored}, coverage)
     if unmoved is None and any(topic.is_outstanding for topic in read):
         unmoved = AccountReason.NOT_MOVED

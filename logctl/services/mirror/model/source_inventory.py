@@ -1,4 +1,4 @@
-"""Lists the topics, groups, ACLs, users and quotas of a mirror's source, and says what could not be listed."""
+"""Lists the topics, groups, users and quotas of a mirror's source, and says what could not be listed."""
 
 from __future__ import annotations
 
@@ -7,7 +7,6 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import NamedTuple
 
-from logctl.client.admin.acls import describe_acls
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, group_coordinator_faults, leaders_of, listing_failures
 from logctl.client.admin.group_kinds import SHARE
 from logctl.client.admin.groups import GroupOverview, list_broker_groups
@@ -20,11 +19,10 @@ from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, refusal
-from logctl.common.errors import AccessDenied, Cancelled, LogctlError
+from logctl.common.errors import Cancelled, LogctlError
 from logctl.security.quotas import QuotaEntity
 from logctl.services.mirror.model.account import AccountKind
 from logctl.wire import errors
-from logctl.wire.access_control import AccessControlEntry
 
 
 class InventoryGroup(NamedTuple):
@@ -41,7 +39,6 @@ class SourceInventory:
 
     topics: dict[str, bool | None] = field(default_factory=dict)
     groups: dict[str, InventoryGroup] = field(default_factory=dict)
-    acls: list[AccessControlEntry] = field(default_factory=list)
     users: list[str] = field(default_factory=list)
     quotas: list[str] = field(default_factory=list)
     unlisted: dict[AccountKind, str] = field(default_factory=dict)
@@ -54,7 +51,6 @@ def read_inventory(source: Cluster, deadline: Deadline, known: Mapping[str, bool
     _read_topics(source, inventory, known, deadline)
     for kind, read in (
         (AccountKind.GROUP, _read_groups),
-        (AccountKind.ACL, _read_acls),
         (AccountKind.USER, _read_users),
         (AccountKind.QUOTA, _read_quotas),
     ):
@@ -64,9 +60,6 @@ def read_inventory(source: Cluster, deadline: Deadline, known: Mapping[str, bool
             raise
         except LogctlError as error:
             inventory.unlisted[kind] = error.message
-            if kind is AccountKind.ACL and isinstance(error, AccessDenied):
-                hidden = "without Describe on the cluster, the source lists only the groups that the user may describe"
-                inventory.unlisted.setdefault(AccountKind.GROUP, hidden)
     return inventory
 
 
@@ -140,14 +133,6 @@ def _share_offsets(
         }
         for name, topics in answers.found.items()
     }
-
-
-def _read_acls(source: Cluster, inventory: SourceInventory, deadline: Deadline) -> None:
-    acls = describe_acls(source, "cannot list the ACLs", deadline)
-    if not isinstance(acls, LogctlError):
-        inventory.acls = acls
-    elif acls.kafka_name != "SECURITY_DISABLED":  # a cluster without an authorizer has no ACLs
-        raise acls
 
 
 def _read_users(source: Cluster, inventory: SourceInventory, deadline: Deadline) -> None:

@@ -7,6 +7,8 @@ from typing import NamedTuple, Protocol
 
 from logctl.client.connections import Client
 from logctl.client.deadline import Deadline
+from logctl.services.mirror.model.account import SourceAccount
+from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.instance_status import MirrorProblem
 
@@ -36,10 +38,12 @@ class MirrorTiming(NamedTuple):
 
 
 class MirrorSettings(NamedTuple):
-    """`requested` lacks the source's cluster id and `reverses`, which the start finds."""
+    """`requested` lacks the source's cluster id and `reverses`, which the start finds. `read_account` has
+    connections of its own, and is called by one thread at a time."""
 
     requested: MirrorDefinition
     source: MirrorSource
     timing: MirrorTiming
     rate_bytes_per_s: int | None
     schemas: MirrorSchemas
+    read_account: Callable[[MirrorDefinition, MirrorControl, Deadline], SourceAccount]

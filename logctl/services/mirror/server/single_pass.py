@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 from logctl.client.deadline import Deadline
 from logctl.client.positions import Range, TopicPartition, list_offsets, ranges
 from logctl.client.routing import Cluster
+from logctl.services.mirror.model.account import SourceAccount
 from logctl.services.mirror.model.definition import MirroredTopic
 from logctl.services.mirror.model.group_rules import GroupVerdict
 from logctl.services.mirror.model.instance_status import MirrorProblem
@@ -33,6 +34,8 @@ class PassResult(NamedTuple):
     problems: list[MirrorProblem]
     held: Mapping[TopicPartition, Range]
     """As in PassProgress."""
+    account: SourceAccount | None
+    """None if the account could not be read."""
 
 
 class PassProgress(NamedTuple):

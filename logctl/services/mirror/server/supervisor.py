@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
 from typing import Final, TypeVar
@@ -26,6 +26,7 @@ from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.instance_status import MirrorProblem
 from logctl.services.mirror.model.pattern_checks import check_patterns, read_source_names
 from logctl.services.mirror.model.state_topics import check_state_topics, record_state_topics
+from logctl.services.mirror.server.account_keeper import AccountKeeper
 from logctl.services.mirror.server.copy_worker import CopyWorker
 from logctl.services.mirror.server.leader_tasks import ROUND_TIMEOUT_S, GroupMover, LeaderTask, TopicPublisher
 from logctl.services.mirror.server.membership import MirrorMembership, SlotAssignment
@@ -121,8 +122,9 @@ class MirrorSupervisor:
         source, target = self._clusters()
         trimmer = RepartitionTrimmer(source, target, shared, partial(service.log, "groups"))
         self._mover = GroupMover(source, target, self._may_move, trimmer)
+        self._accounts = AccountKeeper(source, target, shared, settings, partial(service.log, "groups"))
         self._topics = LeaderTask("topics", publisher.publish, timing.topic_interval_s, shared)
-        self._groups = LeaderTask("groups", self._mover.move, timing.group_interval_s, shared)
+        self._groups = LeaderTask("groups", self._move_groups, timing.group_interval_s, shared)
         self._assignment: SlotAssignment | None = None
         """The last assignment, which the status describes also during a rebalance."""
         self._is_finishing = False
@@ -267,7 +269,9 @@ class MirrorSupervisor:
         problems = [*self._topics.problems, *self._groups.problems]
         topics, groups = len(published.topics), self._mover.verdicts()
         totals = copied.records, copied.size_bytes
-        return PassResult(topics, partitions, *totals, groups, progress.stops, problems, progress.held)
+        return PassResult(
+            topics, partitions, *totals, groups, progress.stops, problems, progress.held, self._accounts.account
+        )
 
     def _wait_for_pass(self, single: SinglePass) -> PassProgress:
         turn_due, log_due = Deadline(0), Deadline(_PASS_LOG_INTERVAL_S)
@@ -344,6 +348,11 @@ class MirrorSupervisor:
             members = ", ".join(assignment.members)
             self._service.log("group", f"Instance {assignment.instance} {role}; the mirror's instances are {members}")
         self._changed.set()
+
+    def _move_groups(self, definition: MirrorDefinition, deadline: Deadline) -> Sequence[MirrorProblem]:
+        problems = self._mover.move(definition, deadline)
+        self._accounts.store(definition, deadline, is_due=self._is_finishing)
+        return problems
 
     def _may_move(self) -> bool:
         """A single pass moves the groups at its end, also beside another leader."""

@@ -1,0 +1,228 @@
+"""The account of a source: its classes on generated sources, its stored form, its text, and the values of --leave."""
+
+from __future__ import annotations
+
+import shlex
+from random import Random
+from types import SimpleNamespace
+from typing import NamedTuple
+
+import pytest
+from support.generators.mirror_sources import GROUPS, TOPICS, GeneratedSelection, random_selection
+
+from logctl.common.errors import OperationFailed, UsageError
+from logctl.services.mirror.admin.account_acls import acl_items
+from logctl.services.mirror.admin.account_report import account_document, account_lines, account_warnings, explanation
+from logctl.services.mirror.admin.catch_up import FailoverRefused
+from logctl.services.mirror.admin.left_behind import chosen_items, refuse_undecided
+from logctl.services.mirror.admin.verify_verdict import whole_verdict
+from logctl.services.mirror.model.account import AccountClass, AccountItem, AccountKind, AccountReason, SourceAccount
+from logctl.services.mirror.model.account_records import account_entries, stored_account
+from logctl.services.mirror.model.account_rules import MirrorCoverage, classify
+from logctl.services.mirror.model.acl_rules import translate_acls
+from logctl.services.mirror.model.control import MirrorControl
+from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.group_records import GroupRecord
+from logctl.services.mirror.model.group_rules import is_followed
+from logctl.services.mirror.model.selection import is_selected
+from logctl.services.mirror.model.source_inventory import InventoryGroup, SourceInventory
+from logctl.wire.access_control import AccessControlEntry, AclOperation, AclPermission, AclResource, PatternType
+
+TOPIC, GROUP = AccountKind.TOPIC, AccountKind.GROUP
+DEFINITION = MirrorDefinition("old", "old", "id", "old", "new")
+SESSION = SimpleNamespace(context="new")
+INTERNAL_TOPICS = ("__consumer_offsets", "__mirror.third.control")
+
+
+class World(NamedTuple):
+    """`copied` and `moved` are what the target really has."""
+
+    selection: GeneratedSelection
+    inventory: SourceInventory
+    account: SourceAccount
+    copied: set[str]
+    moved: set[tuple[str, str]]
+
+    def lacking(self) -> set[tuple[AccountKind, str, str]]:
+        """The selected records and offsets that the target lacks, with their topics."""
+        topics = {name for name in self.inventory.topics if self.selection.has_topic(name)} - set(INTERNAL_TOPICS)
+        lacking = {(TOPIC, name, name) for name in topics - self.copied if self.inventory.topics[name] is not False}
+        for name, group in self.inventory.groups.items():
+            if self.selection.has_group(name) and not name.startswith("logctl-mirror."):
+                read = {""} if group.offsets is None else {topic for topic, _ in group.offsets} & topics
+                lacking |= {(GROUP, name, topic) for topic in read if (name, topic) not in self.moved}
+        return lacking
+
+
+def world(seed: int) -> World:
+    random = Random(seed)
+    topics, groups = random.sample(TOPICS, random.randint(1, 6)), random.sample(GROUPS, random.randint(0, 4))
+    selection = random_selection(random, topics, groups)
+    definition = DEFINITION._replace(**selection._asdict())
+    inventory = SourceInventory(users=["ann"], quotas=["user=ann"])
+    inventory.topics = {name: random.choice((True, True, False, None)) for name in (*topics, *INTERNAL_TOPICS)}
+    for name in (*groups, "logctl-mirror.third"):
+        group_type = random.choice(("classic", "consumer", "share", "streams", "connect", "sr"))
+        read = [] if group_type in ("connect", "sr") else random.sample(topics, random.randint(0, min(3, len(topics))))
+        offsets = None if random.random() < 0.05 else {(topic, 0): 7 for topic in read}
+        inventory.groups[name] = InventoryGroup(group_type, offsets, "denied")
+    reasons = (AccountReason.SERVICE_TOPIC, AccountReason.SERVICE_TOPIC, AccountReason.STOPPED)
+    uncopied = {name: (random.choice(reasons), "why") for name in topics if random.random() < 0.2}
+    found = {name for name in topics if is_selected(definition, name) and random.random() < 0.9}
+    copied, active = found - uncopied.keys(), {name for name in groups if random.random() < 0.1}
+    records, moved = {}, set()
+    for name, group in inventory.groups.items():
+        for topic, _ in group.offsets or () if is_followed(definition, name) else ():
+            if topic in copied and random.random() < 0.95:
+                is_carried = random.random() < 0.9
+                records[name, (topic, 0)] = GroupRecord(7, carried=7 if is_carried else None)
+                moved |= {(name, topic)} if is_carried else set()
+    coverage = MirrorCoverage(found, uncopied, records, active_on_target=active)
+    return World(selection, inventory, classify(definition, inventory, coverage), copied, moved)
+
+
+WORLDS = 1500
+
+
+def test_each_item_is_in_one_class_and_equal_is_never_said_while_something_is_missing() -> None:
+    verdicts, reasons = set(), set()
+    for seed in range(WORLDS):
+        generated = world(seed)
+        inventory, account = generated.inventory, generated.account
+        expected = [(TOPIC, name) for name in inventory.topics] + [(GROUP, name) for name in inventory.groups]
+        expected += [(AccountKind.USER, "ann"), (AccountKind.QUOTA, "user=ann")]
+        assert sorted(item.key for item in account.items) == sorted(expected), seed
+        assert sum(account.counts().values()) == len(expected), seed
+        lacking = {(kind, name) for kind, name, _ in generated.lacking()}
+        assert {item.key for item in account.missing()} == lacking, seed
+        verdict = whole_verdict(account, ["equal"])
+        assert (verdict == "equal") == (not lacking), seed
+        text = "\n".join(account_lines(account, "all"))
+        for item in account.items:
+            assert bool(item.detail) or item.account_class is not AccountClass.EXCLUDED, seed
+            if item.account_class is AccountClass.LEFT_BEHIND:
+                assert explanation(item)[0], seed
+                assert item.name in text or item.reason is AccountReason.INTERNAL, seed
+        assert not any(name in text for name in ("__consumer_offsets", "third")), seed
+        verdicts.add(verdict)
+        reasons.update(item.reason for item in account.items)
+    assert verdicts == {"equal", "incomplete"}
+    assert len(reasons) >= 14
+
+
+def test_the_suggested_command_leaves_exactly_what_needs_a_decision() -> None:
+    refusals = 0
+    for seed in range(WORLDS):
+        generated = world(seed)
+        account = generated.account
+        try:
+            refuse_undecided(SESSION, DEFINITION, account, set(), None, is_source_lost=False)
+        except FailoverRefused as refused:
+            words = shlex.split(refused.hint.rsplit("run `", 1)[1].removesuffix("`"))
+        else:
+            assert not account.undecided(), seed
+            continue
+        refusals += 1
+        assert words[:6] == ["logctl", "mirror", "failover", "old", "--to", "new"], seed
+        left = chosen_items(account, words[7::2])
+        assert left <= {item.key for item in account.undecided()}, seed
+        decided = account.leaving(left)
+        assert not decided.undecided(), seed
+        remaining = {
+            (kind, name) for kind, name, topic in generated.lacking() if not {(kind, name), (TOPIC, topic)} & left
+        }
+        assert {item.key for item in decided.missing()} == remaining, seed
+    assert refusals > WORLDS / 10
+
+
+def stored(account: SourceAccount, time_ms: int = 5) -> MirrorControl:
+    return MirrorControl("old", dict(account_entries(MirrorControl("old", {}), account, time_ms)))
+
+
+def test_a_stored_account_has_the_same_counts_and_names_and_is_written_once() -> None:
+    for seed in range(200):
+        account = world(seed).account
+        control = stored(account)
+        assert account_document(stored_account(control), "old") == account_document(account, "old") | {"stored_ms": 5}
+        assert account_entries(control, account, 6) == [], seed
+    assert account_entries(control, account._replace(items=account.items[1:]), 6)
+    assert stored_account(MirrorControl("old", {})) is None
+
+
+def test_thousands_of_items_are_bounded_in_the_record_the_text_and_the_command() -> None:
+    groups = [
+        AccountItem(GROUP, f"console-consumer-{n}", AccountReason.RESERVED_NAME, "", True, True) for n in range(9999)
+    ]
+    account = SourceAccount((AccountItem(TOPIC, "_schemas", AccountReason.SERVICE_TOPIC, holds_data=True), *groups))
+    control = stored(account)
+    loaded = stored_account(control)
+    assert len(control.records["account"]) < 300_000
+    assert loaded.counts() == account.counts()
+    assert account_document(loaded, "old")["missing"] == 10_000
+    assert loaded.items[0].name == "_schemas"
+    text = "\n".join(account_lines(account, "`logctl mirror account`"))
+    assert len(text) < 2000
+    assert "9,979 more" in text
+    assert "`logctl mirror account`" in text
+    with pytest.raises(FailoverRefused) as refused:
+        refuse_undecided(SESSION, DEFINITION, account, set(), None, is_source_lost=False)
+    assert refused.value.hint.endswith("--leave topic:_schemas --leave 'group:*'`")
+
+
+def test_what_cannot_be_listed_is_unknown_and_not_none() -> None:
+    unlisted = {AccountKind.ACL: "denied", GROUP: "broker 2 is away"}
+    account = classify(DEFINITION, SourceInventory({"a": True}, unlisted=unlisted), MirrorCoverage({"a"}))
+    lines = account_lines(account, None)
+    assert "  ACLs: unknown (denied)" in lines
+    assert "  SCRAM users, quotas, schema subjects: none" in lines
+    assert ["broker 2 is away" in warning for warning in account_warnings(account)] == [True]
+    assert whole_verdict(account, ["equal"]) != "equal"
+
+
+@pytest.mark.parametrize(
+    ("label", "error", "words"),
+    [
+        ("_schemas", UsageError, "topic:NAME"),
+        ("user:ann", UsageError, "topic:NAME"),
+        ("topic:_schema", OperationFailed, "did you mean _schemas"),
+        ("topic:orders", OperationFailed, "--exclude orders"),
+        ("topic:__consumer_offsets", OperationFailed, "matches no topic"),
+        ("group:*", OperationFailed, "matches no group"),
+    ],
+)
+def test_a_value_of_leave_that_names_nothing_to_leave_is_refused(label: str, error: type, words: str) -> None:
+    inventory = SourceInventory(dict.fromkeys(("orders", "_schemas", "__consumer_offsets"), True))
+    coverage = MirrorCoverage({"orders"}, {"_schemas": (AccountReason.SERVICE_TOPIC, "")})
+    with pytest.raises(error) as refused:
+        chosen_items(classify(DEFINITION, inventory, coverage), [label])
+    assert words in refused.value.with_hint()
+
+
+@pytest.mark.parametrize("has_prefix", [False, True])
+@pytest.mark.parametrize(
+    ("resource", "name", "pattern", "reason"),
+    [
+        (AclResource.TOPIC, "orders", PatternType.LITERAL, None),
+        (AclResource.TOPIC, "*", PatternType.LITERAL, None),
+        (AclResource.TOPIC, "ord", PatternType.PREFIXED, None),
+        (AclResource.GROUP, "*", PatternType.LITERAL, None),
+        (AclResource.TOPIC, "pii", PatternType.LITERAL, AccountReason.RULE),
+        (AclResource.TOPIC, "pi", PatternType.PREFIXED, AccountReason.RULE),
+        (AclResource.TOPIC, "__consumer_offsets", PatternType.LITERAL, AccountReason.TOPICS_LEFT_BEHIND),
+        (AclResource.CLUSTER, "kafka-cluster", PatternType.LITERAL, AccountReason.NOT_SUPPORTED),
+    ],
+)
+def test_the_class_of_an_acl(resource: int, name: str, pattern: int, reason: AccountReason, has_prefix: bool) -> None:
+    definition = DEFINITION._replace(excluded_topics=("pi*",), copies_acls=True, has_prefix=has_prefix)
+    acl = AccessControlEntry(resource, name, pattern, "User:ann", "*", AclOperation.ALL, AclPermission.ALLOW)
+    account = classify(definition, SourceInventory({"orders": True, "pii": True}), MirrorCoverage({"orders"}))
+    translated = translate_acls(definition, [acl], ["orders"], [])
+    wanted = translated.now | translated.held_back
+
+    def reason_with(definition: MirrorDefinition, present: set[AccessControlEntry]) -> AccountReason | None:
+        [item] = acl_items(definition, account, [acl], wanted, present)
+        return item.reason
+
+    assert reason_with(definition, wanted) is reason
+    assert reason_with(definition, set()) is (reason or AccountReason.NOT_YET)
+    assert reason_with(definition._replace(copies_acls=False), set()) is AccountReason.NOT_REQUESTED
