@@ -13,21 +13,22 @@ from logctl.admin.listings.units import size_text
 from logctl.admin.topics.tier_status import remote_parts
 from logctl.admin.wording import counted, listed
 from logctl.client.admin.log_dirs import describe_log_dirs
-from logctl.client.admin.offsets import fetch_offsets
 from logctl.client.admin.partition_offsets import edges
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
+from logctl.services.mirror.admin.schema_ids import next_ids_text
 from logctl.services.mirror.admin.schemas import SchemaCopier
 from logctl.services.mirror.model.acls import plan_acls
 from logctl.services.mirror.model.control import MirrorControl, read_control
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.failback import first_positions, records_left_out
-from logctl.services.mirror.model.group_offsets import explain_denials, group_states, has_members
+from logctl.services.mirror.model.group_offsets import explain_denials, has_members, listed_groups
 from logctl.services.mirror.model.group_rules import is_followed
 from logctl.services.mirror.model.positions import read_positions
 from logctl.services.mirror.model.progress import CopyPosition
+from logctl.services.mirror.model.share_groups import group_obstacles, read_offsets, share_names
 from logctl.services.mirror.model.topic_plan import PlannedTopic, TopicsPlan, plan_topics
 
 _SHOWN: Final = 20
@@ -63,6 +64,9 @@ class DryRunAcls(TypedDict):
 class DryRunSchemas(TypedDict):
     subjects: int
     add: Annotated[list[str], "the schema versions that would be added to the target registry, as SUBJECT:VERSION"]
+    reserved_ids: Annotated[
+        dict[str, int], "by registry context, the id above which the target registry would assign new schema ids"
+    ]
 
 
 class DryRunFacts(TypedDict):
@@ -226,12 +230,13 @@ def _add_remote_sizes(source: Cluster, tiered: set[str], sizes: dict[TopicPartit
 def _groups(
     source: Cluster, target: Cluster, plan: TopicsPlan, failures: dict[str, LogctlError], deadline: Deadline
 ) -> tuple[list[str], list[str]]:
-    states = group_states(source, lambda group: is_followed(plan.definition, group), failures, deadline)
-    offsets = fetch_offsets(source, sorted(states), failures, deadline)
+    followed = listed_groups(source, lambda group: is_followed(plan.definition, group), failures, deadline)
+    offsets = read_offsets(source, followed, share_names(followed.values()), failures, deadline)
     explain_denials(failures, "source")
-    groups = {group for group, found in offsets.items() if any(topic in plan.topics for topic, _ in found)}
-    on_target = group_states(target, groups.__contains__, failures, deadline) if groups else {}
-    return sorted(groups), sorted(group for group, state in on_target.items() if has_members(state))
+    kinds = {name: followed[name].kind for name in offsets if any(topic in plan.topics for topic, _ in offsets[name])}
+    on_target = listed_groups(target, kinds.__contains__, failures, deadline) if kinds else {}
+    groups = sorted(kinds.keys() - group_obstacles(target, kinds, on_target, deadline).keys())
+    return groups, [name for name in groups if name in on_target and has_members(on_target[name].state)]
 
 
 def _acls(
@@ -258,12 +263,15 @@ def _schemas(
     source: Session, target: Session, topics: TopicsPlan, failures: dict[str, LogctlError]
 ) -> DryRunSchemas | None:
     try:
-        plan = SchemaCopier(source, target).plan(topics.definition, topics.partitions, target.deadline)
+        copier = SchemaCopier(source, target)
+        plan = copier.plan(topics.definition, topics.partitions, target.deadline)
+        reserved = copier.placeholders(plan, target.deadline)
     except LogctlError as error:
         failures["schemas"] = error
         return None
     failures.update((found.problem, OperationFailed(found.problem, found.advice)) for found in plan.problems)
-    return DryRunSchemas(subjects=plan.subjects, add=[f"{entry.subject}:{entry.version}" for entry in plan.missing])
+    added = [f"{entry.subject}:{entry.version}" for entry in plan.missing]
+    return DryRunSchemas(subjects=plan.subjects, add=added, reserved_ids=reserved)
 
 
 def dry_run_lines(view: View) -> Iterator[str]:
@@ -291,6 +299,8 @@ def dry_run_lines(view: View) -> Iterator[str]:
         missing = listed(schemas["add"], _SHOWN) or "none"
         subjects = counted(schemas["subjects"], "subject")
         yield f"schemas: {subjects}; versions to add to the target registry: {missing}"
+        if reserved := schemas["reserved_ids"]:
+            yield f"schema ids: the target registry would assign new ids from {next_ids_text(reserved)}"
     if facts["reverses"]:
         yield f"this mirror copies back the topics of mirror {facts['reverses']}, starting where that mirror ended"
     yield _total([row for row in rows if row["action"] not in ("skip", "stop")], facts["mirror"])

@@ -44,6 +44,12 @@ class GroupRecord(NamedTuple):
     kind: str = ""
     share: SharePosition | None = None
 
+    def has_carried(self, offset: int) -> bool:
+        """Whether the translation of this offset, as the source stores it, has reached the target."""
+        if self.share is not None and offset == self.share.start:
+            offset = self.share.offset
+        return self.carried == offset
+
 
 def group_records(control: MirrorControl) -> dict[GroupPartition, GroupRecord]:
     records = {}
