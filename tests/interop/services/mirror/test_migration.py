@@ -187,8 +187,9 @@ def migrate(
 
         def crash_mirror() -> None:
             mirror.kill()
-            application.wait_for_purge(source.clients)
             starts = mirror.log.count("is ready")
+            if starts == 1:
+                application.wait_for_purge(source.clients)
             mirror.launch()
             mirror.wait_for_log("is ready", starts + 1)
 

@@ -187,15 +187,12 @@ def test_chunks_below_the_log_start_are_removed(small_chunks):
     assert stored.chunks == {}
 
 
-@pytest.mark.parametrize("log_start", range(1, 20))
-def test_the_marker_before_the_first_record_of_a_trimmed_copy_is_exact(small_chunks, log_start):
+def test_the_marker_before_the_first_record_of_a_trimmed_copy_is_exact(small_chunks):
     stored = Stored()
-    for _ in range(30):
-        stored.copy([(1, 0, 1)])
-    stored.log.note_log_start(PARTITION, log_start)
-    stored.copy([(1, 0, 1)])
-    first = next(source for source, target in stored.copied.items() if target == log_start)
-    assert stored.find(first - 1) == Translation(log_start, EXACT)
+    for log_start in range(100):
+        stored.log.note_log_start(PARTITION, log_start)
+        stored.copy([(1, 0, 1)] * 2)
+        assert stored.find(2 * log_start) == Translation(log_start, EXACT)
 
 
 def test_every_field_of_a_position_is_stored():
