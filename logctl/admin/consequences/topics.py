@@ -81,7 +81,7 @@ def of_new_topics(plan: Plan, session: Session) -> Iterator[Consequence]:
 def _kept_records(policy: str | None, retention_ms: int | None, retention_bytes: int | None) -> list[str]:
     if policy is None or retention_ms is None:
         return []
-    limits = [f"for {duration_text(retention_ms)}"] if retention_ms >= 0 else []
+    limits = [f"for {duration_text(retention_ms)}"] if 0 <= retention_ms < 1 << 62 else []
     limits += [f"up to {size_text(retention_bytes)} a partition"] if (retention_bytes or -1) > 0 else []
     span = " or ".join(limits if "delete" in policy else ()) or "forever"
     return [f"keeps {'the newest record of each key' if 'compact' in policy else 'records'} {span}"]

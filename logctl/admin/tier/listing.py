@@ -125,7 +125,8 @@ def limits_text(age_ms: int | None, size_bytes: int | None) -> str | None:
     """'1 d or 10.0 GiB', 'unlimited'; None if a limit is not reported."""
     if age_ms is None or size_bytes is None:
         return None
-    limits = [text(value) for text, value in ((duration_text, age_ms), (size_text, size_bytes)) if value >= 0]
+    pairs = (duration_text, age_ms), (size_text, size_bytes)
+    limits = [text(value) for text, value in pairs if 0 <= value < 1 << 62]
     return " or ".join(limits) or "unlimited"
 
 

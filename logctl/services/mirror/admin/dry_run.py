@@ -20,6 +20,7 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
 from logctl.services.mirror.admin.schema_ids import next_ids_text
 from logctl.services.mirror.admin.schemas import SchemaCopier
+from logctl.services.mirror.admin.setting_reports import unfollowed_settings
 from logctl.services.mirror.model.acls import plan_acls
 from logctl.services.mirror.model.control import MirrorControl, read_control
 from logctl.services.mirror.model.definition import MirrorDefinition
@@ -157,7 +158,7 @@ def _row(plan: TopicsPlan, name: str) -> DryRunTopic:
         size_bytes=None,
         settings=topic.settings.changes if topic else {},
         held_back=topic.settings.held_back if topic else {},
-        left_out=topic.settings.left_out if topic else {},
+        left_out={**unfollowed_settings(topic.memory), **topic.settings.left_out} if topic else {},
         reason=plan.stops[name].problem if name in plan.stops else plan.skipped.get(name),
     )
 

@@ -153,7 +153,7 @@ def _expiry(session: Session, spans: Mapping[TopicPartition, tuple[int, int]], *
     records, unread = sum(by_topic.values()), GroupPositions(session).unread(spans)
     named = listed(f"{topic} ({count:,})" for topic, count in by_topic.items())
     message = (
-        f"the target then deletes up to {counted(records, 'expired record')}"
+        f"with the held-back {RETENTION_MS}, the target deletes up to {counted(records, 'expired record')}"
         f"{' that the source still has' * is_compared}, in {named}; {unread.text}"
     )
     advice = f"to keep them, first run `logctl config set --topic TOPIC {RETENTION_MS}=-1` on the target"

@@ -72,6 +72,14 @@ def own_setting_lines(control: MirrorControl, topics: Collection[str]) -> list[s
     return lines
 
 
+def unfollowed_settings(settings: CopySettings) -> dict[str, str]:
+    """Return why each of the operator's settings and waiting changes does not follow the source."""
+    return {name: f"the copy keeps the operator's value {own.copy}" for name, own in settings.own.items()} | {
+        name: f"the value {change.source} would delete copied records, and waits for `logctl mirror resume`"
+        for name, change in settings.waiting.items()
+    }
+
+
 def source_retentions_ms(control: MirrorControl) -> dict[str, int]:
     """Return the source's retention.ms of the topics whose copy shows another value."""
     retentions = {}

@@ -97,7 +97,7 @@ def test_a_purge_waits_lapses_and_deletes_only_when_it_is_accepted(pair: Cluster
     purge(source, "purged")
     run(pair, "purged")
     assert (differences(pair, "purged"), count(target, "purged")) == (({}, {RETENTION: "1"}), 5)
-    done = target.logctl("mirror", "failover", "purged", "--quiet-period", "0s", "--yes")
+    done = target.logctl("mirror", "failover", "purged", "--quiet-period", "10ms", "--yes")
     assert "retention.ms=1 " in done.err
     assert (value(target, "purged"), count(target, "purged")) == (WEEK, 5)
 
