@@ -23,13 +23,12 @@ from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import Declined, LogctlError, OperationFailed, PartialFailure, UsageError
 from logctl.common.patterns import is_pattern, may_be_pattern
-from logctl.services.mirror.model.account import AccountKind, SourceAccount
+from logctl.services.mirror.model.account import SourceAccount
 from logctl.services.mirror.model.control import MirrorControl, read_control
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.group_rules import GroupVerdict
 from logctl.services.mirror.model.instance_status import MirrorProblem
-from logctl.services.mirror.model.pattern_checks import check_patterns, read_source_names
-from logctl.services.mirror.model.selection import is_never_copied, is_requested
+from logctl.services.mirror.model.pattern_checks import NothingSelected, check_patterns, read_source_names
 from logctl.services.mirror.server.settings import MirrorSettings, MirrorSource, MirrorTiming
 from logctl.services.registry.plugin import REGISTRY
 
@@ -60,7 +59,9 @@ def prepare_mirror(
         _show_dry_run(source, target, requested, dry_run_form, launch.timeout_s)
         raise typer.Exit
     if once:
-        _refuse_empty_pass(source, target, requested, launch.timeout_s)
+        for call in (source, target):
+            with call.connection_settings.client() as client:
+                Cluster(client).refresh(Deadline(launch.timeout_s))
     elif launch.mode == "--systemd-unit":
         _check_without_source(requested)
 
@@ -69,13 +70,13 @@ def prepare_mirror(
 
         with _sessions(source, target) as for_schemas, _sessions(source, target) as for_account:
             schemas, read_account = _RegistrySchemas(*for_schemas), partial(_read_account, *for_account)
-            settings = MirrorSettings(requested, _mirror_source(source), timing, rate, schemas, read_account)
+            settings = MirrorSettings(requested, _mirror_source(source), timing, rate, schemas, read_account, once)
             if once:
                 result = copy_once(service, settings)
                 _warn_of_transactions(source, result, launch.timeout_s)
                 _summarize(requested.name, result)
                 if not (result.topics or requested.copies_schemas):
-                    raise _nothing_selected(requested.name)
+                    raise NothingSelected(requested.name)
             else:
                 serve(service, settings)
 
@@ -102,27 +103,6 @@ def _check_without_source(requested: MirrorDefinition) -> None:
     for group in (*requested.groups, *requested.excluded_groups):
         if may_be_pattern(group) and not is_pattern(group):
             output.warn(f"{group} looks like a regular expression: the mirror starts only if a group has this name")
-
-
-def _refuse_empty_pass(source: ServiceCall, target: ServiceCall, requested: MirrorDefinition, timeout_s: float) -> None:
-    """Raises if a cluster does not answer, or if the patterns of a new mirror select no topic: nothing is written."""
-    with source.connection_settings.client() as reading, target.connection_settings.client() as writing:
-        names = read_source_names(Cluster(reading), requested, Deadline(timeout_s))
-        cluster = Cluster(writing)
-        cluster.refresh(Deadline(timeout_s))
-        topics = [topic for topic in names[AccountKind.TOPIC] if not is_never_copied(topic)]
-        may_be_hidden = not all(map(is_pattern, requested.topics))
-        if may_be_hidden or requested.copies_schemas or any(is_requested(requested, topic) for topic in topics):
-            return
-        if read_control(cluster, requested.name, Deadline(timeout_s)).definition is None:
-            for sentence in check_patterns(requested, names, None):
-                output.warn(sentence)
-            raise _nothing_selected(requested.name)
-
-
-def _nothing_selected(mirror: str) -> OperationFailed:
-    hint = "check --topic and --exclude; `logctl topic list` on the source cluster lists its topics"
-    return OperationFailed(f"mirror {mirror} copied nothing: no topic of the source cluster is selected", hint)
 
 
 def _mirror_source(call: ServiceCall) -> MirrorSource:

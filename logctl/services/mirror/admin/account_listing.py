@@ -41,6 +41,7 @@ class AccountSummary(TypedDict):
     ]
     counts: list[AccountCounts]
     missing: Annotated[int, "number of selected topics and groups that hold records or offsets, and are left behind"]
+    pattern_warnings: Annotated[list[str], "patterns of the mirror that match nothing, or may be regular expressions"]
 
 
 class ListedAccount(AccountSummary):

@@ -203,7 +203,13 @@ def _item_line(label: str, sentence: str, items: Sequence[AccountItem]) -> str:
 
 def account_summary(account: SourceAccount, mirror: str) -> AccountSummary:
     missing = len(account.missing()) + account.omitted_missing
-    return AccountSummary(mirror=mirror, stored_ms=account.stored_ms, counts=_counts(account), missing=missing)
+    return AccountSummary(
+        mirror=mirror,
+        stored_ms=account.stored_ms,
+        counts=_counts(account),
+        missing=missing,
+        pattern_warnings=list(account.pattern_warnings),
+    )
 
 
 def account_document(account: SourceAccount, mirror: str, *, has_all_items: bool = False) -> ListedAccount:

@@ -8,13 +8,29 @@ from logctl.client.admin.groups import list_broker_groups
 from logctl.client.deadline import Deadline
 from logctl.client.names import legal
 from logctl.client.routing import Cluster
-from logctl.common.errors import UsageError
+from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.patterns import EVERYTHING, PatternFinding, is_pattern, pattern_findings
 from logctl.services.mirror.model.account import AccountKind
 from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.selection import is_never_copied, is_requested
 
 SourceNames = Mapping[AccountKind, Collection[str]]
 """The names of the source's topics and groups. A kind is missing if its names are unknown."""
+
+
+class NothingSelected(OperationFailed):
+    """A single pass has no topic to copy."""
+
+    def __init__(self, mirror: str) -> None:
+        hint = "check --topic and --exclude; `logctl topic list` on the source cluster lists its topics"
+        super().__init__(f"mirror {mirror} copied nothing: no topic of the source cluster is selected", hint)
+
+
+def selects_nothing(definition: MirrorDefinition, names: SourceNames) -> bool:
+    """Whether the names alone show that there is nothing to copy. A topic that is named exactly may be hidden."""
+    if definition.copies_schemas or not all(map(is_pattern, definition.topics)):
+        return False
+    return not any(is_requested(definition, topic) and not is_never_copied(topic) for topic in names[AccountKind.TOPIC])
 
 
 def read_source_names(source: Cluster, definition: MirrorDefinition, deadline: Deadline) -> SourceNames:

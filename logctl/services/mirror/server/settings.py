@@ -47,3 +47,4 @@ class MirrorSettings(NamedTuple):
     rate_bytes_per_s: int | None
     schemas: MirrorSchemas
     read_account: Callable[[MirrorDefinition, MirrorControl, Deadline], SourceAccount]
+    is_single_pass: bool

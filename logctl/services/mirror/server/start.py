@@ -13,11 +13,20 @@ from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.control_json import UnreadableControl
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.failback import find_reversed
+from logctl.services.mirror.model.pattern_checks import NothingSelected
 from logctl.services.mirror.model.state_reader import UnreadableMirrorState
 from logctl.services.mirror.model.state_topics import check_state_topics, refuse_foreign_state
 from logctl.wire import errors
 
-_REFUSALS: Final = (AccessDenied, Declined, UsageError, NotOffered, UnreadableControl, UnreadableMirrorState)
+_REFUSALS: Final = (
+    AccessDenied,
+    Declined,
+    UsageError,
+    NotOffered,
+    UnreadableControl,
+    UnreadableMirrorState,
+    NothingSelected,
+)
 _FINAL_NAMES: Final = frozenset(info.name for info in errors.ERRORS.values() if not info.retriable) - {
     "UNKNOWN_SERVER_ERROR",
     "BROKER_NOT_AVAILABLE",

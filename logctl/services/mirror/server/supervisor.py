@@ -24,7 +24,12 @@ from logctl.services.mirror.model.acls import read_acls
 from logctl.services.mirror.model.control import ControlWriter, create_state_topics
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.instance_status import MirrorProblem
-from logctl.services.mirror.model.pattern_checks import check_patterns, read_source_names
+from logctl.services.mirror.model.pattern_checks import (
+    NothingSelected,
+    check_patterns,
+    read_source_names,
+    selects_nothing,
+)
 from logctl.services.mirror.model.state_topics import check_state_topics, record_state_topics
 from logctl.services.mirror.server.account_keeper import AccountKeeper
 from logctl.services.mirror.server.copy_worker import CopyWorker
@@ -185,9 +190,11 @@ class MirrorSupervisor:
             read_acls(self._target, "target", deadline)
         if requested.copies_schemas:
             self._settings.schemas.check(deadline)
-        create_state_topics(self._target, self._mirror, deadline)
         for sentence in pattern_warnings:
             self._service.log("warning", sentence)
+        if self._settings.is_single_pass and control.definition is None and selects_nothing(requested, names):
+            raise NothingSelected(self._mirror)
+        create_state_topics(self._target, self._mirror, deadline)
         if self._definition != control.definition:
             ControlWriter(self._target, self._mirror).write_definition(self._definition, deadline)
             if control.definition is not None and (changes := definition_changes(control.definition, self._definition)):

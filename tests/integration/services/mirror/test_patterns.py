@@ -7,8 +7,11 @@ import sys
 from collections.abc import Iterator
 
 import pytest
-from support.clusters.mirrors import ClusterPair, cluster_pair
+from support.clusters.mirrors import PATIENCE_S, ClusterPair, cluster_pair
 from support.command_runner import run_command
+
+from logctl.client.deadline import Deadline
+from logctl.services.mirror.model.control import ControlWriter
 
 pytestmark = pytest.mark.timeout(600)
 
@@ -69,10 +72,26 @@ def test_patterns_without_a_match_are_named_by_every_command_of_a_mirror(pair, t
     finally:
         assert run_command("service", "stop", "named").code == 0
     errors.append(pair.run_once(*options).err)
+    errors.append(pair.target.logctl("mirror", "status", "named", "-o", "json").err)
+    errors.append(pair.target.logctl("mirror", "status", "named", "--source-lost").err)
+    errors.append(pair.target.logctl("mirror", "verify", "named").err)
+    errors.append(pair.target.logctl("mirror", "failover", "named", "--dry-run").err)
     for text in errors:
         assert text.count("matches --exclude secret*") == 1
         assert "'orders*'" in text
         assert "--group a|b" not in text
+
+
+def test_a_stored_regular_expression_still_opens_and_is_named(pair):
+    pair.run_once("--mirror", "stored", "--topic", "pii*")
+    definition = pair.target.control("stored").definition._replace(excluded_topics=(".*cards",), groups=(".*",))
+    with pair.target.cluster() as cluster:
+        ControlWriter(cluster, "stored").write_definition(definition, Deadline(PATIENCE_S))
+    assert len(pair.target.logctl("mirror", "account", "stored", "-o", "json").json["pattern_warnings"]) == 2
+    for words in (("status",), ("verify",), ("failover", "-y", "--quiet-period", "100ms")):
+        text = pair.target.logctl("mirror", words[0], "stored", *words[1:]).err
+        assert "--exclude .*cards" in text, words
+        assert "--group .*" in text, words
 
 
 @pytest.mark.parametrize(
