@@ -14,11 +14,16 @@ from support.command_runner import run_command
 
 from logctl.client.deadline import Deadline
 from logctl.client.service_topics import TopicEvidence, recognise_topics
+from logctl.services.mirror.model.control import ControlWriter
 from logctl.services.mirror.model.mirror_maker_records import heartbeat_record
 from logctl.wire.records import NewRecord
 
 pytestmark = pytest.mark.timeout(600)
 
+OPEN_AUTHORIZER = {
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "allow.everyone.if.no.acl.found": "true",
+}
 COMPACT = {"cleanup.policy": "compact"}
 STATUS = NewRecord(b"status-connector-files", b'{"state":"RUNNING","trace":null,"worker_id":"w:8083","generation":2}')
 HEARTBEAT = heartbeat_record("a", "b", 5)
@@ -31,7 +36,7 @@ def bucket(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="module")
 def pair(tmp_path_factory: pytest.TempPathFactory, bucket: Path) -> Iterator[ClusterPair]:
-    with cluster_pair(tmp_path_factory.mktemp("pair"), tier_settings(bucket)) as pair:
+    with cluster_pair(tmp_path_factory.mktemp("pair"), tier_settings(bucket) | OPEN_AUTHORIZER) as pair:
         yield pair
 
 
@@ -84,6 +89,36 @@ def test_topics_are_copied_or_left_behind_by_their_records(pair: ClusterPair) ->
     assert not {"kind-states", "kind-connect-offsets"} & pair.target.topics()
     pair.run_once(*only("kind"), "--topic", "kind-states")
     pair.assert_equal("kind-states")
+
+
+def test_a_topic_that_cannot_be_read_is_not_guessed(pair: ClusterPair) -> None:
+    for topic in ("denied-connect-status", "denied-table"):
+        pair.source.create(topic, 1, COMPACT)
+        pair.source.fill(topic, 1)
+        for rule in (
+            ("--allow-principal", "User:*", "--operation", "all"),
+            ("--deny-principal", "User:*", "--operation", "read"),
+        ):
+            pair.source.logctl("acl", "add", "--topic", topic, *rule, "--yes")
+    rows, _ = planned(pair, *only("denied"))
+    assert {topic: row["action"] for topic, row in rows.items()} == {
+        "denied-connect-status": "skip",
+        "denied-table": "stop",
+    }
+    assert "cannot be read" in rows["denied-connect-status"]["reason"]
+
+
+def test_an_empty_copy_of_another_source_is_not_taken_over(pair: ClusterPair) -> None:
+    pair.source.create("twice")
+    pair.run_once(*only("twice"))
+    options = "--mirror", "second", "--topic", "twice"
+    assert "takes over: twice" in run_command(*pair.run_words("--dry-run", *options)).out
+    other = pair.target.control("twice").definition._replace(source_cluster_id="another")
+    with pair.target.cluster() as target:
+        ControlWriter(target, "twice").write_definition(other, Deadline(PATIENCE_S))
+    row = planned(pair, *options)[0]["twice"]
+    assert row["action"] == "stop"
+    assert "mirror twice" in row["reason"]
 
 
 def test_a_copied_topic_stays_copied(pair: ClusterPair) -> None:

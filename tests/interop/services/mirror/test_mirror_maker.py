@@ -13,6 +13,8 @@ from support.clusters.stream_libraries import mirror_maker_jars
 from support.java import compile_java
 from support.waiting import wait_until
 
+from logctl.client.service_records import format_of
+
 pytestmark = pytest.mark.timeout(400)
 
 SOURCE = Path(__file__).parent / "java" / "RemoteClusters.java"
@@ -80,4 +82,11 @@ def test_mirror_maker_runs_the_failback_without_a_loop(pair, mirror, tmp_path):
     }  # fmt: skip
     assert not {topic for topic in west.topics() if topic.startswith(("east.west.", "east.mm2"))}
     pair.assert_equal("orders", "east.orders")
+    for side, topic, role in (
+        (east, "mm2-configs.west.internal", "config"),
+        (east, "mm2-status.west.internal", "status"),
+        (east, "heartbeats", "heartbeats"),
+        (west, "mm2-offset-syncs.east.internal", "offset syncs"),
+    ):
+        assert format_of(side.records(topic)[0], "renamed", 1).role == role
     mirror.stop()
