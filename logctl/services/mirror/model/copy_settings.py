@@ -101,7 +101,8 @@ def plan_copy(
     may_hold: bool = True,
 ) -> tuple[SettingsPlan, CopySettings]:
     """Return the plan, and the memory before the plan is carried out. `held_back` and `memory` are those of the last
-    round. No change waits on a topic without records. `may_hold` is false if the target refuses HELD_RETENTION."""
+    round; `memory` is None in a topic's first round. No change waits on a topic without records. `may_hold` is false if
+    the target refuses HELD_RETENTION."""
     present = effective_values(target.values, held_back)
     own = {} if memory is None else _own_values(source, target, memory)
     accepted = {} if memory is None else memory.accepted

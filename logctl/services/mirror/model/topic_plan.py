@@ -461,9 +461,8 @@ class _TopicPlanner:
         stored = self._plan.stored.get(topic.source)
         if stored is None or topic.is_new or stored.target_id != topic.target_id:
             return {}, None
-        memory = stored.settings
+        memory = stored.settings or CopySettings(set_values(topic.target_settings))
         if stored.recreated and stored.recreated.topic_id == topic.source_id and not self._unresumed(topic):
-            memory = memory or CopySettings(set_values(topic.target_settings))
             memory = memory._replace(accepted={**memory.accepted, **stored.recreated.deleting})
         return stored.held_back, memory
 

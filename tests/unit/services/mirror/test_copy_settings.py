@@ -15,6 +15,7 @@ from logctl.services.mirror.model.copy_settings import (
     SettingDifference,
     effective_values,
     plan_copy,
+    set_values,
     settings_to_release,
 )
 from logctl.services.mirror.model.expired_records import ExpirySearch
@@ -98,7 +99,8 @@ def test_no_round_deletes_records_unasked_or_replaces_an_operators_value(seed: i
 
 
 def test_a_copy_of_the_earlier_release_has_no_operators_value_and_loses_nothing() -> None:
-    plan, memory = plan_copy(settings({MS: "1"}), settings({MS: "900", "segment.ms": "5"}), {}, None)
+    target = settings({MS: "900", "segment.ms": "5"})
+    plan, memory = plan_copy(settings({MS: "1"}), target, {}, CopySettings(set_values(target)))
     assert (plan.changes, plan.held_back) == ({MS: HELD_RETENTION, "segment.ms": "700"}, {MS: "900"})
     assert (memory.own, memory.waiting) == ({}, {MS: ("900", "1")})
 
