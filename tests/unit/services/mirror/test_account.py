@@ -35,13 +35,15 @@ INTERNAL_TOPICS = ("__consumer_offsets", "__mirror.third.control")
 
 
 class World(NamedTuple):
-    """`copied` and `moved` are what the target really has."""
+    """`copied` and `moved` are what the target really has. Offsets in the `returned` topics belong to the target's
+    originals, whatever becomes of these topics."""
 
     selection: GeneratedSelection
     inventory: SourceInventory
     account: SourceAccount
     copied: set[str]
     moved: set[tuple[str, str]]
+    returned: set[str]
 
     def lacking(self) -> set[tuple[AccountKind, str, str]]:
         """The selected records and offsets that the target lacks, with their topics."""
@@ -49,8 +51,14 @@ class World(NamedTuple):
         lacking = {(TOPIC, name, name) for name in topics - self.copied if self.inventory.topics[name] is not False}
         for name, group in self.inventory.groups.items():
             if self.selection.has_group(name) and not name.startswith("logctl-mirror."):
-                read = {""} if group.offsets is None else {topic for topic, _ in group.offsets} & topics
-                lacking |= {(GROUP, name, topic) for topic in read if (name, topic) not in self.moved}
+                read = (
+                    {""} if group.offsets is None else {topic for topic, _ in group.offsets} & (topics | self.returned)
+                )
+                lacking |= {
+                    (GROUP, name, "" if topic in self.returned else topic)
+                    for topic in read
+                    if (name, topic) not in self.moved
+                }
         return lacking
 
 
@@ -58,7 +66,7 @@ def world(seed: int) -> World:
     random = Random(seed)
     topics, groups = random.sample(TOPICS, random.randint(1, 6)), random.sample(GROUPS, random.randint(0, 4))
     selection = random_selection(random, topics, groups)
-    definition = DEFINITION._replace(**selection._asdict())
+    definition = DEFINITION._replace(**selection._asdict(), has_prefix=random.random() < 0.2)
     inventory = SourceInventory(users=["ann"], quotas=["user=ann"])
     inventory.topics = {name: random.choice((True, True, False, None)) for name in (*topics, *INTERNAL_TOPICS)}
     for name in (*groups, "logctl-mirror.third"):
@@ -66,19 +74,21 @@ def world(seed: int) -> World:
         read = [] if group_type in ("connect", "sr") else random.sample(topics, random.randint(0, min(3, len(topics))))
         offsets = None if random.random() < 0.05 else {(topic, 0): 7 for topic in read}
         inventory.groups[name] = InventoryGroup(group_type, offsets, "denied")
+    returned = {"new.orders"} if definition.has_prefix else set()
     reasons = (AccountReason.SERVICE_TOPIC, AccountReason.SERVICE_TOPIC, AccountReason.STOPPED)
     uncopied = {name: (random.choice(reasons), "why") for name in topics if random.random() < 0.2}
+    uncopied |= dict.fromkeys(returned, (AccountReason.PREFIXED_COPY, ""))
     found = {name for name in topics if is_selected(definition, name) and random.random() < 0.9}
     copied, active = found - uncopied.keys(), {name for name in groups if random.random() < 0.1}
     records, moved = {}, set()
     for name, group in inventory.groups.items():
         for topic, _ in group.offsets or () if is_followed(definition, name) else ():
-            if topic in copied and random.random() < 0.95:
+            if topic in copied | returned and random.random() < 0.95:
                 is_carried = random.random() < 0.9
                 records[name, (topic, 0)] = GroupRecord(7, carried=7 if is_carried else None)
                 moved |= {(name, topic)} if is_carried else set()
     coverage = MirrorCoverage(found, uncopied, records, active_on_target=active)
-    return World(selection, inventory, classify(definition, inventory, coverage), copied, moved)
+    return World(selection, inventory, classify(definition, inventory, coverage), copied, moved, returned)
 
 
 WORLDS = 1500
