@@ -14,6 +14,9 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
+from confluent_kafka import ShareConsumer
+from support.waiting import wait_until
+
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.coordinators import Coordinators, GroupResult
 from logctl.client.deadline import Deadline
@@ -78,6 +81,21 @@ def share_member(bootstrap: str, group: str, topic: str) -> Iterator[None]:
             yield
         finally:
             beat(-1)
+
+
+def take_shared(bootstrap: str, group: str, topic: str, count: int) -> list[bytes]:
+    """The values that librdkafka's share consumer receives and accepts, until it has at least `count`."""
+    values: list[bytes] = []
+    with ShareConsumer({"bootstrap.servers": bootstrap, "group.id": group, "log_level": 0}) as consumer:
+        consumer.subscribe([topic])
+
+        def has_all() -> bool:
+            values.extend(message.value() for message in consumer.poll(0.2))
+            return len(values) >= count
+
+        wait_until(has_all, f"{count} records for share group {group}", 120)
+        consumer.commit_sync()
+    return values
 
 
 @contextmanager

@@ -46,6 +46,7 @@ _REASONS: Final[Mapping[AccountReason | tuple[AccountReason, AccountKind], tuple
     (AccountReason.NOT_REQUESTED, AccountKind.ACL): ("the mirror runs without --acls", "add --acls"),
     AccountReason.NOT_REQUESTED: ("the mirror runs without --schemas", "add --schemas"),
     (AccountReason.NOT_SUPPORTED, AccountKind.ACL): ("a mirror copies only the ACLs of topics and groups", _BY_STATE),
+    (AccountReason.NOT_SUPPORTED, AccountKind.GROUP): ("the target cluster cannot hold the group's offsets", ""),
     (AccountReason.NOT_SUPPORTED, AccountKind.USER): (
         "a cluster does not reveal credentials",
         "set the passwords on the target with `logctl user create`",

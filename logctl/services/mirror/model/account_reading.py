@@ -13,12 +13,13 @@ from logctl.services.mirror.model.account_rules import MirrorCoverage, classify
 from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.failback import OppositeMirror, opposite_mirrors
-from logctl.services.mirror.model.group_offsets import group_states, has_members
+from logctl.services.mirror.model.group_offsets import has_members, listed_groups
 from logctl.services.mirror.model.group_records import group_records
 from logctl.services.mirror.model.names import mirror_maker_topics
 from logctl.services.mirror.model.progress import StopCause
 from logctl.services.mirror.model.selection import is_requested, skip_reason
 from logctl.services.mirror.model.service_selection import withheld_reason, withheld_topics
+from logctl.services.mirror.model.share_groups import group_obstacles
 from logctl.services.mirror.model.source_inventory import read_inventory
 from logctl.services.mirror.model.topic_plan import TopicsPlan
 from logctl.services.mirror.model.topic_records import stored_topics
@@ -39,7 +40,8 @@ def read_account(
     not answer."""
     inventory = read_inventory(source, deadline, known)
     opposite, _ = opposite_mirrors(source, inventory.topics, target.refresh(deadline).cluster_id, deadline)
-    states = group_states(target, inventory.groups.__contains__, {}, deadline) if inventory.groups else {}
+    on_target = listed_groups(target, inventory.groups.__contains__, {}, deadline) if inventory.groups else {}
+    kinds = {name: group.group_type for name, group in inventory.groups.items()}
     stops = {topic: (AccountReason.STOPPED, problem) for topic, problem in _stops(control, plan).items()}
     copied = stored_topics(control).keys() if plan is None else plan.topics.keys()
     withheld = withheld_topics(source, definition, inventory.topics, copied, deadline)
@@ -48,7 +50,8 @@ def read_account(
         uncopied=stops | _skipped(definition, inventory.topics, opposite, withheld),
         group_records=group_records(control),
         moves_all_groups=plan is not None or any(mirror.failed_over_ms is None for mirror in opposite),
-        active_on_target={group for group, state in states.items() if has_members(state)},
+        active_on_target={name for name, group in on_target.items() if has_members(group.state)},
+        group_obstacles=group_obstacles(target, kinds, on_target, deadline),
         moved_groups=control.phase.groups.keys(),
         is_failed_over=control.phase.is_failed_over,
     )

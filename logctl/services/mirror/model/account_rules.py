@@ -27,13 +27,15 @@ class MirrorCoverage:
 
     `topics` are copied. `uncopied`: the reason and the sentence of topics that are skipped or stopped. The mirror has
     not found the remaining topics yet. `group_records` as stored; `moves_all_groups` counts a group without a record
-    as copied, as in a dry run. `moved_groups` were moved by the failover."""
+    as copied, as in a dry run. `moved_groups` were moved by the failover. `group_obstacles`: why the target cannot
+    hold a group's offsets."""
 
     topics: Collection[str] = ()
     uncopied: Mapping[str, tuple[AccountReason, str]] = field(default_factory=dict)
     group_records: Mapping[GroupPartition, GroupRecord] = field(default_factory=dict)
     moves_all_groups: bool = False
     active_on_target: Collection[str] = ()
+    group_obstacles: Mapping[str, str] = field(default_factory=dict)
     moved_groups: Collection[str] = ()
     is_failed_over: bool = False
 
@@ -133,6 +135,8 @@ def _group_item(
         return item._replace(reason=AccountReason.TOPICS_LEFT_BEHIND, is_selected=False)
     if mirrored and not is_followed(definition, name):
         return item._replace(reason=AccountReason.RESERVED_NAME)
+    if mirrored and (obstacle := coverage.group_obstacles.get(name)):
+        return item._replace(reason=AccountReason.NOT_SUPPORTED, detail=obstacle)
     unmoved = _unmoved(name, {place: offset for place, offset in offsets.items() if place[0] in mirrored}, coverage)
     if unmoved is None and any(topic.is_outstanding for topic in read):
         unmoved = AccountReason.NOT_MOVED
@@ -147,7 +151,7 @@ def _unmoved(group: str, offsets: Mapping[TopicPartition, int], coverage: Mirror
         return None
     records = {partition: coverage.group_records.get((group, partition)) for partition in offsets}
     if group in coverage.active_on_target:
-        is_carried = all(record and record.carried == offsets[partition] for partition, record in records.items())
+        is_carried = all(record and record.has_carried(offsets[partition]) for partition, record in records.items())
         return None if is_carried else AccountReason.ACTIVE_ON_TARGET
     if coverage.moves_all_groups:
         return None

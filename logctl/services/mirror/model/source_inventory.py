@@ -4,13 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from functools import partial
 from typing import NamedTuple
 
 from logctl.client.admin.coordinator_faults import OFFSETS_TOPIC, group_coordinator_faults, leaders_of, listing_failures
-from logctl.client.admin.group_kinds import SHARE
 from logctl.client.admin.groups import GroupOverview, list_broker_groups
-from logctl.client.admin.offsets import Failures, fetch_offsets, fetch_share_starts, in_parts
+from logctl.client.admin.offsets import Failures
 from logctl.client.admin.partition_offsets import edges
 from logctl.client.admin.quotas import describe_quotas
 from logctl.client.admin.users import list_users
@@ -22,6 +20,7 @@ from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import Cancelled, LogctlError
 from logctl.security.quotas import QuotaEntity
 from logctl.services.mirror.model.account import AccountKind
+from logctl.services.mirror.model.share_groups import read_offsets, share_names
 from logctl.wire import errors
 
 
@@ -84,11 +83,9 @@ def _read_groups(source: Cluster, inventory: SourceInventory, deadline: Deadline
     groups = _list_groups(source, inventory, deadline)
     coordinators.of.update((name, source.brokers[group.coordinator]) for name, group in groups.items())
     types = {name: _group_type(group) for name, group in groups.items()}
-    shares = sorted(name for name in types if types[name] == SHARE)
     failures: Failures = {}
-    committed = fetch_offsets(source, sorted(types.keys() - set(shares)), failures, deadline, coordinators)
+    committed = read_offsets(source, groups, share_names(groups.values()), failures, deadline, coordinators)
     offsets = {name: {place: entry.offset for place, entry in entries.items()} for name, entries in committed.items()}
-    offsets |= _share_offsets(coordinators, shares, failures, deadline)
     for name, group_type in types.items():
         if (failure := failures.get(f"group {name}")) is not None:
             inventory.groups[name] = InventoryGroup(group_type, None, failure.message)
@@ -112,27 +109,6 @@ def _list_groups(source: Cluster, inventory: SourceInventory, deadline: Deadline
 def _group_type(group: GroupOverview) -> str:
     kind = group.kind.lower()
     return group.protocol_type if kind == "classic" and group.protocol_type not in ("", "consumer") else kind
-
-
-def _share_offsets(
-    coordinators: Coordinators, groups: list[str], failures: Failures, deadline: Deadline
-) -> dict[str, dict[TopicPartition, int]]:
-    try:
-        if groups:
-            need(coordinators.cluster, "DescribeShareGroupOffsets", deadline)
-    except LogctlError as error:
-        failures.update((f"group {name}", error) for name in groups)
-        return {}
-    answers = in_parts(groups, partial(fetch_share_starts, coordinators, deadline=deadline), failures)
-    return {
-        name: {
-            (topic, entry.partition_index): entry.start_offset
-            for topic, entries in topics.items()
-            for entry in entries
-            if entry.start_offset >= 0
-        }
-        for name, topics in answers.found.items()
-    }
 
 
 def _read_users(source: Cluster, inventory: SourceInventory, deadline: Deadline) -> None:
