@@ -129,6 +129,8 @@ def _show_dry_run(
         for sentence in check_patterns(definition, names, control.definition):
             output.warn(sentence)
         view = dry_run(reading, writing, definition)
+    for sentence in view.extra["warnings"]:
+        output.warn(sentence)
     output.show(view, form)
     if form in (output.Format.TABLE, output.Format.WIDE):
         output.write("".join(f"{neutral(line)}\n" for line in dry_run_lines(view)))
