@@ -81,13 +81,15 @@ def world(seed: int) -> World:
     found = {name for name in topics if is_selected(definition, name) and random.random() < 0.9}
     copied, active = found - uncopied.keys(), {name for name in groups if random.random() < 0.1}
     records, moved = {}, set()
+    shares = [name for name in groups if inventory.groups[name].group_type == "share"]
+    obstacles = {name: "no share groups" for name in shares if random.random() < 0.5}
     for name, group in inventory.groups.items():
         for topic, _ in group.offsets or () if is_followed(definition, name) else ():
             if topic in copied | returned and random.random() < 0.95:
-                is_carried = random.random() < 0.9
+                is_carried = random.random() < 0.9 and name not in obstacles
                 records[name, (topic, 0)] = GroupRecord(7, carried=7 if is_carried else None)
                 moved |= {(name, topic)} if is_carried else set()
-    coverage = MirrorCoverage(found, uncopied, records, active_on_target=active)
+    coverage = MirrorCoverage(found, uncopied, records, active_on_target=active, group_obstacles=obstacles)
     return World(selection, inventory, classify(definition, inventory, coverage), copied, moved, returned)
 
 
