@@ -18,6 +18,9 @@ from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
+from logctl.services.mirror.admin.account import source_account
+from logctl.services.mirror.admin.account_listing import ListedAccount
+from logctl.services.mirror.admin.account_report import account_document, account_lines, undecided_warning
 from logctl.services.mirror.admin.schema_ids import next_ids_text
 from logctl.services.mirror.admin.schemas import SchemaCopier
 from logctl.services.mirror.admin.setting_reports import unfollowed_settings
@@ -81,6 +84,7 @@ class DryRunFacts(TypedDict):
     warnings: list[str]
     acls: DryRunAcls | None
     schemas: DryRunSchemas | None
+    account: Annotated[ListedAccount, "what the mirror would copy of the source cluster, and what it would not"]
 
 
 DRY_RUN: Final = Listing(
@@ -132,6 +136,8 @@ def dry_run(reading: Session, writing: Session, definition: MirrorDefinition) ->
             failures[f"topic {topic.source}"] = OperationFailed(problem, hint)
     deadline.renew()
     groups, active = _groups(source, target, plan, failures, deadline)
+    deadline.renew()
+    account = source_account(reading, writing, definition, control, plan=plan)
     facts = DryRunFacts(
         mirror=definition.name,
         reverses=definition.reverses,
@@ -141,9 +147,10 @@ def dry_run(reading: Session, writing: Session, definition: MirrorDefinition) ->
         warnings=plan.tiering_warnings(),
         acls=_acls(source, target, plan, control, failures, deadline) if definition.copies_acls else None,
         schemas=_schemas(reading, writing, plan, failures) if definition.copies_schemas else None,
+        account=account_document(account, definition.name, has_all_items=True),
     )
     empty = "no source topic is selected for mirroring"
-    return DRY_RUN.view(list(rows.values()), failures, **facts)._replace(empty=empty)
+    return DRY_RUN.view(list(rows.values()), failures, **facts)._replace(empty=empty, observed=account)
 
 
 def _row(plan: TopicsPlan, name: str) -> DryRunTopic:
@@ -278,7 +285,6 @@ def _schemas(
 def dry_run_lines(view: View) -> Iterator[str]:
     """The text below the table of `dry_run`. It contains the clusters' names and values unescaped."""
     rows, facts = list(view.items), view.extra
-    yield from _shared_lines(rows, "skipped", lambda row: [row["reason"]] if row["action"] == "skip" else [])
     yield from _shared_lines(rows, "set", lambda row: [f"{name}={value}" for name, value in row["settings"].items()])
     yield from _shared_lines(rows, "set at failover", lambda row: [f"{n}={v}" for n, v in row["held_back"].items()])
     yield from _shared_lines(rows, "not set", lambda row: [f"{n}, {reason}" for n, reason in row["left_out"].items()])
@@ -293,9 +299,6 @@ def dry_run_lines(view: View) -> Iterator[str]:
             yield from (f"{label}: {text}" for text in acls[key])
         deferred = f"{len(acls['held_back'])} to add at failover"
         yield f"ACLs: {len(acls['add'])} to add, {len(acls['delete'])} to delete, {deferred}"
-        if acls["other_resources"]:
-            others = counted(acls["other_resources"], "ACL")
-            yield f"not copied: {others} on resources other than topics and groups"
     if schemas := facts["schemas"]:
         missing = listed(schemas["add"], _SHOWN) or "none"
         subjects = counted(schemas["subjects"], "subject")
@@ -304,6 +307,8 @@ def dry_run_lines(view: View) -> Iterator[str]:
             yield f"schema ids: the target registry would assign new ids from {next_ids_text(reserved)}"
     if facts["reverses"]:
         yield f"this mirror copies back the topics of mirror {facts['reverses']}, starting where that mirror ended"
+    yield from account_lines(view.observed, "-o json")
+    yield from filter(None, [undecided_warning(view.observed)])
     yield _total([row for row in rows if row["action"] not in ("skip", "stop")], facts["mirror"])
 
 

@@ -1,4 +1,4 @@
-"""Reads the account of a source's topics, groups, ACLs, users and quotas from both clusters."""
+"""Reads the account of a source's topics, groups, users and quotas from both clusters."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from logctl.client.routing import Cluster
 from logctl.client.service_topics import RecognisedTopic
 from logctl.services.mirror.model.account import AccountReason, SourceAccount
 from logctl.services.mirror.model.account_rules import MirrorCoverage, classify
-from logctl.services.mirror.model.control import MirrorControl
+from logctl.services.mirror.model.control import COMPLETE_KEY, MirrorControl
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.failback import OppositeMirror, opposite_mirrors
 from logctl.services.mirror.model.group_offsets import has_members, listed_groups
@@ -35,7 +35,7 @@ def read_account(
     plan: TopicsPlan | None = None,
     known: Mapping[str, bool | None] = MappingProxyType({}),
 ) -> SourceAccount:
-    """The account without schema subjects, and without the decisions of a failover. With `plan`, the account of a
+    """The account without ACLs and schema subjects, and without the decisions of a failover. With `plan`, the account of a
     mirror that has carried out that plan. `known` as for `read_inventory`. Raises the errors of a cluster that does
     not answer."""
     inventory = read_inventory(source, deadline, known)
@@ -53,7 +53,7 @@ def read_account(
         active_on_target={name for name, group in on_target.items() if has_members(group.state)},
         group_obstacles=group_obstacles(target, kinds, on_target, deadline),
         moved_groups=control.phase.groups.keys(),
-        is_failed_over=control.phase.is_failed_over,
+        is_failed_over=COMPLETE_KEY in control.records,
     )
     return classify(definition, inventory, coverage)
 

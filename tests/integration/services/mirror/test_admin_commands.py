@@ -323,12 +323,14 @@ def test_groups_with_members_or_own_offsets_on_the_target_are_not_moved(case: Ca
         f"group {own} is not moved to the target cluster: the committed offsets"
         in run_command("mirror", "status", case.name, "--to", case.target.address).err
     )
-    refused = case.logctl("failover", *QUIET, "-y", code=1)
+    leave = ("--leave", f"group:{active}")
+    assert " ".join(leave) in case.logctl("failover", *QUIET, "-y", code=1).err
+    refused = case.logctl("failover", *QUIET, *leave, "-y", code=1)
     assert f"group {own} is not moved to the target cluster: the committed offsets" in refused.err
     assert "--exclude-group" in refused.err
     assert not case.is_failed_over
     case.pair.run_once(*case.options, "--exclude-group", own)
-    done = case.logctl("failover", *QUIET, "-y")
+    done = case.logctl("failover", *QUIET, *leave, "-y")
     assert done.err.count(f"the offsets of group {active} are not copied: the group has members on the target") == 1
     assert (case.committed(active), case.committed(own)) == (1, 1)
 
