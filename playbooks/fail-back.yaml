@@ -12,6 +12,10 @@ parameters:
     description: Prompt to stop the applications once the mirror is at most this many offsets behind.
     default: 10000
     check: value >= 0
+  leave:
+    type: list
+    description: Selected items that are not copied and may stay behind, as topic:NAME or group:NAME.
+    default: []
 steps:
   - name: mirror ${mirror} copies back to this cluster
     check: mirrors.exists(m, m.name == mirror && m.reverses != null && m.state in ['running', 'failed-over'])
@@ -23,6 +27,13 @@ steps:
     otherwise: >-
       some partitions are not being copied, for example because this cluster has records that were lost in the
       failover; `logctl mirror status ${mirror}` shows the cause and the remedy
+  - tell: ${mirrors.filter(m, m.name == mirror)[0].account}
+  - name: nothing is left behind without a decision
+    check: mirrors.all(m, m.name != mirror || m.undecided.all(n, n in leave)) || leave.exists(n, n.contains('*'))
+    otherwise: >-
+      selected records or offsets are not copied; `logctl mirror account ${mirror}` shows how to copy them;
+      to leave them behind, name each of
+      ${mirrors.filter(m, m.name == mirror)[0].undecided} in -p leave=A,B
   - name: the mirror is at most ${max_lag} offsets behind
     until: mirrors.exists(m, m.name == mirror && (m.state == 'failed-over' || (m.lag != null && m.lag <= max_lag)))
     deadline: 24h
@@ -30,7 +41,7 @@ steps:
   - approve: Are all producers and consumers of the mirrored topics stopped on the other cluster?
   - name: copy the last records, stop the mirror and move the groups
     change: mirror failover
-    with: {mirror: "${mirror}"}
+    with: {mirror: "${mirror}", leave: "${leave}"}
   - tell: >-
       start the applications with the addresses of this cluster; to protect it again, delete the first mirror on the
       other cluster with `logctl mirror delete`, and start `logctl mirror run` in the first direction

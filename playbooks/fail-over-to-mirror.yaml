@@ -7,6 +7,10 @@ description: |
   `migrate-cluster`, which loses nothing.
 parameters:
   mirror: {type: text, description: "The name of the mirror, as in `logctl mirror list`."}
+  leave:
+    type: list
+    description: Selected items that are not copied and may stay behind, as topic:NAME or group:NAME.
+    default: []
 steps:
   - name: mirror ${mirror} copies to this cluster
     check: mirrors.exists(m, m.name == mirror)
@@ -14,10 +18,16 @@ steps:
   - name: this cluster can take the applications
     check: cluster.offline_partitions == 0 && cluster.under_min_isr == 0
     otherwise: some partitions of this cluster cannot be written; see `logctl cluster health`
+  - tell: ${mirrors.filter(m, m.name == mirror)[0].account}
+  - name: nothing is left behind without a decision
+    check: mirrors.all(m, m.name != mirror || m.undecided.all(n, n in leave)) || leave.exists(n, n.contains('*'))
+    otherwise: >-
+      selected records or offsets are not copied; to leave them behind, name each of
+      ${mirrors.filter(m, m.name == mirror)[0].undecided} in -p leave=A,B
   - approve: Are the applications blocked from writing to the source cluster, even if it comes back?
   - name: stop the mirror and move the groups
     change: mirror failover
-    with: {mirror: "${mirror}", source_lost: true}
+    with: {mirror: "${mirror}", leave: "${leave}", source_lost: true}
   - tell: >-
       start the applications with the addresses of this cluster; when the source is repaired, the playbook `fail-back`
       returns to it

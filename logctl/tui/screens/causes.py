@@ -26,7 +26,7 @@ _MARKS: Final = {
 _VIEWS_OF_COMMANDS: Final = {
     "logdir list": "logdirs", "reassign status": "reassignments", "partition list": "partitions", "group lag": "groups",
     "txn list": "transactions", "txn describe": "transactions", "txn find-hanging": "transactions",
-    "mirror list": "mirrors", "mirror status": "mirrors",
+    "mirror list": "mirrors", "mirror status": "mirrors", "mirror account": "mirrors",
 }  # fmt: skip
 _EFFECTS_SHOWN: Final = 200
 

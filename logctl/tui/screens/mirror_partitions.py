@@ -26,7 +26,7 @@ class MirrorPage(ReadView):
     interval_s = 5.0
 
     def pages(self) -> Sequence[Page]:
-        return Page("Partitions", "mirror-partitions", self.argument), Page("Groups", "mirror-groups", self.argument)
+        return [Page(label, f"mirror-{label.lower()}", self.argument) for label in ("Partitions", "Groups", "Account")]
 
 
 def _to_resume(items: Sequence[Item]) -> Mapping[str, Any]:

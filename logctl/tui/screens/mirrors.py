@@ -23,6 +23,11 @@ def _named(items: Sequence[Item]) -> Mapping[str, Any]:
     return {"mirror": items[0]["name"]}
 
 
+def _to_fail_over(items: Sequence[Item]) -> Mapping[str, Any]:
+    """The operator names what is left behind: the form shows the field, and fills in nothing."""
+    return {**_named(items), **({"leave": None} if items[0].get("undecided") else {})}
+
+
 def _copy_verify(dashboard: Dashboard, items: Sequence[Item]) -> None:
     """A verification reads every record, and is left to the shell."""
     dashboard.copy(dashboard.shell_command(shell_words.join(["logctl", "mirror", "verify", items[0]["name"]])))
@@ -36,7 +41,8 @@ class MirrorsView(ReadView):
     actions = (
         opens("mirrors.partitions", "Partitions", "mirror-partitions", "enter"),
         opens("mirrors.groups", "Groups", "mirror-groups", "l"),
-        changes("mirrors.failover", "Fail over", ("mirror", "failover"), _named, "F", ONE),
+        opens("mirrors.account", "Account", "mirror-account", "I"),
+        changes("mirrors.failover", "Fail over", ("mirror", "failover"), _to_fail_over, "F", ONE),
         Action("mirrors.verify", "Copy verify command", _copy_verify, "", ONE),
         changes("mirrors.delete", "Delete", ("mirror", "delete"), _named, "ctrl+d", ONE),
     )
@@ -46,11 +52,12 @@ class MirrorsView(ReadView):
         styles = {
             "STATE": lambda item: STATE_ROLES.get(item["state"], WARNING),
             "STOPPED": lambda item: ALERT if item["stopped"] else "",
+            "LEFT-BEHIND": lambda item: ALERT if item.get("left_behind") else "",
         }
         return all_listed([column for column in MIRRORS.columns if not column.prose], styles)
 
     def faulty(self, item: Item) -> bool:
-        return bool(item["stopped"] or item["problems"] or item["state"] not in STATE_ROLES)
+        return bool(item["stopped"] or item["problems"] or item.get("left_behind") or item["state"] not in STATE_ROLES)
 
     def detail(self, item: Item, width: int) -> Detail:
         problems = [line for problem in item["problems"] for line in wrapped([(problem, WARNING)], width)]
@@ -63,7 +70,9 @@ class MirrorsView(ReadView):
             "failed over": time_text(item["failed_over_ms"]),
         }
         figures = field_lines([(label, text) for label, text in fields.items() if text], width)
-        return Detail(item["name"], [*problems, *figures])
+        account = [line for text in (item.get("account") or "").splitlines() for line in wrapped([(text.strip(), "")], width)]
+        parts = (account, figures) if item.get("left_behind") else (figures, account)
+        return Detail(item["name"], [*problems, *parts[0], *parts[1]])
 
     def notice(self) -> str:
         return "no mirror copies to this cluster; start a mirror with `logctl mirror run`"

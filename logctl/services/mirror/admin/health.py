@@ -40,6 +40,7 @@ class MirrorCode(Enum):
     STOPPED = auto()
     NEAR_RETENTION = auto()
     BEHIND = auto()
+    LEFT_BEHIND = auto()
     PROBLEM = auto()
 
 
@@ -49,6 +50,7 @@ _EVENTS: Final[Mapping[Enum | None, tuple[Kind, str]]] = {
     MirrorCode.STOPPED: ("mirror-stopped", "has stopped partitions"),
     MirrorCode.NEAR_RETENTION: ("mirror-behind", "is near the source's retention"),
     MirrorCode.BEHIND: ("mirror-behind", "is behind"),
+    MirrorCode.LEFT_BEHIND: ("service-problem", "leaves selected data behind"),
     MirrorCode.PROBLEM: ("service-problem", "has a problem"),
 }
 """A finding's code -> the kind of its cause, and the end of the cause's title."""
@@ -119,6 +121,7 @@ def findings_of_mirror(control: MirrorControl, retention_ms: Mapping[str, int], 
         findings.append(_finding(name, sentence, hint, MirrorCode.CLUSTER_AWAY))
     findings += _stop_findings(control)
     findings += _delay_findings(name, _delays_ms(control, time_ms), retention_ms)
+    findings += _left_behind_findings(control)
     problems = dict.fromkeys(problem for status in running for problem in status.problems)
     return findings + [_finding(name, f"{area}: {problem}", advice) for area, problem, advice in problems]
 
@@ -148,6 +151,25 @@ def _stop_findings(control: MirrorControl) -> Iterator[HealthFinding]:
         sentence = f"copying has stopped in topic {where}: {first.problem}"
         finding = _finding(control.name, sentence, ACCEPTED_ADVICE if accepted else first.advice, MirrorCode.STOPPED)
         yield finding._replace(partitions=len(by_number), topic=topic if can_resume else "")
+
+
+def _left_behind_findings(control: MirrorControl) -> Iterator[HealthFinding]:
+    """By the stored account. Console consumers come and go, so groups with reserved names alone are no warning."""
+    from logctl.services.mirror.admin.account_report import named_items
+    from logctl.services.mirror.model.account import AccountReason
+    from logctl.services.mirror.model.account_records import stored_account
+
+    account = stored_account(control)
+    if account is None or not (items := account.undecided()):
+        return
+    sentence = f"the mirror does not copy the selected {named_items(items, 5)}, so the target lacks records or offsets"
+    hint = (
+        f"`logctl mirror account {control.name}` shows how to copy each item; to do without an item, add --exclude or "
+        "--exclude-group to `logctl mirror run`"
+    )
+    finding = _finding(control.name, sentence, hint, MirrorCode.LEFT_BEHIND)
+    is_harmless = all(item.reason is AccountReason.RESERVED_NAME for item in items)
+    yield finding._replace(severity=FindingSeverity.INFO) if is_harmless else finding
 
 
 def _delays_ms(control: MirrorControl, time_ms: int) -> dict[str, int]:
@@ -223,6 +245,8 @@ def mirror_causes(unexplained: Unexplained) -> Iterator[Cause]:
 def _remedies(name: str, findings: Sequence[HealthFinding]) -> list[Remedy]:
     if findings[0].code is MirrorCode.PROBLEM:
         return [read_remedy("list the mirrors", ["mirror", "list"])]
+    if findings[0].code is MirrorCode.LEFT_BEHIND:
+        return [read_remedy("show the account of the source", ["mirror", "account", name])]
     remedies = [read_remedy("show the mirror's status", ["mirror", "status", name])]
     if topics := list(dict.fromkeys(finding.topic for finding in findings if finding.topic)):
         label = "accept record loss, resume mirroring"

@@ -15,6 +15,12 @@ ALERTS = (
         "Number of partitions that mirror {{ $labels.mirror }} has stopped copying: {{ $value }}",
         "logctl mirror status CLUSTER -- <mirror>",
     ),
+    AlertRule(
+        "MirrorLeavesTopics", "warning", LONG,
+        'max by (@cluster, mirror) (logctl_mirror_left_behind{@service, kind="topic"})', "> 0",
+        "Number of selected topics with records that mirror {{ $labels.mirror }} does not copy: {{ $value }}",
+        "logctl mirror account CLUSTER -- <mirror>",
+    ),
 )  # fmt: skip
 PANELS = (
     GrafanaPanel(

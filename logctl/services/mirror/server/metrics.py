@@ -18,6 +18,8 @@ from logctl.client.routing import Cluster
 from logctl.common.durations import record_age_ms
 from logctl.common.errors import LogctlError
 from logctl.common.metrics.exposition import Family, MetricKind
+from logctl.services.mirror.model.account import AccountKind, SourceAccount
+from logctl.services.mirror.model.account_records import stored_account
 from logctl.services.mirror.model.instance_status import MirrorProblem
 from logctl.services.mirror.model.progress import CopyPosition, StopCause
 from logctl.services.mirror.server.copier_types import CopiedProgress, CopierProgress
@@ -87,6 +89,7 @@ class MirrorMetrics(ServiceMetrics):
         meaning = "Unix time at which the mirror last committed its copy progress."
         yield self._single("last_commit_timestamp_seconds", "gauge", meaning, last_s)
         yield from _partition_families(self._mirror, owned)
+        yield left_behind_family(self._mirror, stored_account(self._shared.control) if assignment.is_leader else None)
 
     def fetch_families(self, deadline: Deadline) -> Iterator[Family]:
         """The positions are taken before the ends, so that a lag is never too small."""
@@ -155,6 +158,20 @@ def _partition_families(mirror: str, partitions: Mapping[TopicPartition, CopiedP
         owned.add(len(of_topic), mirror, topic)
         stopped.add(sum(seen.stop is not None for seen in of_topic), mirror, topic)
     return [owned, stopped]
+
+
+def left_behind_family(mirror: str, account: SourceAccount | None) -> Family:
+    """Without an account the family has no series."""
+    family = Family(
+        "logctl_mirror_left_behind", "gauge",
+        "Selected topics or groups with records or offsets that the mirror does not copy. Only the leader reports them.",
+        ("mirror", "kind"),
+    )  # fmt: skip
+    if account is not None:
+        counts = Counter(item.kind for item in account.undecided())
+        for kind in (AccountKind.TOPIC, AccountKind.GROUP):
+            family.add(counts[kind], mirror, kind.value)
+    return family
 
 
 def lag_families(mirror: str, partitions: Mapping[TopicPartition, CopiedProgress], time_ms: int) -> list[Family]:

@@ -63,6 +63,7 @@ IDLE = {
     'e1,e2 logctl_exporter_errors_total part="sizes"': "3",
     "s logctl_service_ready": "1",
     's logctl_mirror_lag_seconds mirror="m", topic="t"': "0",
+    's logctl_mirror_left_behind mirror="m", kind="topic"': "0",
     's logctl_mirror_stopped_partitions mirror="m", topic="t"': "0",
     's logctl_sql_query_state query="Q", state="failed"': "0",
     's logctl_sql_query_state query="Q", state="paused"': "1",
@@ -141,6 +142,7 @@ FAULTS = [
     ("ServiceDown", {"s up": "0"}),
     ("ServiceNotReady", {"s logctl_service_ready": "0"}),
     ("MirrorBehind", {'s logctl_mirror_lag_seconds mirror="m", topic="t"': "301"}),
+    ("MirrorLeavesTopics", {'s logctl_mirror_left_behind mirror="m", kind="topic"': "1"}),
     ("MirrorStopped", {'s logctl_mirror_stopped_partitions mirror="m", topic="t"': "1"}),
     ("QueryFailed", {'s logctl_sql_query_state query="Q", state="failed"': "1"}),
 ]
