@@ -24,7 +24,7 @@ MEANINGS = {
     "a": "actions", "A": "grant", "b": "balance execute", "B": "rollback", "c": "copy", "C": "copy-command",
     "d": "details explain open", "D": "drain", "e": "edit alter change set register", "E": "elect", "f": "follow",
     "F": "failover", "g": "first", "G": "last", "h": "remedy", "H": "remedy", "i": "internal",
-    "I": "logdirs traces messages show search-help", "j": "down", "k": "up",
+    "I": "logdirs traces messages show search-help account", "j": "down", "k": "up",
     "K": "clone clone-offsets grant-like produce", "l": "lag readers groups", "L": "quota throttle",
     "m": "messages record topic", "M": "move", "n": "new create apply enable grant move register", "N": "newer",
     "o": "sort-flip", "O": "older", "p": "freeze play", "P": "partitions", "q": "leave", "Q": "quit",

@@ -9,6 +9,7 @@ from logctl.client.admin.offsets import Failures, fetch_offsets
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
+from logctl.common.errors import AccessDenied
 from logctl.services.mirror.admin.finding import FoundMirror
 from logctl.services.mirror.model.group_offsets import explain_denials
 from logctl.services.mirror.model.group_records import GroupPartition, GroupRecord, group_records
@@ -39,7 +40,8 @@ def missing_before_failover(now: GroupTranslation, first: GroupTranslation) -> M
         return None
     if verdict is GroupVerdict.FOREIGN_OFFSET:
         return _missing(now, ": the mirror did not write the target's offset, and does not replace it")
-    return _missing(now, "")._replace(is_pending=verdict is GroupVerdict.MOVE or now.position is None)
+    is_new_partition = verdict is GroupVerdict.NOT_TRANSLATED and now.position is None
+    return _missing(now, "")._replace(is_pending=verdict is GroupVerdict.MOVE or is_new_partition)
 
 
 def missing_after_failover(now: GroupTranslation, is_moved: bool, stored: GroupRecord | None) -> MissingOffset | None:
@@ -61,7 +63,9 @@ def _missing_unless_reached(now: GroupTranslation, reason: str) -> MissingOffset
 
 
 def _missing(now: GroupTranslation, reason: str) -> MissingOffset:
-    if now.translation is None:
+    if now.obstacle:
+        problem = f"the offsets of group {now.group} are left behind: {now.obstacle}"
+    elif now.translation is None:
         problem = f"source offset {now.source_offset} of group {now.group} cannot be translated to a target offset"
     else:
         present = "no offset" if now.target is None else f"offset {now.target.offset}"
@@ -118,4 +122,4 @@ class GroupCheck:
         unlisted = {group for (group, (topic, _)), _ in plan.gone if self._is_compared(group, topic)}
         fetch_offsets(self._source, sorted(unlisted), failures, deadline)
         explain_denials(failures, "source")
-        return failures
+        return {name: error for name, error in failures.items() if isinstance(error, AccessDenied)}

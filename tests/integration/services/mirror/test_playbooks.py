@@ -20,8 +20,8 @@ def pair(tmp_path_factory):
         yield pair
 
 
-def play(side: MirrorSide, playbook: str, mirror: str, code: int = 0) -> str:
-    done = side.logctl("playbook", "run", playbook, "-p", f"mirror={mirror}", "--approve", "-y", code=code)
+def play(side: MirrorSide, playbook: str, mirror: str, *options: str, code: int = 0) -> str:
+    done = side.logctl("playbook", "run", playbook, "-p", f"mirror={mirror}", *options, "--approve", "-y", code=code)
     return done.out + done.err
 
 
@@ -48,10 +48,14 @@ def test_a_migration_and_the_failback(pair, tmp_path):
     old.logctl("topic", "trim", "orders", "--before-offset", "20", "-y")
     Committed(old.address, "billing").put("orders", {0: 30})
     assert "mirror out is not running" in play(new, "migrate-cluster", "out", code=1)
-    with start(pair, tmp_path, "out", "orders") as mirror:
-        wait_for_state(new, "out", state="running")
+    old.create("__orders")
+    old.fill("__orders", 1)
+    with start(pair, tmp_path, "out", "*orders") as mirror:
+        wait_for_state(new, "out", state="running", undecided=["topic:__orders"])
         assert "no running mirror out reverses a failover" in play(new, "fail-back", "out", code=1)
-        assert "start the applications" in play(new, "migrate-cluster", "out")
+        refusal = play(new, "migrate-cluster", "out", code=1)
+        assert ("topic:__orders" in refusal, "-p leave=" in refusal) == (True, True)
+        assert "account of the source cluster" in play(new, "migrate-cluster", "out", "-p", "leave=topic:__orders")
         assert mirror.wait() == 0
     assert Committed(new.address, "billing").look() == {0: 10}
 

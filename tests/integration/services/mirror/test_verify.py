@@ -195,6 +195,33 @@ def test_a_topic_that_is_left_behind_or_hidden_keeps_the_whole_from_being_equal(
     assert whole(code=6) == "incomplete"
 
 
+def test_the_dashboard_shows_the_account_and_fails_over_once_the_operator_names_what_is_left(pair):
+    for topic in ("__dash.state", "a.dash.orders"):
+        pair.source.create(topic)
+        pair.source.fill(topic, 2)
+    pair.run_once("--mirror", "dash", "--topic", "*dash.*")
+    with dashboard(pair.target.address, "mirrors", size=(140, 40)) as dash:
+        dash.wait_for("source cluster id")
+        dash.burst(*"/dash", "enter")
+        dash.wait_for("topic __dash.state")
+        assert [row["LEFT-BEHIND"] for row in dash.rows()] == ["1"]
+        dash.press("F")
+        dash.wait_for("Leave")
+        dash.press("enter")
+        dash.wait_for("--leave topic:__dash.state")
+        assert not pair.target.control("dash").phase.is_failed_over
+        dash.press("enter", "I")
+        dash.wait_for("left_behind")
+        assert dash.rows()[0]["NAME"] == "__dash.state"
+        dash.press("F")
+        dash.wait_for("topic:__dash.state")
+        dash.press("enter")
+        dash.wait_for("go ahead")
+        dash.press("y")
+        dash.wait_for("has failed over")
+    assert [row["topic"] for row in verify(pair.target, "dash", "--strict")] == ["a.dash.orders"]
+
+
 def test_a_running_mirror_is_awaited_and_a_reading_group_is_no_fault(pair, tmp_path):
     pair.source.create("busy")
     pair.source.fill("busy", 5)

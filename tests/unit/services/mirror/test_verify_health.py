@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from logctl.admin.causes.evidence import Unexplained
 from logctl.services.mirror.admin.health import findings_of_mirror, mirror_causes
+from logctl.services.mirror.model.account import AccountItem, AccountKind, AccountReason, SourceAccount
+from logctl.services.mirror.model.account_records import account_entries
 from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.instance_status import InstanceStatus, MirrorProblem, PartitionStatus, status_records
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause
@@ -12,8 +14,9 @@ NOW_MS = 1_800_000_000_000
 HOUR_MS = 3_600_000
 
 
-def causes(*instances, retention_ms=None):
+def causes(*instances, retention_ms=None, items=()):
     records = {key: value for status in instances for key, value in status_records(status).items()}
+    records |= account_entries(MirrorControl("old", {}), SourceAccount(items), NOW_MS)
     unexplained = Unexplained(findings_of_mirror(MirrorControl("old", records), retention_ms or {}, NOW_MS))
     found = list(mirror_causes(unexplained))
     assert not unexplained.findings
@@ -34,6 +37,17 @@ def test_a_mirror_without_a_recent_report_is_not_running():
     [found] = causes(InstanceStatus("a", NOW_MS - HOUR_MS), InstanceStatus("b", NOW_MS - 2000, state="stopped"))
     assert (found["kind"], found["title"]) == ("mirror-stopped", "Mirror old is not running")
     assert found["detail"].startswith("no instance of the mirror is running; the mirror last reported its status 2")
+
+
+def test_selected_data_that_is_left_behind_is_a_warning_unless_only_console_consumers_have_it():
+    running = InstanceStatus("a", NOW_MS)
+    topic = AccountItem(AccountKind.TOPIC, "_schemas", AccountReason.SERVICE_TOPIC, holds_data=True)
+    group = AccountItem(AccountKind.GROUP, "console-consumer-7", AccountReason.RESERVED_NAME, holds_data=True)
+    [found] = causes(running, items=(topic, group))
+    assert (found["severity"], "_schemas" in found["detail"]) == ("warning", True)
+    assert [remedy["command"] for remedy in found["remedies"]] == ["logctl mirror account old"]
+    assert [cause["severity"] for cause in causes(running, items=(group,))] == ["info"]
+    assert causes(running, items=(topic._replace(holds_data=False), topic._replace(reason=AccountReason.NOT_YET))) == []
 
 
 def test_stops_are_merged_and_only_a_loss_can_be_accepted():
