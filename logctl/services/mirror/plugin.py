@@ -28,6 +28,9 @@ PLUGIN = Plugin(
         "mirror-partitions": ViewEntry(
             "mirror_partitions", (), "A mirror's partitions, with the reason if copying stopped.", {"": "mirrors"}
         ),
+        "mirror-account": ViewEntry(
+            "mirror_account", (), "Every item of a mirror's source: copied, excluded or left behind.", {"": "mirrors"}
+        ),
         "mirror-groups": ViewEntry(
             "mirror_groups", (), "Mirrored groups, with their source and target offsets.", {"": "mirrors"}
         ),

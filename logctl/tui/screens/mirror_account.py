@@ -82,7 +82,9 @@ class MirrorAccountView(MirrorPage):
             sum(kind[name] for kind in counts) for name in ("copied", "excluded", "left_behind", "internal")
         )
         totals = [(f"{copied:,} copied, {excluded:,} excluded, {left - internal:,} left behind", MUTED)]
-        lines = [[*totals, (f"; the target lacks the data of {counted(missing, 'selected item')}" * bool(missing), ALERT)]]
+        lines = [
+            [*totals, (f"; the target lacks the data of {counted(missing, 'selected item')}" * bool(missing), ALERT)]
+        ]
         if stored_ms is not None:
             lines.append([(f"source not reached: what was left behind at {time_text(stored_ms)}", WARNING)])
         if unlisted := [f"{kind['kind']}s" for kind in counts if kind["unlisted"]]:

@@ -70,7 +70,9 @@ class MirrorsView(ReadView):
             "failed over": time_text(item["failed_over_ms"]),
         }
         figures = field_lines([(label, text) for label, text in fields.items() if text], width)
-        account = [line for text in (item.get("account") or "").splitlines() for line in wrapped([(text.strip(), "")], width)]
+        account = [
+            line for text in (item.get("account") or "").splitlines() for line in wrapped([(text.strip(), "")], width)
+        ]
         parts = (account, figures) if item.get("left_behind") else (figures, account)
         return Detail(item["name"], [*problems, *parts[0], *parts[1]])
 

@@ -65,8 +65,12 @@ OF_WATCHED_TOPICS = {".bytes_in_per_s"}
 """Its column is added once --watch has measured a rate."""
 OF_PLANNED_MOVES = {".moves.replicas_before", ".moves.replicas_after"}
 """The rows of a plan are its brokers; a cell with every move would be too long for readers of CSV."""
+OF_ACCOUNTS = {".account", ".undecided"}
+"""`mirror account` has a row for each item."""
 ELSEWHERE = {
     "group lag": OF_PARTITIONS,
+    "mirror list": OF_ACCOUNTS,
+    "mirror ls": OF_ACCOUNTS,
     "tier status": OF_TIERED_PARTITIONS,
     "topic size": OF_TIERED_TOPICS | OF_WATCHED_TOPICS,
     "reassign plan": OF_PLANNED_MOVES,

@@ -101,11 +101,9 @@ def refuse_undecided(
     undecided = account.leaving(left).undecided()
     if not undecided:
         return
-    topics = {item.key for item in undecided if item.kind is AccountKind.TOPIC}
-    groups = account.leaving({*left, *topics}).undecided()
     options = ["--source-lost"] if is_source_lost else [] if source is None else ["--from", source]
     words = ["logctl", "mirror", "failover", definition.name, "--to", _target_name(session), *options]
-    leave = shlex.join([*words, *_leave_options({*left, *topics, *(item.key for item in groups)})])
+    leave = shlex.join([*words, *_leave_options({*left, *(item.key for item in account.leaving(left).to_leave())})])
     remedies = [] if is_source_lost else _copy_remedies(session, definition, undecided)
     raise FailoverRefused(
         f"cannot fail over mirror {definition.name}: the records or offsets of {named_items(undecided)} would stay on "

@@ -37,6 +37,13 @@ class ListedMirror(TypedDict):
     problems: Annotated[
         list[str], "the mirror's problems with reaching a cluster, or with copying topics, groups, ACLs and schemas"
     ]
+    left_behind: Annotated[
+        int | None,
+        "number of selected topics and groups with records or offsets that the mirror does not copy, by its stored "
+        "account; null if the mirror has stored no account",
+    ]
+    undecided: Annotated[list[str], "the values of --leave that `mirror failover` needs, by the stored account"]
+    account: Annotated[str | None, "the stored account of the source cluster, as the text of `mirror status`"]
 
 
 class ListedMirrorTopic(TypedDict):
@@ -151,6 +158,12 @@ MIRRORS: Final = Listing(
         plain("REVERSES", "reverses", wide=True),
         plain("SOURCE-CLUSTER-ID", "source_cluster_id", wide=True),
         Column("PROBLEMS", lambda item: "; ".join(item["problems"]) or None, prose=True),
+        Column(
+            "LEFT-BEHIND",
+            lambda item: count_text(item.get("left_behind")),
+            number=True,
+            value=lambda item: item.get("left_behind"),
+        ),
     ),
     also=OfCluster,
 )

@@ -267,7 +267,9 @@ def list_mirrors(session: Session) -> View:
     items, errors = [], {}
     for name in names_of_mirrors(session.cluster, session.deadline):
         try:
-            items.append(_listed(_MirrorFigures(session, read_mirror(session.cluster, name, session.deadline))))
+            items.append(
+                _listed(session, _MirrorFigures(session, read_mirror(session.cluster, name, session.deadline)))
+            )
         except (AccessDenied, *_WITHOUT_STATE) as error:
             items.append(_listed_without_state(name, error))
         except OperationFailed as error:
@@ -277,13 +279,14 @@ def list_mirrors(session: Session) -> View:
 
 def _listed_without_state(name: str, error: LogctlError) -> ListedMirror:
     state = "undefined" if isinstance(error, UndefinedMirror) else "unreadable"
-    known = {"name": name, "state": state, "problems": [error.with_hint()]}
+    known = {"name": name, "state": state, "problems": [error.with_hint()], "undecided": []}
     return cast(ListedMirror, dict.fromkeys(ListedMirror.__annotations__) | known)
 
 
-def _listed(figures: _MirrorFigures) -> ListedMirror:
+def _listed(session: Session, figures: _MirrorFigures) -> ListedMirror:
     (name, definition, control), rows, running = figures.mirror, figures.rows(), figures.running
     current = _with_source(rows) if figures.state == "running" else []
+    account = mirror_account(session, figures.mirror, None)
     return {
         "name": name,
         "source": definition.source,
@@ -301,6 +304,9 @@ def _listed(figures: _MirrorFigures) -> ListedMirror:
         "failed_over_ms": control.phase.failed_over_ms,
         "reverses": definition.reverses,
         "problems": [*mirror_problems(control), *waiting_lines(control)],
+        "left_behind": None if account.stored_ms is None else len(account.undecided()) + account.omitted_missing,
+        "undecided": [item.label for item in account.to_leave()],
+        "account": "\n".join(account_lines(account, f"`logctl mirror account {name}`")),
     }
 
 

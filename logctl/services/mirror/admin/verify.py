@@ -16,6 +16,7 @@ from logctl.client.positions import TopicPartition, by_topic
 from logctl.common.errors import LogctlError
 from logctl.common.patterns import is_pattern, matches, require_matches
 from logctl.services.mirror.admin.account import mirror_account
+from logctl.services.mirror.admin.account_report import account_document, account_lines, explanation, named_items
 from logctl.services.mirror.admin.client_effects import client_effects
 from logctl.services.mirror.admin.finding import FoundMirror, find_mirror, open_source
 from logctl.services.mirror.admin.partition_progress import SourceLogs, known_partitions, read_source_logs, with_purges
@@ -28,6 +29,7 @@ from logctl.services.mirror.admin.verify_verdict import outcome_of, summed, whol
 from logctl.services.mirror.admin.verify_waiting import is_copying, wait_for_mirror
 from logctl.services.mirror.model.account import AccountItem, AccountKind, AccountReason, SourceAccount
 from logctl.services.mirror.model.account_records import left_items
+from logctl.services.mirror.model.group_rules import original_topic
 
 
 class _Verification(NamedTuple):
@@ -61,7 +63,11 @@ def verify_mirror(
         session.front_end.warn(effect.sentence)
     items = [row for rows in verified.rows.values() for row in rows] if by_partition else totals
     view = VERIFIED_COPIES.view(
-        items, verified.failures, verdict=verdict, client_effects=[effect.document() for effect in effects]
+        items,
+        verified.failures,
+        verdict=verdict,
+        account=account_document(verified.account, mirror.name),
+        client_effects=[effect.document() for effect in effects],
     )
     return view._replace(
         outcome=outcome_of(verdict, totals, strict=strict), empty=f"mirror {mirror.name} has no topics"
@@ -80,7 +86,8 @@ def _verify(
 
     def is_compared(group: str, topic: str) -> bool:
         is_left = (AccountKind.GROUP, group) in left or (AccountKind.TOPIC, topic) in left
-        return (not patterns or matches(topic, patterns)) and not is_left and topic not in back.topics
+        is_returned = original_topic(mirror.definition, topic) is not None and not patterns
+        return (topic in topics or is_returned) and not is_left and topic not in back.topics
 
     groups = GroupCheck(source, target, mirror, is_compared)
     awaited = {partition: bounds for partition, bounds in logs.bounds.items() if partition[0] in topics}
@@ -99,7 +106,14 @@ def _verify(
     judged = _judged(account, patterns, rows, groups, back)
     for item in judged.missing():
         if item.kind is AccountKind.TOPIC:
-            rows[item.name] = [lower(empty_row(mirror, item.name, None), "incomplete", "the topic is left behind")]
+            rows[item.name] = [
+                lower(empty_row(mirror, item.name, None), "incomplete", f"left behind: {explanation(item)[0]}")
+            ]
+    for offset in (
+        offset for offset in missing if offset.partition[0] not in topics
+    ):  # in a copy of the target's topic
+        [row] = rows.setdefault(offset.partition[0], [empty_row(mirror, offset.partition[0], None)])
+        lower(row, "incomplete", offset.problem)["unmoved_groups"].append(offset.group)
     failures = {**groups.failures, **verifier.failures}
     return _Verification(dict(sorted(rows.items())), account, judged, len(groups.compared), failures)
 
@@ -153,14 +167,12 @@ def _notes(
     verdict: CopyVerdict,
     patterns: Sequence[str],
 ) -> Iterator[str]:
-    records = sum(total["equal"] for total in totals)
+    records = sum(total["equal"] + total["different"] for total in totals)
     unmoved = sorted({group for total in totals for group in total["unmoved_groups"]})
-    parts = [f"{counted(records, 'record')} equal", f"offsets of {counted(verified.groups, 'group')} compared"]
+    parts = [f"compared {counted(records, 'record')} and the offsets of {counted(verified.groups, 'group')}"]
     parts += [f"the target lacks offsets of {listed(unmoved, 10)}"] if unmoved else []
-    parts += (
-        [f"left behind: {listed((item.label for item in missing), 10)}"]
-        if (missing := verified.judged.missing())
-        else []
-    )
+    if missing := verified.judged.missing():
+        parts.append(f"left behind: {named_items(missing, 5)}")
+    yield from account_lines(verified.account, f"`logctl mirror account {mirror.name}`")
     scope = f", only --topic {listed(patterns)}" if patterns else ""
     yield f"mirror {mirror.name}{scope}: {verdict}; {'; '.join(parts)}"

@@ -9,6 +9,7 @@ from logctl.admin.changes.consequence import ListedConsequence
 from logctl.admin.listings.columns import USEFUL, Column, count, plain
 from logctl.admin.listings.listing import Listing, OfCluster
 from logctl.admin.listings.units import count_text
+from logctl.services.mirror.admin.account_listing import ListedAccount
 
 CopyVerdict = Literal["differs", "unknown", "incomplete", "partly-compared", "equal"]
 """The worst first."""
@@ -71,6 +72,7 @@ class VerifiedSource(OfCluster):
         "the verdict on all selected topics and groups; equal only if something was compared, and nothing selected is "
         "left behind or hidden from the user",
     ]
+    account: ListedAccount
     client_effects: Annotated[
         list[ListedConsequence],
         "what the mirror's transactions do to other clients of the target: aborted-records, time-search-early",

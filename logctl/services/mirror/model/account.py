@@ -153,6 +153,11 @@ class SourceAccount(NamedTuple):
     def undecided(self) -> list[AccountItem]:
         return [item for item in self.items if item.needs_decision]
 
+    def to_leave(self) -> list[AccountItem]:
+        """The undecided items that --leave must name. The offsets in a topic need no name besides the topic's."""
+        topics = [item for item in self.undecided() if item.kind is AccountKind.TOPIC]
+        return [*topics, *self.leaving({item.key for item in topics}).undecided()]
+
     def leaving(self, left: Collection[ItemKey]) -> SourceAccount:
         """The account after the operator's decision to leave these items. The groups' offsets in a topic are left with
         the topic."""

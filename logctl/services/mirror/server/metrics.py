@@ -164,7 +164,7 @@ def left_behind_family(mirror: str, account: SourceAccount | None) -> Family:
     """Without an account the family has no series."""
     family = Family(
         "logctl_mirror_left_behind", "gauge",
-        "Selected topics or groups with records or offsets that the mirror does not copy. Only the leader reports them.",
+        "Selected topics or groups with records or offsets that are not copied. Only the leader reports them.",
         ("mirror", "kind"),
     )  # fmt: skip
     if account is not None:
