@@ -56,6 +56,11 @@ class MirrorSide:
     def create(self, topic: str, partitions: int = 1, configs: Mapping[str, str] | None = None) -> None:
         self.admin.create(topic, partitions, configs or {})
 
+    def create_registry_topic(self, topic: str) -> None:
+        """A schema registry's topic with one record, which a mirror leaves behind."""
+        self.create(topic, 1, {"cleanup.policy": "compact"})
+        self.produce(topic, [NewRecord(b'{"keytype":"NOOP","magic":0}', b"{}")])
+
     def topics(self) -> set[str]:
         with self.cluster() as cluster:
             return {topic.name for topic in cluster.refresh(Deadline(PATIENCE_S), None).topics}

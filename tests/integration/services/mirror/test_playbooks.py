@@ -48,8 +48,7 @@ def test_a_migration_and_the_failback(pair, tmp_path):
     old.logctl("topic", "trim", "orders", "--before-offset", "20", "-y")
     Committed(old.address, "billing").put("orders", {0: 30})
     assert "mirror out is not running" in play(new, "migrate-cluster", "out", code=1)
-    old.create("__orders")
-    old.fill("__orders", 1)
+    old.create_registry_topic("__orders")
     with start(pair, tmp_path, "out", "*orders") as mirror:
         wait_for_state(new, "out", state="running", undecided=["topic:__orders"])
         assert "no running mirror out reverses a failover" in play(new, "fail-back", "out", code=1)

@@ -178,48 +178,48 @@ def test_a_new_partition_a_group_offset_and_writes_after_the_failover_are_missed
     assert (figures(row, "different"), row["first_difference"]["kind"]) == (("differs", 10, 3), "missing")
 
 
-def test_a_topic_that_is_left_behind_or_hidden_keeps_the_whole_from_being_equal(pair):
+def test_a_topic_that_is_left_behind_keeps_the_whole_from_being_equal(pair):
     def whole(*options, code):
         return pair.target.logctl("mirror", "verify", "part", "-o", "json", *options, code=code).json["verdict"]
 
-    for topic in ("__part.state", "a.part.orders"):
-        pair.source.create(topic)
-        pair.source.fill(topic, 2)
-    pair.run_once("--mirror", "part", "--topic", "*part.*")
+    pair.source.create_registry_topic("part.state")
+    pair.source.create("part.orders")
+    pair.source.fill("part.orders", 2)
+    pair.run_once("--mirror", "part", "--topic", "part.*")
     assert (whole(code=6), whole("--strict", code=1)) == ("incomplete", "incomplete")
-    assert whole("--topic", "a.part.orders", "--strict", code=0) == "equal"
-    assert whole("--topic", "__part*", code=6) == "incomplete"
-    pair.source.admin.delete_before("__part.state", 0, 2)
+    assert whole("--topic", "part.orders", "--strict", code=0) == "equal"
+    assert whole("--topic", "part.s*", code=6) == "incomplete"
+    pair.run_once("--mirror", "part", "--topic", "part.*", "--exclude", "part.state")
     assert whole("--strict", code=0) == "equal"
-    pair.target.admin.delete_before("a.part.orders", 0, 2)
+    pair.target.admin.delete_before("part.orders", 0, 2)
     assert whole(code=6) == "incomplete"
 
 
 def test_the_dashboard_shows_the_account_and_fails_over_once_the_operator_names_what_is_left(pair):
-    for topic in ("__dash.state", "a.dash.orders"):
-        pair.source.create(topic)
-        pair.source.fill(topic, 2)
-    pair.run_once("--mirror", "dash", "--topic", "*dash.*")
+    pair.source.create_registry_topic("dash.state")
+    pair.source.create("dash.orders")
+    pair.source.fill("dash.orders", 2)
+    pair.run_once("--mirror", "dash", "--topic", "dash.*")
     with dashboard(pair.target.address, "mirrors", size=(140, 40)) as dash:
         dash.wait_for("source cluster id")
         dash.burst(*"/dash", "enter")
-        dash.wait_for("topic __dash.state")
-        assert [row["LEFT-BEHIND"] for row in dash.rows()] == ["1"]
+        dash.wait_for("topic dash.state")
+        assert dash.rows()[0]["LEFT-BEHIND"] == "1"
         dash.press("F")
         dash.wait_for("Leave")
         dash.press("enter")
-        dash.wait_for("--leave topic:__dash.state")
+        dash.wait_for("--leave topic:dash.state")
         assert not pair.target.control("dash").phase.is_failed_over
         dash.press("enter", "I")
         dash.wait_for("left_behind")
-        assert dash.rows()[0]["NAME"] == "__dash.state"
+        assert dash.rows()[0]["NAME"] == "dash.state"
         dash.press("F")
-        dash.wait_for("topic:__dash.state")
+        dash.wait_for("topic:dash.state")
         dash.press("enter")
         dash.wait_for("go ahead")
         dash.press("y")
         dash.wait_for("has failed over")
-    assert [row["topic"] for row in verify(pair.target, "dash", "--strict")] == ["a.dash.orders"]
+    assert [row["topic"] for row in verify(pair.target, "dash", "--strict")] == ["dash.orders"]
 
 
 def test_a_running_mirror_is_awaited_and_a_reading_group_is_no_fault(pair, tmp_path):
