@@ -34,7 +34,7 @@ from logctl.services.mirror.model.topic_plan import held_back_settings
 from logctl.services.mirror.model.topic_settings import RETENTION_MS
 
 
-class DeleteArguments(MirrorArguments):
+class DeleteMirrorArguments(MirrorArguments):
     apply: NotRequired[str]  # what the plan applies of the held-back settings and ACLs
 
 
@@ -56,7 +56,7 @@ class DeleteMirror(NamedTuple):
         _refuse_running(cluster, name, session.deadline)
         resource = mirror_resource(name)
         sentence = f"delete the configuration, the copy progress and the offset translations of mirror {name}"
-        arguments = DeleteArguments(mirror=name, apply=self.apply or "retention")
+        arguments = DeleteMirrorArguments(mirror=name, apply=self.apply or "retention")
         step = Step("mirror.delete", sentence, arguments, Risk.DESTRUCTIVE, (resource,))
         # An interrupted deletion leaves the control topic, which is deleted last.
         before = {"topics": {topic: found for topic, found in state["topics"].items() if topic == control_topic(name)}}

@@ -41,6 +41,7 @@ class MirrorCode(Enum):
     NEAR_RETENTION = auto()
     BEHIND = auto()
     LEFT_BEHIND = auto()
+    SETTING_WAITS = auto()
     PROBLEM = auto()
 
 
@@ -51,6 +52,7 @@ _EVENTS: Final[Mapping[Enum | None, tuple[Kind, str]]] = {
     MirrorCode.NEAR_RETENTION: ("mirror-behind", "is near the source's retention"),
     MirrorCode.BEHIND: ("mirror-behind", "is behind"),
     MirrorCode.LEFT_BEHIND: ("service-problem", "leaves selected data behind"),
+    MirrorCode.SETTING_WAITS: ("service-problem", "awaits a decision on a setting"),
     MirrorCode.PROBLEM: ("service-problem", "has a problem"),
 }
 """A finding's code -> the kind of its cause, and the end of the cause's title."""
@@ -85,7 +87,8 @@ def mirror_findings(session: Session, view: ClusterView, *, is_named: bool) -> l
 
 
 def _read_findings(cluster: Cluster, name: str, deadline: Deadline) -> list[HealthFinding]:
-    """The source's retention is taken from the target's topics, whose settings follow the source's."""
+    """The source's retention is taken from the target's topics, or from what the mirror holds back of them."""
+    from logctl.services.mirror.admin.setting_reports import source_retentions_ms
     from logctl.services.mirror.model.control import read_control
     from logctl.services.mirror.model.state_topics import MirrorStateLost, check_state_topics
 
@@ -100,6 +103,7 @@ def _read_findings(cluster: Cluster, name: str, deadline: Deadline) -> list[Heal
     copies = {control.definition.target_topic(topic): topic for topic in _delays_ms(control, time_ms)}
     rules = read_retention(cluster, copies, deadline) if copies else {}
     retention_ms = {copies[copy]: rule.retention_ms for copy, rule in rules.items() if rule.deletes}
+    retention_ms |= source_retentions_ms(control) if copies else {}
     return findings_of_mirror(control, retention_ms, time_ms)
 
 
@@ -119,7 +123,7 @@ def findings_of_mirror(control: MirrorControl, retention_ms: Mapping[str, int], 
             hint += "; if the source cluster is lost for good, run `logctl mirror failover --source-lost`"
         sentence = f"an instance of the mirror cannot reach the {side} cluster"
         findings.append(_finding(name, sentence, hint, MirrorCode.CLUSTER_AWAY))
-    findings += _stop_findings(control)
+    findings += [*_stop_findings(control), *_setting_findings(control)]
     findings += _delay_findings(name, _delays_ms(control, time_ms), retention_ms)
     findings += _left_behind_findings(control)
     problems = dict.fromkeys(problem for status in running for problem in status.problems)
@@ -170,6 +174,13 @@ def _left_behind_findings(control: MirrorControl) -> Iterator[HealthFinding]:
     finding = _finding(control.name, sentence, hint, MirrorCode.LEFT_BEHIND)
     is_harmless = all(item.reason is AccountReason.RESERVED_NAME for item in items)
     yield finding._replace(severity=FindingSeverity.INFO) if is_harmless else finding
+
+
+def _setting_findings(control: MirrorControl) -> Iterator[HealthFinding]:
+    from logctl.services.mirror.admin.setting_reports import decision_hint, waiting_changes
+
+    for topics, sentence in waiting_changes(control):
+        yield _finding(control.name, sentence, decision_hint(control.name, topics), MirrorCode.SETTING_WAITS)
 
 
 def _delays_ms(control: MirrorControl, time_ms: int) -> dict[str, int]:

@@ -190,6 +190,8 @@ MIRROR_STATUS: Final = Listing(
         plain("CAUSE", "cause"),
         plain("PROBLEM", "problem", wide=True, prose=True),
         plain("ADVICE", "advice", wide=True, prose=True),
+        plain("OWN-SETTINGS", "own_settings", wide=True),
+        plain("WAITING-SETTINGS", "waiting_settings", wide=True),
     ),
     also=WithAccounts,
 )
