@@ -200,7 +200,7 @@ def _add_counted(
     offsets that the source has deleted before they were copied, unless they were purged."""
     start = bounds.copy_start(position)
     unstable = bounds.end - max(start, bounds.stable)
-    expired = 0 if bounds.is_purged else bounds.deleted_uncopied(position)
+    expired = 0 if bounds.is_purged and not row["stopped"] else bounds.deleted_uncopied(position)
     row["source_end"], row["age_ms"], row["lag"] = bounds.end, 0, bounds.end - start + expired
     row["behind"], row["is_exact"] = backlog.records + unstable + expired, backlog.is_exact and not unstable + expired
     if backlog.oldest_ms is not None:

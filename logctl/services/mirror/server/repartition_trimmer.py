@@ -40,7 +40,7 @@ class RepartitionTrimmer:
         except LogctlError as error:
             errors = [error]
         lines = {
-            f"Purged records stay in the copy of a repartition topic: {error.message}"
+            f"Cannot delete the purged records in the copy of a repartition topic: {error.message}"
             + "; grant Delete on the copy to the mirror's user" * isinstance(error, AccessDenied)
             for error in errors
         }
