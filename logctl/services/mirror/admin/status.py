@@ -306,7 +306,7 @@ def _listed(session: Session, figures: _MirrorFigures) -> ListedMirror:
         "problems": [*mirror_problems(control), *waiting_lines(control)],
         "left_behind": None if account.stored_ms is None else len(account.undecided()) + account.omitted_missing,
         "undecided": [item.label for item in account.to_leave()],
-        "account": "\n".join(account_lines(account, f"`logctl mirror account {name}`")),
+        "account": "\n".join([*account.pattern_warnings, *account_lines(account, f"`logctl mirror account {name}`")]),
     }
 
 

@@ -76,6 +76,9 @@ def test_patterns_without_a_match_are_named_by_every_command_of_a_mirror(pair, t
     errors.append(pair.target.logctl("mirror", "status", "named", "--source-lost").err)
     errors.append(pair.target.logctl("mirror", "verify", "named").err)
     errors.append(pair.target.logctl("mirror", "failover", "named", "--dry-run").err)
+    mirrors = pair.target.logctl("mirror", "list", "-o", "json").json["mirrors"]
+    errors += [mirror["account"] for mirror in mirrors if mirror["name"] == "named"]
+    assert len(errors) == 8
     for text in errors:
         assert text.count("matches --exclude secret*") == 1
         assert "'orders*'" in text
