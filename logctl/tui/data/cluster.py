@@ -21,7 +21,7 @@ _ADDRESS_PROPERTIES: Final = ("bootstrap.servers", "metadata.broker.list")
 _COMMAND: Final = r"""logctl [a-z]+ (?:'[^']*'|"[^"]*"|\\.|[^`|;'"\\])+"""
 _ADVISED_COMMANDS: Final = re.compile(rf"(?<=`)(logctl [^`|]+)(?=`)|(?:^|(?<=: )){_COMMAND}(?:; {_COMMAND})*$")
 """A command in backticks, or commands between semicolons that are behind a colon at the end of a sentence, or alone."""
-_NAMES_CLUSTER: Final = re.compile(r" (?:-[bC]|--from) ")
+_NAMES_CLUSTER: Final = re.compile(r" (?:-[bC]|--from) |^logctl mirror .*--to ")
 
 
 class ShownCluster(NamedTuple):

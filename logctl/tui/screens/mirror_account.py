@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Any
 
 from logctl.admin.listings.columns import Column, plain
 from logctl.admin.listings.units import time_text
-from logctl.admin.wording import counted
 from logctl.services.mirror.admin.account_listing import SOURCE_ACCOUNT
 from logctl.tui.control.actions import changes
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
@@ -82,9 +81,7 @@ class MirrorAccountView(MirrorPage):
             sum(kind[name] for kind in counts) for name in ("copied", "excluded", "left_behind", "internal")
         )
         totals = [(f"{copied:,} copied, {excluded:,} excluded, {left - internal:,} left behind", MUTED)]
-        lines = [
-            [*totals, (f"; the target lacks the data of {counted(missing, 'selected item')}" * bool(missing), ALERT)]
-        ]
+        lines = [[*totals, (f", {missing:,} of them selected and with data" * bool(missing), ALERT)]]
         if stored_ms is not None:
             lines.append([(f"source not reached: what was left behind at {time_text(stored_ms)}", WARNING)])
         if unlisted := [f"{kind['kind']}s" for kind in counts if kind["unlisted"]]:

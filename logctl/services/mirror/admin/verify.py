@@ -104,18 +104,29 @@ def _verify(
     verifier = PartitionVerifier(source, session, verified, show, sum(map(len, topics.values())))
     rows = {topic: verifier.verify_topic(topic, numbers) for topic, numbers in topics.items()}
     judged = _judged(account, patterns, rows, groups, back)
-    for item in judged.missing():
-        if item.kind is AccountKind.TOPIC:
-            rows[item.name] = [
-                lower(empty_row(mirror, item.name, None), "incomplete", f"left behind: {explanation(item)[0]}")
-            ]
-    for offset in (
-        offset for offset in missing if offset.partition[0] not in topics
-    ):  # in a copy of the target's topic
-        [row] = rows.setdefault(offset.partition[0], [empty_row(mirror, offset.partition[0], None)])
-        lower(row, "incomplete", offset.problem)["unmoved_groups"].append(offset.group)
+    names = patterns or mirror.definition.topics
+    if not any(map(is_pattern, names)) and topics.keys() >= set(names):  # no selected topic can be hidden
+        judged = judged._replace(
+            unlisted={kind: why for kind, why in judged.unlisted.items() if kind is not AccountKind.TOPIC}
+        )
+    rows |= _uncompared_rows(mirror, judged, [offset for offset in missing if offset.partition[0] not in topics])
     failures = {**groups.failures, **verifier.failures}
     return _Verification(dict(sorted(rows.items())), account, judged, len(groups.compared), failures)
+
+
+def _uncompared_rows(
+    mirror: FoundMirror, account: SourceAccount, missing: Sequence[MissingOffset]
+) -> dict[str, list[VerifiedCopy]]:
+    """Return a row for each topic that is left behind, and for each copy of a target's topic with `missing` offsets."""
+    rows = {
+        item.name: lower(empty_row(mirror, item.name, None), "incomplete", f"left behind: {explanation(item)[0]}")
+        for item in account.missing()
+        if item.kind is AccountKind.TOPIC
+    }
+    for group, (topic, _), problem, _ in missing:
+        row = rows.setdefault(topic, empty_row(mirror, topic, None))
+        lower(row, "incomplete", problem)["unmoved_groups"].append(group)
+    return {topic: [row] for topic, row in rows.items()}
 
 
 def _compared_topics(
@@ -154,10 +165,7 @@ def _judged(
             return not patterns or any(matches(topic, patterns) for topic in item.uncopied_topics)
         return item.name not in groups.followed
 
-    unlisted = dict(account.unlisted)
-    if patterns and not any(map(is_pattern, patterns)):
-        unlisted.pop(AccountKind.TOPIC, None)
-    return account._replace(items=tuple(filter(is_judged, account.items)), unlisted=unlisted)
+    return account._replace(items=tuple(filter(is_judged, account.items)))
 
 
 def _notes(

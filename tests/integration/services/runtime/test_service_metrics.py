@@ -88,6 +88,7 @@ def test_a_mirror_counts_its_copies_and_the_lag_of_a_stopped_partition(site: Mon
     assert (seen.value("logctl_mirror_partitions"), seen.value("logctl_mirror_lag_offsets")) == (2, 0)
     assert seen.value("logctl_mirror_bytes_total") > 0
     assert seen.value("logctl_mirror_last_commit_timestamp_seconds") > seen.value("process_start_time_seconds")
+    wait_for_value(address, "logctl_mirror_left_behind", 0, kind="group")
     assert_documented(seen, "Mirror")
 
     pair.target.fill("events", 1, 0)
