@@ -8,9 +8,10 @@ import re
 import struct
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from logctl.wire.records import Record
+if TYPE_CHECKING:
+    from logctl.wire.records import Record
 
 HEARTBEATS_ROLE: Final = "heartbeats"
 CHECKPOINTS_ROLE: Final = "checkpoints"

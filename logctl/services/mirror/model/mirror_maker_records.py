@@ -23,6 +23,7 @@ from logctl.services.mirror.model.control_json import decode, encode, reading
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.group_rules import GroupTranslation
 from logctl.services.mirror.model.names import checkpoints_topic, mirror_maker_topics
+from logctl.services.mirror.model.service_selection import stored_names
 from logctl.wire import errors
 from logctl.wire.records import NewRecord
 
@@ -157,7 +158,7 @@ class MirrorMakerTopics:
         if not topic.startswith(prefix):
             return None
         original = topic.removeprefix(prefix)
-        if original in definition.topics or original in control.with_prefix("topic/"):
+        if original in definition.topics or original in stored_names(control):
             return f"the topic is the copy of the source's topic {original}"
         is_present = source is not None and bool(source.refresh(deadline, (original,)).topics[0].partitions)
         if source is not None and is_present and not recognise_topics(source, [original], deadline):
