@@ -12,7 +12,7 @@ from collections.abc import Collection, Iterable, Mapping
 from typing import Final
 
 from logctl.admin.wording import listed
-from logctl.common.errors import OperationFailed
+from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.schemas.registry_client import RegisteredVersion, SchemaRegistryClient, SchemaSource, context_of
 from logctl.services.registry.admin.register import until_visible
 from logctl.services.registry.admin.settings import import_mode
@@ -66,7 +66,11 @@ def _all_versions(registry: SchemaRegistryClient) -> list[RegisteredVersion]:
 
 def shared_ids_warnings(source: SchemaRegistryClient, target: SchemaRegistryClient) -> list[str]:
     """A warning if both registries would soon assign the same ids."""
-    if not (needed := needed_placeholders(target, ids_by_context(_all_versions(source)), ())):
+    try:
+        needed = needed_placeholders(target, ids_by_context(_all_versions(source)), ())
+    except AccessDenied as error:
+        return [f"it is unknown whether both schema registries will assign the same ids: {error.message}"]
+    if not needed:
         return []
     return [
         "a schema that is registered on the target cluster may get an id that the source's registry also assigns, and "

@@ -114,8 +114,8 @@ class SchemaCopier:
         from being copied; the failover warns of it."""
         source_ids, separated_s = self._separated
         if plan.missing or plan.source_ids != source_ids or time.monotonic() - separated_s > _RECHECK_S:
-            for context, schema_id in self.placeholders(plan, deadline).items():
-                with suppress(OperationFailed, AccessDenied):
+            with suppress(OperationFailed, AccessDenied):
+                for context, schema_id in self.placeholders(plan, deadline).items():
                     import_placeholder(registry_of(self._target.until(deadline)), context, schema_id)
             self._separated = plan.source_ids, time.monotonic()
 
