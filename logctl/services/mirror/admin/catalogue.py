@@ -119,7 +119,7 @@ def groups(
         bool, Argument("Do not connect to the source cluster; use the source group offsets that the mirror last saved.")
     ] = False,
 ) -> View:
-    """Show each consumer group's offsets on the source, their translation, and its offsets on the target."""
+    """Show each consumer or share group's offsets on the source, their translation, and its offsets on the target."""
     from logctl.services.mirror.admin.groups import mirror_groups
 
     return mirror_groups(session, mirror, source, groups, is_source_lost=source_lost)
