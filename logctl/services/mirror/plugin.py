@@ -58,6 +58,7 @@ PLUGIN = Plugin(
         ),
         _part("mirror-group", observe=f"{_STATES}:observe_groups", shown_by="mirror groups"),
         _part("mirror-setting", observe=".mirror.admin.setting_decisions:observe_settings", shown_by="mirror status"),
+        _part("mirror-left", observe=f"{_STATES}:observe_left", shown_by="mirror account"),
         _part("mirror-stop", observe=f"{_STATES}:observe_stops", shown_by="mirror status"),
     ),
     check=ServiceCheck(

@@ -47,7 +47,8 @@ class AccountSummary(TypedDict):
 class ListedAccount(AccountSummary):
     items: Annotated[
         list[ListedAccountItem],
-        "the items that are left behind, and the groups of which some offsets are not moved; in a dry run, all items",
+        "the items that are left behind, and the groups of which some offsets are not moved: at most 1,000, those that "
+        "need a decision first; in a dry run, all items",
     ]
 
 

@@ -15,12 +15,13 @@ from logctl.services.mirror.model.account import AccountClass, AccountItem, Acco
 _SHOWN_NAMES: Final = 20
 _SHOWN_ACLS: Final = 3
 _SHOWN_LINES: Final = 25
+_LISTED_ITEMS: Final = 1000
 _NOUNS: Final = {kind: kind.value for kind in AccountKind} | {
     AccountKind.ACL: "ACL",
     AccountKind.USER: "SCRAM user",
     AccountKind.SUBJECT: "schema subject",
 }
-_BY_STATE: Final = "`logctl state export` on the source and `logctl state apply` on the target copy them"
+_BY_STATE: Final = "copy them with `logctl state export --kind {}` and `logctl state apply`"
 _IN_OTHER_TOPICS: Final = "offsets in topics that are not mirrored"
 _REASONS: Final[Mapping[AccountReason | tuple[AccountReason, AccountKind], tuple[str, str]]] = {
     AccountReason.INTERNAL: ("internal to Kafka or to a mirror, and valid on one cluster only", ""),
@@ -45,13 +46,16 @@ _REASONS: Final[Mapping[AccountReason | tuple[AccountReason, AccountKind], tuple
     AccountReason.OTHER_PROTOCOL: ("no consumer group, and forms again when its members connect to the target", ""),
     (AccountReason.NOT_REQUESTED, AccountKind.ACL): ("the mirror runs without --acls", "add --acls"),
     AccountReason.NOT_REQUESTED: ("the mirror runs without --schemas", "add --schemas"),
-    (AccountReason.NOT_SUPPORTED, AccountKind.ACL): ("a mirror copies only the ACLs of topics and groups", _BY_STATE),
+    (AccountReason.NOT_SUPPORTED, AccountKind.ACL): (
+        "a mirror copies only the ACLs of topics and groups",
+        _BY_STATE.format("acls"),
+    ),
     (AccountReason.NOT_SUPPORTED, AccountKind.GROUP): ("the target cluster cannot hold the group's offsets", ""),
     (AccountReason.NOT_SUPPORTED, AccountKind.USER): (
         "a cluster does not reveal credentials",
         "set the passwords on the target with `logctl user create`",
     ),
-    (AccountReason.NOT_SUPPORTED, AccountKind.QUOTA): ("a mirror copies no quotas", _BY_STATE),
+    (AccountReason.NOT_SUPPORTED, AccountKind.QUOTA): ("a mirror copies no quotas", _BY_STATE.format("quotas")),
     AccountReason.AFTER_FAILOVER: ("new on the source since the failover", "start a new mirror for these names"),
     AccountReason.NOT_YET: ("new since the mirror's last check of the source", "`logctl mirror run` copies them"),
     AccountReason.STOPPED: ("copying has stopped", "`logctl mirror status` shows the remedy"),
@@ -131,7 +135,7 @@ def undecided_warning(account: SourceAccount) -> str:
 
 def loss_with_account(records: str, account: SourceAccount) -> str:
     """Complete a count of the mirrored topics' lost records, such as '0 records', with what the count leaves out."""
-    if items := account.undecided():
+    if items := [item for item in account.missing() if item.needs_decision or item.kind is AccountKind.GROUP]:
         return f"the data of {counted_items(items)} left behind, and {records} of the mirrored topics"
     is_partial = AccountKind.TOPIC in account.unlisted or account.omitted_missing > 0
     is_partial |= any(item.reason is AccountReason.LEFT_AT_FAILOVER for item in account.items)
@@ -172,7 +176,7 @@ def _count_lines(account: SourceAccount) -> Iterator[str]:
 def _named_groups(account: SourceAccount) -> list[tuple[str, str, list[AccountItem]]]:
     """The items to name, with a label and a sentence for those that share both. Missing items come first."""
     groups: dict[tuple[str, str, AccountKind], list[AccountItem]] = {}
-    for item in sorted(account.items, key=lambda item: (not item.needs_decision, not item.is_missing)):
+    for item in account.by_importance():
         if item.is_named:
             groups.setdefault((*_label_and_sentence(item), item.kind), []).append(item)
     return [(label, sentence, items) for (label, sentence, _), items in groups.items()]
@@ -214,8 +218,10 @@ def account_summary(account: SourceAccount, mirror: str) -> AccountSummary:
 
 
 def account_document(account: SourceAccount, mirror: str, *, has_all_items: bool = False) -> ListedAccount:
-    items = [listed_item(item) for item in account.items if has_all_items or item.is_named]
-    return {**account_summary(account, mirror), "items": items}
+    items = (
+        account.items if has_all_items else [item for item in account.by_importance() if item.is_named][:_LISTED_ITEMS]
+    )
+    return {**account_summary(account, mirror), "items": list(map(listed_item, items))}
 
 
 def _counts(account: SourceAccount) -> list[AccountCounts]:

@@ -28,8 +28,8 @@ from logctl.services.mirror.admin.held_back import (
     wait_for_last_changes,
 )
 from logctl.services.mirror.admin.left_behind import (
-    LeaveArguments,
     chosen_items,
+    decision_plan,
     leave_labels,
     parse_leave,
     refuse_undecided,
@@ -96,8 +96,8 @@ class FailOverMirror(NamedTuple):
         title = f"fail over mirror {name}"
         if stage is FailoverStage.COMPLETE:
             note = f"mirror {name} already failed over to the target cluster at {time_text(phase.failed_over_ms)}"
-            steps = self._late_steps(session, mirror)
-            return PlannedMirrorChange(Plan(title, steps=steps, notes=() if steps else (note,)))
+            plan = self._late_decision(session, mirror)
+            return PlannedMirrorChange(plan._replace(title=title, notes=() if plan.steps else (note,)))
         is_source_lost = self.is_source_lost or phase.is_source_lost
         arguments: FailoverArguments = {"mirror": name, "source": self.source, "source_lost": is_source_lost}
         reading = None if is_source_lost else source_for_failover(session, mirror.definition, self.source)
@@ -119,9 +119,10 @@ class FailOverMirror(NamedTuple):
         stopping = StopArguments(mirror=name, source=self.source, source_lost=is_source_lost, held_back=digest)
         stopping["left"] = leave_labels(left)
         stopping["diff"] = account_lines(account, f"`logctl mirror account {name}`")
-        stops = self._late_steps(session, mirror) if stage is FailoverStage.STOPPED else (self._stop_step(stopping),)
+        stops = () if stage is FailoverStage.STOPPED else (self._stop_step(stopping),)
         plans = [
             Plan("", steps=stops, warnings=tuple(warnings)),
+            decision_plan(name, () if stops else left - left_items(mirror.control)),
             _groups_plan(mirror, groups, arguments),
             *handover_plans(session, source, mirror.control, groups),
             *held_back_plans(session, mirror.definition),
@@ -141,16 +142,15 @@ class FailOverMirror(NamedTuple):
         session.deadline.renew()
         return account.leaving(left), left
 
-    def _late_steps(self, session: Session, mirror: FoundMirror) -> tuple[Step, ...]:
-        """The step that records --leave for a mirror that has stopped for good, such as one of an earlier release."""
+    def _late_decision(self, session: Session, mirror: FoundMirror) -> Plan:
+        """The plan of --leave after a complete failover."""
         if not self.leave:
-            return ()
+            return Plan("")
         is_lost = self.is_source_lost or (mirror.control.phase.is_source_lost and self.source is None)
         reading = None if is_lost else source_for_failover(session, mirror.definition, self.source)
-        labels = leave_labels(self._decided_account(session, mirror, reading)[1] - left_items(mirror.control))
-        sentence = f"record the decision to leave {listed(labels, 10)} on the source cluster"
-        arguments = LeaveArguments(mirror=mirror.name, left=labels)
-        return (Step("mirror.leave", sentence, arguments, about=(failover_resource(mirror.name),)),) if labels else ()
+        return decision_plan(
+            mirror.name, self._decided_account(session, mirror, reading)[1] - left_items(mirror.control)
+        )
 
     def _stop_step(self, arguments: StopArguments) -> Step:
         name = arguments["mirror"]

@@ -6,7 +6,9 @@ import shlex
 from collections.abc import Collection, Iterable, Sequence
 from typing import Final, TypedDict
 
-from logctl.admin.changes.events import Outcomes, explained
+from logctl.admin.changes.events import ExplainedOutcomes, Outcomes
+from logctl.admin.changes.operation import Change, Plan, Step
+from logctl.admin.changes.snapshot import SnapshotRequest
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import listed
 from logctl.client.deadline import now_ms
@@ -17,7 +19,7 @@ from logctl.services.mirror.admin.account import source_account
 from logctl.services.mirror.admin.account_report import explanation, named_items
 from logctl.services.mirror.admin.catch_up import FailoverRefused
 from logctl.services.mirror.admin.finding import read_mirror
-from logctl.services.mirror.admin.states import failover_resource
+from logctl.services.mirror.admin.states import left_resource
 from logctl.services.mirror.model.account import (
     AccountClass,
     AccountItem,
@@ -133,9 +135,9 @@ def _copy_remedies(session: Session, definition: MirrorDefinition, items: Sequen
         )
         command = run_command_line(wider, _target_name(session))
         remedies.append(f"to copy {named_items([*topics, *groups], 3)}, first run `{command}`")
-    reasons = (AccountReason.PREFIXED_COPY, AccountReason.ACTIVE_ON_TARGET)
+    reasons = (AccountReason.PREFIXED_COPY, AccountReason.ACTIVE_ON_TARGET, AccountReason.NOT_SUPPORTED)
     alike = filter(None, ([item for item in items if item.reason is reason] for reason in reasons))
-    return [*remedies, *(f"{named_items(same, 3)}: {'; '.join(explanation(same[0]))}" for same in alike)]
+    return [*remedies, *(f"{named_items(same, 3)}: {'; '.join(filter(None, explanation(same[0])))}" for same in alike)]
 
 
 def run_command_line(definition: MirrorDefinition, target: str) -> str:
@@ -184,11 +186,24 @@ def settle_account(session: Session, name: str, source: str | None, labels: list
     deadline.renew()
 
 
+def decision_plan(name: str, left: Collection[ItemKey]) -> Plan:
+    """The plan of --leave for a mirror that has stopped for good, such as a mirror of an earlier release."""
+    labels = leave_labels(left)
+    resources = tuple(left_resource(name, label) for label in labels)
+    sentence = f"record the decision to leave {listed(labels, 10)} on the source cluster"
+    step = Step("mirror.leave", sentence, LeaveArguments(mirror=name, left=labels), about=resources)
+    changes = tuple(Change(resource, None, {}) for resource in resources)
+    return Plan("", changes, (step,) if labels else (), wants=SnapshotRequest(resources=resources))
+
+
 def record_decision(session: Session, arguments: LeaveArguments, dry: bool) -> Outcomes:
-    """The action of --leave for a mirror that has already stopped."""
+    """The action of `decision_plan`."""
     name, left = arguments["mirror"], parse_leave(arguments["left"])
     if dry:
         return {}
     control = read_mirror(session.cluster, name, session.deadline).control
     ControlWriter(session.cluster, name).write(left_entries(control, {*left_items(control), *left}), session.deadline)
-    return explained(failover_resource(name), f"left on the source cluster: {listed(arguments['left'], 10)}")
+    sentences = {left_resource(name, label): f"left {label} on the source cluster" for label in arguments["left"]}
+    outcomes = ExplainedOutcomes(sentences)
+    outcomes.sentences.update(sentences)
+    return outcomes

@@ -16,6 +16,7 @@ from logctl.admin.topics.changes import merged
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
+from logctl.services.mirror.model.account_records import left_items
 from logctl.services.mirror.model.control import (
     COMPLETE_KEY,
     STOPPED_KEY,
@@ -97,6 +98,10 @@ def group_resource(name: str, group: str) -> Resource:
     return Resource("mirror-group", f"{name}/{group}")
 
 
+def left_resource(name: str, label: str) -> Resource:
+    return Resource("mirror-left", f"{name}/{label}")
+
+
 def stop_resource(name: str, partition: TopicPartition) -> Resource:
     return Resource("mirror-stop", f"{name}/{partition[0]}:{partition[1]}")
 
@@ -133,6 +138,13 @@ def observe_groups(session: Session, names: tuple[str, ...]) -> ObservedStates:
             by_name = {f"{topic}-{number}": offset for (topic, number), offset in sorted(offsets.items())}
             states[group_resource(control.name, group).name] = {"offsets": by_name}
     return ObservedStates(states, {})
+
+
+def observe_left(session: Session, names: tuple[str, ...]) -> ObservedStates:
+    """Names are MIRROR/KIND:NAME. The state exists once the operator has left the item at the failover."""
+    controls = _controls(session.cluster, names, session.deadline)
+    left = [left_resource(control.name, f"{kind}:{name}") for control in controls for kind, name in left_items(control)]
+    return ObservedStates({resource.name: {} for resource in left}, {})
 
 
 def observe_stops(session: Session, names: tuple[str, ...]) -> ObservedStates:

@@ -147,6 +147,13 @@ class SourceAccount(NamedTuple):
         """While the result has an item, no report may say that the target is equal, or that nothing would be lost."""
         return [item for item in self.items if item.is_missing]
 
+    def by_importance(self) -> list[AccountItem]:
+        """The items that need a decision, the other missing items, the operator's decisions, and the rest."""
+        left = AccountReason.LEFT_AT_FAILOVER
+        return sorted(
+            self.items, key=lambda item: (not item.needs_decision, not item.is_missing, item.reason is not left)
+        )
+
     def mirrored_topics(self) -> set[str]:
         return {item.name for item in self.items if item.kind is AccountKind.TOPIC and item.is_mirrored}
 

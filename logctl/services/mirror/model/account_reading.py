@@ -35,9 +35,9 @@ def read_account(
     plan: TopicsPlan | None = None,
     known: Mapping[str, bool | None] = MappingProxyType({}),
 ) -> SourceAccount:
-    """The account without ACLs and schema subjects, and without the decisions of a failover. With `plan`, the account of a
-    mirror that has carried out that plan. `known` as for `read_inventory`. Raises the errors of a cluster that does
-    not answer."""
+    """The account without ACLs, schema subjects and the decisions of a failover. With `plan`, the account of a mirror
+    that has carried out that plan. `known` as for `read_inventory`. Raises the errors of a cluster that does not
+    answer."""
     inventory = read_inventory(source, deadline, known)
     opposite, _ = opposite_mirrors(source, inventory.topics, target.refresh(deadline).cluster_id, deadline)
     on_target = listed_groups(target, inventory.groups.__contains__, {}, deadline) if inventory.groups else {}

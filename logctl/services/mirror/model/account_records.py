@@ -25,16 +25,19 @@ from logctl.services.mirror.model.control_json import ControlEntry, decode, enco
 _KEY: Final = "account"
 _LEFT: Final = "left/"
 _MAX_ITEM_BYTES: Final = 256 << 10
+_MAX_OTHER_ITEMS: Final = 500
 _MAX_PATTERN_WARNINGS: Final = 100
 
 
 def account_entries(control: MirrorControl, account: SourceAccount, time_ms: int) -> list[ControlEntry]:
-    """The entry that stores the account; none if the stored account is the same. The missing items come first, so that
-    the limit of the record's size omits other items."""
-    rows, size_bytes = [], 0
+    """The entry that stores the account; none if the stored account is the same. The limit of the record's size
+    omits the least important items."""
+    rows: list[AccountItem] = []
+    size_bytes = 0
     omitted, omitted_missing = Counter(account.omitted), account.omitted_missing
-    for item in sorted(account.items, key=lambda item: (not item.needs_decision, not item.is_missing)):
-        is_stored = item.is_named or item.reason is AccountReason.INTERNAL
+    for item in account.by_importance():
+        is_stored = item.is_missing or item.reason is AccountReason.INTERNAL
+        is_stored |= item.is_named and len(rows) < _MAX_OTHER_ITEMS
         size_bytes += len(json.dumps(item)) if is_stored else 0
         if is_stored and size_bytes <= _MAX_ITEM_BYTES:
             rows.append(item)

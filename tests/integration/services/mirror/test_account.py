@@ -1,0 +1,186 @@
+"""The account of a source on real nodes: the same in every command, and a failover that needs a decision."""
+
+from __future__ import annotations
+
+import re
+import shlex
+from collections.abc import Iterator
+from pathlib import Path
+from random import Random
+from typing import Any
+
+import pytest
+from support.clusters.mirrors import PATIENCE_S, ClusterPair, MirrorSide, cluster_pair
+from support.clusters.registry import avro_record, running_registry
+from support.command_runner import CommandResult, run_command
+from support.generators.mirror_sources import GROUPS, TOPICS, random_selection
+
+from logctl.client.admin.offsets import OffsetAndMetadata, commit_offsets, fetch_offsets
+from logctl.client.deadline import Deadline
+from logctl.wire.records import NewRecord
+
+pytestmark = pytest.mark.timeout(600)
+
+QUIET = ("--quiet-period", "1ms", "-y")
+SETTINGS = {
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "super.users": "User:ANONYMOUS",
+    "group.initial.rebalance.delay.ms": "0",
+}
+
+
+@pytest.fixture
+def pair(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[ClusterPair]:
+    """An account is about a whole cluster, so tests share no source."""
+    for kind in ("config", "state", "cache"):
+        monkeypatch.setenv(f"XDG_{kind.upper()}_HOME", str(tmp_path / kind))
+    with cluster_pair(tmp_path, SETTINGS) as pair:
+        yield pair
+
+
+def commit(side: MirrorSide, group: str, *topics: str) -> None:
+    failures: dict[str, Any] = {}
+    with side.cluster() as cluster:
+        offsets = {group: {(topic, 0): OffsetAndMetadata(1) for topic in topics}}
+        commit_offsets(cluster, offsets, failures, Deadline(PATIENCE_S))
+    assert not failures
+
+
+def create_registry_topic(side: MirrorSide) -> None:
+    side.create("_schemas", configs={"cleanup.policy": "compact"})
+    side.produce("_schemas", [NewRecord(b'{"keytype":"NOOP","magic":0}', None)])
+
+
+def suggested(refused: CommandResult) -> list[list[str]]:
+    """The commands of a refusal, without the program's name."""
+    return [shlex.split(command)[1:] for command in re.findall(r"run `(logctl mirror .*?)`", refused.err)]
+
+
+def reasons(document: dict[str, Any]) -> dict[str, str | None]:
+    return {f"{item['kind']}:{item['name']}": item["reason"] for item in document["items"]}
+
+
+def test_every_command_shows_the_account_and_a_failover_needs_a_decision(
+    pair: ClusterPair, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    source = pair.source
+
+    def mirror(verb: str, *words: str, code: int = 0) -> CommandResult:
+        done = run_command("mirror", verb, "--to", "new", *words)
+        assert done.code == code, done.err
+        return done
+
+    for topic in ("orders", "pii"):
+        source.create(topic)
+        source.fill(topic, 3)
+    create_registry_topic(source)
+    for group, *topics in (("billing", "orders", "pii"), ("console-consumer-1", "orders"), ("test-1", "orders")):
+        commit(source, group, *topics)
+    source.logctl("quota", "set", "--user", "ann", "producer_byte_rate=1MiB", "-y")
+    monkeypatch.setenv("PASSWORD", "a password")
+    source.logctl("user", "create", "ann", "--password", "env:PASSWORD", "-y")
+    for resource in (("--topic", "orders"), ("--topic", "pii"), ("--transactional-id", "t")):
+        source.logctl("acl", "grant", "--principal", "User:ann", "--operation", "write", *resource, "-y", "--force")
+    with running_registry() as old, running_registry() as new:
+        for context, side, registry in (("old", source, old), ("new", pair.target, new)):
+            run_command("context", "add", context, "-b", side.address, "-X", f"schema.registry.url={registry.url}")
+        old.register("orders-value", avro_record("a"))
+        old.register("pii-value", avro_record("b"))
+        options = ("--from", "old", "--exclude", "pii", "--exclude-group", "test-*")
+        plain = reasons(mirror("run", *options, "--dry-run", "-o", "json").json["account"])
+        assert plain["subject:orders-value"] == plain["acl:allow User:ann write on topic orders"] == "not_requested"
+        options += ("--acls", "--schemas")
+        planned = mirror("run", *options, "--dry-run", "-o", "json").json["account"]
+        assert reasons(planned) == {
+            **dict.fromkeys(("topic:orders", "group:billing", "subject:orders-value"), None),
+            **dict.fromkeys(("topic:pii", "group:test-1", "subject:pii-value"), "rule"),
+            **dict.fromkeys(("user:ann", "quota:user=ann"), "not_supported"),
+            "topic:__consumer_offsets": "internal",
+            "topic:_schemas": "service_topic",
+            "group:console-consumer-1": "reserved_name",
+            "acl:allow User:ann write on topic orders": None,
+            "acl:allow User:ann write on topic pii": "rule",
+            "acl:allow User:ann write on transactional-id t": "not_supported",
+        }
+        lines = [line for line in mirror("run", *options, "--dry-run").out.splitlines() if line.startswith("  ")]
+        assert lines == [line for line in mirror("run", *options, "--once").out.splitlines() if line.startswith("  ")]
+        assert mirror("account", "-o", "json").json["items"] == planned["items"]
+        for words in ((), ("--source-lost",)):
+            status = mirror("status", *words, "-o", "json")
+            assert lines == [line for line in status.err.splitlines() if line.startswith("  ")]
+            assert "1 topic and 1 group left behind" in status.err
+            [account] = status.json["accounts"]
+            assert (account["counts"], account["missing"]) == (planned["counts"], 2)
+            assert (account["stored_ms"] is None) == (not words)
+        assert "--leave topic:_schemas" in mirror("failover", "--source-lost", "-y", code=1).err
+        assert "matches no topic" in mirror("failover", "--leave", "topic:nothing", *QUIET, code=1).err
+        copying, _ = suggested(mirror("failover", "--leave", "topic:_schemas", *QUIET, code=1))
+        assert run_command(*copying).code == 0
+        [_, leaving] = suggested(mirror("failover", *QUIET, code=1))
+        plan = tmp_path / "plan.json"
+        plan.write_text(run_command(*leaving, "--quiet-period", "1ms", "--dry-run", "-o", "json").out)
+        commit(source, "console-consumer-2", "orders")
+        assert "group console-consumer-2" in mirror("failover", "--plan", str(plan), "-y", code=1).err
+        assert not pair.target.control("old").phase.is_failed_over
+        done = mirror("failover", "--leave", "topic:_schemas", "--leave", "group:console-*", *QUIET)
+        assert "group test-1" in done.err
+        assert "topic _schemas and group console-consumer-2" in done.out + done.err
+        assert reasons(mirror("account", "--source-lost", "-o", "json").json)["topic:_schemas"] == "left_at_failover"
+        mirror("verify", "--strict")
+        source.create("late")
+        source.fill("late", 1)
+        assert reasons(mirror("account", "-o", "json").json)["topic:late"] == "after_failover"
+        mirror("verify", "--strict", code=1)
+        done = mirror("failover", "--leave", "topic:late", "-y")
+        assert "topic:late" in done.out + done.err
+        mirror("verify", "--strict")
+
+
+def test_equal_is_said_only_of_generated_selections_that_are_wholly_on_the_target(pair: ClusterPair) -> None:
+    source, random = pair.source, Random(1)
+    create_registry_topic(source)
+    for topic in TOPICS:
+        source.create(topic)
+        source.fill(topic, 2)
+    topics = [*TOPICS, "_schemas"]
+    offsets = {group: random.sample(topics, 2) for group in GROUPS}
+    for group, read in offsets.items():
+        commit(source, group, *read)
+    verdicts = set()
+    for seed in range(4):
+        selection, name = random_selection(Random(seed), topics, list(GROUPS)), f"seed{seed}"
+        pair.run_once("--mirror", name, "--source-alias", name, "--prefix", *selection.options())
+        items = pair.target.logctl("mirror", "account", name, "-o", "json").json["items"]
+        expected = [("topic", topic) for topic in source.topics()] + [("group", group) for group in GROUPS]
+        assert sorted((item["kind"], item["name"]) for item in items) == sorted(expected), seed
+        selected = set(filter(selection.has_topic, topics))
+        copied = {topic for topic in topics if pair.target.contents(f"{name}.{topic}") == source.contents(topic)}
+        with pair.target.cluster() as cluster:
+            moved = fetch_offsets(cluster, GROUPS, {}, Deadline(PATIENCE_S))
+        lacking = (selected - copied) | {
+            f"group {group}"
+            for group in filter(selection.has_group, GROUPS)
+            if any((f"{name}.{topic}", 0) not in moved[group] for topic in selected.intersection(offsets[group]))
+        }
+        undecided = [item for item in items if item["needs_decision"]]
+        assert {f"{item['kind']} {item['name']}".removeprefix("topic ") for item in undecided} == lacking, seed
+        is_equal = run_command("mirror", "verify", name, "--to", pair.target.address, "--strict").code == 0
+        assert is_equal == (not lacking), seed
+        verdicts.add(is_equal)
+    assert verdicts == {True, False}
+
+
+def test_what_a_user_may_not_list_is_unknown(tmp_path: Path) -> None:
+    with cluster_pair(tmp_path, {**SETTINGS, "super.users": "", "allow.everyone.if.no.acl.found": "true"}) as pair:
+        pair.source.create("orders")
+        pair.source.fill("orders", 1)
+        grant = ("acl", "grant", "-y", "--force", "--operation", "all")
+        pair.source.logctl(*grant, "--principal", "User:ANONYMOUS", "--topic", "orders")
+        pair.source.logctl(*grant, "--principal", "User:admin", "--topic", "*")
+        run_command(*grant, "--principal", "User:admin", "--cluster", "-b", pair.source.address)
+        assert "ACLs: unknown" in pair.run_once().out
+        [account] = pair.target.logctl("mirror", "status", "-o", "json").json["accounts"]
+        assert all(counts["unlisted"] for counts in account["counts"])
+        warnings = pair.target.logctl("mirror", "failover", *QUIET).err
+        assert "may have further topics" in warnings
+        assert "may have further groups" in warnings
