@@ -261,8 +261,8 @@ def delete(
     apply: Annotated[
         Literal["retention", "all", "none"] | None,
         Argument(
-            "What to apply first of all that a mirror holds back until its failover: the copies' retention, also their "
-            "timestamp settings and ACLs, or nothing. Default: retention."
+            "Before the deletion, apply what the mirror holds back until a failover: only the copies' retention, all "
+            "settings and ACLs, or none. Default: retention."
         ),
     ] = None,
 ) -> Unresolved:

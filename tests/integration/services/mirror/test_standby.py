@@ -174,3 +174,17 @@ def test_a_deleted_mirror_leaves_the_retention_and_names_the_rest(pair: ClusterP
     }
     assert "message.timestamp.type=LogAppendTime" in target.logctl("mirror", "delete", "ended", "--yes").err
     assert (value(target, "ended"), value(target, "ended", "message.timestamp.type")) == (WEEK, "CreateTime")
+
+
+def test_a_deleted_mirror_applies_its_settings_and_acls_on_request(pair: ClusterPair) -> None:
+    source, target = pair
+    source.create("given", 1, {"message.timestamp.type": "LogAppendTime"})
+    source.logctl("acl", "grant", "--principal", "User:ANONYMOUS", "--operation", "all", "--topic", "given", "-y")
+    target.logctl("acl", "grant", "--principal", "User:*", "--operation", "all", "--topic", "given", "-y", "--force")
+    pair.run_once("--mirror", "given", "--topic", "given", "--acls")
+    [rule] = consequences(target, "delete", "given")["acls-held-back"]["acls"]
+    assert "User:ANONYMOUS" in rule
+    target.logctl("mirror", "delete", "given", "--apply", "all", "--yes")
+    assert (value(target, "given"), value(target, "given", "message.timestamp.type")) == (WEEK, "LogAppendTime")
+    acls = json.loads(target.logctl("acl", "list", "--topic", "given", "-o", "json").out)["acls"]
+    assert ("User:ANONYMOUS", "all") in {(acl["principal"], acl["operation"]) for acl in acls}
