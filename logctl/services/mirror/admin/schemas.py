@@ -58,7 +58,7 @@ class SchemasPlan(NamedTuple):
         return import_order([entry for gap in self.gaps for entry in gap.missing])
 
 
-class SubjectState(NamedTuple):
+class SubjectCopyState(NamedTuple):
     """`uncopied_topic`: the topic with which the subject stays on the source. `conflict`: why it cannot be copied."""
 
     uncopied_topic: str | None = None
@@ -144,7 +144,7 @@ class SchemaCopier:
 
 def subject_states(
     reading: Session, writing: Session, definition: MirrorDefinition, topics: Collection[str]
-) -> dict[str, SubjectState]:
+) -> dict[str, SubjectCopyState]:
     """Every subject of the source. Only a subject that the target does not have verbatim takes requests of its own."""
     source, target = mirror_registries(reading, writing, writing.deadline)
     stored, present = (
@@ -155,10 +155,10 @@ def subject_states(
     comparison = ExportComparison(target, RegistryExport(list(subjects.values()), {}))
     gaps = {name: comparison.gap(copy) for name, copy in subjects.items() if present.get(copy.name) != copy.versions}
     conflicts = _conflicts(gaps.values())
-    states = {name: SubjectState(_topic_of(name, topics)) for name in stored if not is_placeholder(name)}
+    states = {name: SubjectCopyState(_topic_of(name, topics)) for name in stored if not is_placeholder(name)}
     for name, copy in subjects.items():
         conflict = conflicts[copy.name].problem if copy.name in conflicts else ""
-        states[name] = SubjectState(None, conflict, name in gaps and bool(gaps[name].missing))
+        states[name] = SubjectCopyState(None, conflict, name in gaps and bool(gaps[name].missing))
     return states
 
 
