@@ -136,8 +136,11 @@ def _copy_remedies(session: Session, definition: MirrorDefinition, items: Sequen
         command = run_command_line(wider, _target_name(session))
         remedies.append(f"to copy {named_items([*topics, *groups], 3)}, first run `{command}`")
     reasons = (AccountReason.PREFIXED_COPY, AccountReason.ACTIVE_ON_TARGET, AccountReason.NOT_SUPPORTED)
-    alike = filter(None, ([item for item in items if item.reason is reason] for reason in reasons))
-    return [*remedies, *(f"{named_items(same, 3)}: {'; '.join(filter(None, explanation(same[0])))}" for same in alike)]
+    alike: dict[str, list[AccountItem]] = {}
+    for item in items:
+        if item.reason in reasons:
+            alike.setdefault("; ".join(filter(None, explanation(item))), []).append(item)
+    return [*remedies, *(f"{named_items(same, 3)}: {sentence}" for sentence, same in alike.items())]
 
 
 def run_command_line(definition: MirrorDefinition, target: str) -> str:
