@@ -271,7 +271,7 @@ def test_a_stop_is_shown_by_verify_and_health_and_is_resumed_in_the_dashboard(pa
         dash.press("l")
         dash.wait_for("in_sync")
         assert [(row["GROUP"], row["TARGET-OFFSET"]) for row in dash.rows()] == [("billing", "3")]
-        dash.press("tab")
+        dash.press("shift+tab")
         dash.wait_for("records_expired")
         dash.press("down", "U")
         dash.wait_for("logctl mirror resume lossy:1 --mirror lossy")
