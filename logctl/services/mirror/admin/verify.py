@@ -181,6 +181,8 @@ def _notes(
     parts += [f"the target lacks offsets of {listed(unmoved, 10)}"] if unmoved else []
     if missing := verified.judged.missing():
         parts.append(f"left behind: {named_items(missing, 5)}")
+    hidden = [f"{kind}s" for kind in (AccountKind.TOPIC, AccountKind.GROUP) if kind in verified.judged.unlisted]
+    parts += [f"the source may have further {' and '.join(hidden)}, which it did not list"] if hidden else []
     yield from account_lines(verified.account, f"`logctl mirror account {mirror.name}`")
     scope = f", only --topic {listed(patterns)}" if patterns else ""
     yield f"mirror {mirror.name}{scope}: {verdict}; {'; '.join(parts)}"
