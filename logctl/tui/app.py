@@ -20,8 +20,8 @@ from textual.message import Message
 
 from logctl.admin.wording import counted
 from logctl.common.errors import LogctlError, UsageError
+from logctl.tui.command_line import complete_command, run_command
 from logctl.tui.control.actions import Action
-from logctl.tui.control.command_line import complete_command, run_command
 from logctl.tui.control.global_actions import ACTIONS
 from logctl.tui.control.job_list import JobChanged, JobList
 from logctl.tui.control.key_hints import hint_targets
