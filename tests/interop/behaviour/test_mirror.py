@@ -39,6 +39,8 @@ def test_a_mirror_from_its_first_copy_to_its_deletion(
             assert [one["behind"] for one in logctl("mirror", "status", "-o", "json").json["topics"]] == [0]
             [offset] = logctl("mirror", "translate", f"{orders}:0=5", "-o", "json").json["offsets"]
             assert offset["target_offset"] == 2
+            items = logctl("mirror", "account", "-o", "json").json["items"]
+            assert {item["name"] for item in items if item["status"] == "copied"} == {orders, billing}
             logctl("mirror", "verify")
             assert "nothing to do" in logctl("mirror", "resume", orders).err
             logctl("mirror", "failover", "--quiet-period", "1ms", "-y")

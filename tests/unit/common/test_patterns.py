@@ -62,22 +62,27 @@ def test_shell_patterns_and_odd_names_are_no_regular_expressions(text):
 
 @pytest.mark.parametrize("name", [*SPELLINGS, "a[1]", "[", "a[z-a]"])
 def test_an_existing_name_means_itself(name):
-    assert matches(name, [name]) and text_matcher(name)(name)
+    assert matches(name, [name])
+    assert text_matcher(name)(name)
     assert pattern_findings([name], [*NAMES, name], "group") == []
 
 
 def test_a_leading_dot_is_literal_where_a_name_starts_with_one():
     [finding] = pattern_findings([".*cards"], [".old-cards", "pii.cards"], "topic")
-    assert finding.is_ambiguous and not finding.is_regex and "pii.cards" in finding.message
+    assert finding.is_ambiguous
+    assert not finding.is_regex
+    assert "pii.cards" in finding.message
 
 
 def test_two_readings_are_reported_only_where_they_select_different_names():
     assert pattern_findings(["orders.*"], ["orders.eu", "pii.cards"], "topic") == []
     assert pattern_findings(["orders[.]*", "orders*"], NAMES, "topic") == []
     [finding] = pattern_findings(["orders.*"], NAMES, "topic")
-    assert not finding.is_unmatched and finding.message.endswith("orders, orders-v2")
+    assert not finding.is_unmatched
+    assert finding.message.endswith("orders, orders-v2")
     assert re.findall("'(.*?)'", finding.hint) == ["orders*", "orders[.]*"]
-    assert matches_either_reading("orders-v2", ["orders.*"]) and not matches("orders-v2", ["orders.*"])
+    assert matches_either_reading("orders-v2", ["orders.*"])
+    assert not matches("orders-v2", ["orders.*"])
 
 
 def test_each_pattern_without_a_match_is_reported_or_refused():
@@ -89,7 +94,8 @@ def test_each_pattern_without_a_match_is_reported_or_refused():
 
 
 def test_a_shell_pattern_in_place_of_a_regular_expression_gets_a_hint():
-    assert r"'.*\.eu'" in regex_hint("*.eu") and "'bills-.*'" in regex_hint("bills-*")
+    assert r"'.*\.eu'" in regex_hint("*.eu")
+    assert "'bills-.*'" in regex_hint("bills-*")
     assert regex_hint("bills-.*") == regex_hint("v[0-9]*") == regex_hint("bills") == ""
 
 
