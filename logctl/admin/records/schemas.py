@@ -140,7 +140,7 @@ class RecordSchemas:
     def register(self, subject: str, source: SchemaSource) -> RegisteredCodec:
         """Add the schema to the subject, unless the subject has it. Raises as `of_id`."""
         with self._lock:
-            return self._ask(lambda registry: _compiled(registry, registry.register(subject, source), source))
+            return self._ask(lambda registry: compile_codec(registry, registry.register(subject, source), source))
 
     def _ask(self, request: Callable[[SchemaRegistryClient], RegisteredCodec]) -> RegisteredCodec:
         from logctl.schemas.registry_client import SchemaRegistryClient
@@ -176,7 +176,7 @@ def _of_id(registry: SchemaRegistryClient, schema_id: int) -> RegisteredCodec:
     source = registry.schema(schema_id) if schema_id < 1 << 31 else None
     if source is None:
         raise UnusableSchema(f"the schema registry has no schema with the id {schema_id}")
-    return _compiled(registry, schema_id, source)
+    return compile_codec(registry, schema_id, source)
 
 
 def _of_subject(registry: SchemaRegistryClient, subject: str, version: int | None) -> RegisteredCodec:
@@ -185,10 +185,11 @@ def _of_subject(registry: SchemaRegistryClient, subject: str, version: int | Non
         missing = f"subject {subject}" if version is None else f"version {version} of subject {subject}"
         hint = "`logctl schema list` shows the subjects, and `logctl schema register` adds a schema"
         raise UnknownSubject(f"the schema registry has no {missing}", hint)
-    return _compiled(registry, found.id, found.source)
+    return compile_codec(registry, found.id, found.source)
 
 
-def _compiled(registry: SchemaRegistryClient, schema_id: int, source: SchemaSource) -> RegisteredCodec:
+def compile_codec(registry: SchemaRegistryClient, schema_id: int, source: SchemaSource) -> RegisteredCodec:
+    """Return the codec of a schema of the registry. Raises UnusableSchema."""
     from logctl.schemas.formats import InvalidSchema
     from logctl.schemas.registry_loader import MissingReference, SchemaLoader
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager, suppress
-from functools import cached_property, partial
+from functools import cache, cached_property, partial
 from typing import TYPE_CHECKING, Any, Final
 
 import typer
@@ -69,6 +69,7 @@ def prepare_mirror(
         from logctl.services.mirror.server.supervisor import copy_once, serve
 
         with _sessions(source, target) as for_schemas, _sessions(source, target) as for_account:
+            for_schemas[1].cluster.warn_operator = cache(partial(service.log, "warning"))
             schemas, read_account = _RegistrySchemas(*for_schemas), partial(_read_account, *for_account)
             settings = MirrorSettings(requested, _mirror_source(source), timing, rate, schemas, read_account, once)
             if once:
@@ -153,10 +154,12 @@ class _RegistrySchemas:
 
         return SchemaCopier(*self._sessions)
 
-    def check(self, deadline: Deadline) -> None:
-        from logctl.services.mirror.admin.schemas import mirror_registries
+    def check(self, deadline: Deadline, *, is_new: bool = False) -> None:
+        from logctl.services.mirror.admin.schemas import mirror_registries, require_import_mode
 
-        mirror_registries(*self._sessions, deadline)
+        _, target = mirror_registries(*self._sessions, deadline)
+        if is_new:
+            require_import_mode(target)
 
     def copy(self, definition: MirrorDefinition, topics: Collection[str], deadline: Deadline) -> list[MirrorProblem]:
         return self._copier(definition, topics, deadline)

@@ -22,7 +22,7 @@ from logctl.services.mirror.admin.account import source_account
 from logctl.services.mirror.admin.account_listing import ListedAccount
 from logctl.services.mirror.admin.account_report import account_document, account_lines, undecided_warning
 from logctl.services.mirror.admin.schema_ids import next_ids_text
-from logctl.services.mirror.admin.schemas import SchemaCopier
+from logctl.services.mirror.admin.schemas import SchemaCopier, mirror_registries, require_import_mode
 from logctl.services.mirror.admin.setting_reports import unfollowed_settings
 from logctl.services.mirror.model.acls import plan_acls
 from logctl.services.mirror.model.control import MirrorControl, read_control
@@ -138,15 +138,17 @@ def dry_run(reading: Session, writing: Session, definition: MirrorDefinition) ->
     groups, active = _groups(source, target, plan, failures, deadline)
     deadline.renew()
     account = source_account(reading, writing, definition, control, plan=plan)
+    warnings = plan.tiering_warnings()
+    schemas = _schemas(reading, writing, plan, control, failures, warnings) if definition.copies_schemas else None
     facts = DryRunFacts(
         mirror=definition.name,
         reverses=definition.reverses,
         groups=groups,
         active_groups=active,
         adopted_topics=sorted(topic.target for topic in plan.adopted()),
-        warnings=plan.tiering_warnings(),
+        warnings=warnings,
         acls=_acls(source, target, plan, control, failures, deadline) if definition.copies_acls else None,
-        schemas=_schemas(reading, writing, plan, failures) if definition.copies_schemas else None,
+        schemas=schemas,
         account=account_document(account, definition.name, has_all_items=True),
     )
     empty = "no source topic is selected for mirroring"
@@ -268,9 +270,16 @@ def _acls(
 
 
 def _schemas(
-    source: Session, target: Session, topics: TopicsPlan, failures: dict[str, LogctlError]
+    source: Session,
+    target: Session,
+    topics: TopicsPlan,
+    control: MirrorControl,
+    failures: dict[str, LogctlError],
+    warnings: list[str],
 ) -> DryRunSchemas | None:
     try:
+        if control.definition is None or not control.definition.copies_schemas:
+            require_import_mode(mirror_registries(source, target, target.deadline)[1])
         copier = SchemaCopier(source, target)
         plan = copier.plan(topics.definition, topics.partitions, target.deadline)
         reserved = copier.placeholders(plan, target.deadline)
@@ -278,6 +287,7 @@ def _schemas(
         failures["schemas"] = error
         return None
     failures.update((found.problem, OperationFailed(found.problem, found.advice)) for found in plan.problems)
+    warnings += plan.warnings
     added = [f"{entry.subject}:{entry.version}" for entry in plan.missing]
     return DryRunSchemas(subjects=plan.subjects, add=added, reserved_ids=reserved)
 

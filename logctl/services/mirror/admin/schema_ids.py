@@ -4,16 +4,25 @@ A registry gives a new schema the id after its highest, in each context. After a
 give the same id to different schemas, and neither a later mirror nor the failback could copy those schemas. The mirror
 raises the target's highest id by importing a placeholder schema, which it then soft-deletes. A permanent deletion would
 not last: Confluent's registry finds its highest id among the schemas that compaction has left.
+
+The placeholder's id depends on the target's cluster id, so that two targets of one source assign different ids too.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
+from hashlib import sha256
 from typing import Final
 
 from logctl.admin.wording import listed
-from logctl.common.errors import AccessDenied, OperationFailed
-from logctl.schemas.registry_client import RegisteredVersion, SchemaRegistryClient, SchemaSource, context_of
+from logctl.common.errors import AccessDenied, Cancelled, LogctlError, OperationFailed
+from logctl.schemas.registry_client import (
+    PathNotServed,
+    RegisteredVersion,
+    SchemaRegistryClient,
+    SchemaSource,
+    context_of,
+)
 from logctl.services.registry.admin.register import until_visible
 from logctl.services.registry.admin.settings import import_mode
 from logctl.services.registry.admin.subjects import versions_by_subject
@@ -21,8 +30,18 @@ from logctl.services.registry.admin.subjects import versions_by_subject
 PLACEHOLDER_SUBJECT: Final = "_logctl_reserved_ids"
 _DISTANCE: Final = 50_000
 """So many schemas can be registered on one side before the other side's ids are reached."""
-_ROUNDING: Final = 100_000
+_ROUNDING: Final = 1_000
+_SPREAD_PARTS: Final = 100
+"""Targets are spread over one of so many parts of the remaining ids: over 21 million ids at first, which leaves room
+for about 900 moves."""
 _MAX_ID: Final = 2**31 - 1
+
+NO_IMPORT: Final = "the target's schema registry cannot import schemas with their ids, because it has no mode IMPORT"
+NO_IMPORT_ADVICE: Final = (
+    "run the mirror without --schemas, and let the clients keep the source's registry; or also copy the topic of the "
+    "source's registry by its exact name (--topic _schemas), and start the target's registry on that copy after the "
+    "failover"
+)
 
 IdsByContext = Mapping[str, Collection[int]]
 
@@ -39,35 +58,41 @@ def ids_by_context(versions: Iterable[RegisteredVersion]) -> dict[str, set[int]]
     return ids
 
 
-def placeholder_id(source_ids: Collection[int], target_highest: int) -> int | None:
-    """The id that the target's highest id must be raised to; None if the next ids of both sides are far apart."""
+def placeholder_id(source_ids: Collection[int], target_highest: int, cluster_id: str) -> int | None:
+    """The id that the target's highest id must be raised to; None if the next ids of both sides are far apart.
+    `cluster_id`: the target's."""
     source_highest = max(source_ids, default=0)
     is_close = abs(source_highest - target_highest) < _DISTANCE
     if not is_close and not any(0 < schema_id - target_highest < _DISTANCE for schema_id in source_ids):
         return None
-    return ((max(source_highest, target_highest) + _DISTANCE) // _ROUNDING + 1) * _ROUNDING
+    lowest = max(source_highest, target_highest) + _DISTANCE
+    spread = max(0, _MAX_ID - lowest) // _SPREAD_PARTS
+    shift = (int.from_bytes(sha256(cluster_id.encode()).digest()[:4]) * spread) >> 32
+    return ((lowest + shift) // _ROUNDING + 1) * _ROUNDING
 
 
 def needed_placeholders(
-    target: SchemaRegistryClient, source_ids: IdsByContext, missing: Iterable[RegisteredVersion]
+    target: SchemaRegistryClient, source_ids: IdsByContext, missing: Iterable[RegisteredVersion], cluster_id: str
 ) -> dict[str, int]:
     """By context, the `placeholder_id` once the target has the `missing` versions."""
-    target_ids = ids_by_context([*missing, *_all_versions(target)])
+    target_ids = ids_by_context([*missing, *all_versions(target)])
     needed = {
-        context: placeholder_id(ids, max(target_ids.get(context, ()), default=0)) for context, ids in source_ids.items()
+        context: placeholder_id(ids, max(target_ids.get(context, ()), default=0), cluster_id)
+        for context, ids in source_ids.items()
     }
     return {context: schema_id for context, schema_id in needed.items() if schema_id is not None}
 
 
-def _all_versions(registry: SchemaRegistryClient) -> list[RegisteredVersion]:
+def all_versions(registry: SchemaRegistryClient) -> list[RegisteredVersion]:
+    """Return the versions of all subjects, including the soft-deleted versions."""
     stored = versions_by_subject(registry, lambda line: registry.deadline.renew(), deleted=True)
     return [entry for versions in stored.values() for entry in versions]
 
 
-def shared_ids_warnings(source: SchemaRegistryClient, target: SchemaRegistryClient) -> list[str]:
+def shared_ids_warnings(source: SchemaRegistryClient, target: SchemaRegistryClient, cluster_id: str = "") -> list[str]:
     """A warning if both registries would soon assign the same ids."""
     try:
-        needed = needed_placeholders(target, ids_by_context(_all_versions(source)), ())
+        needed = needed_placeholders(target, ids_by_context(all_versions(source)), (), cluster_id)
     except AccessDenied as error:
         return [f"it is unknown whether both schema registries will assign the same ids: {error.message}"]
     if not needed:
@@ -77,6 +102,31 @@ def shared_ids_warnings(source: SchemaRegistryClient, target: SchemaRegistryClie
         "later mirrors and the failback could then not copy both schemas; `logctl mirror run` moves the target's next "
         f"id to {next_ids_text(needed)} if the mirror may import and delete subject {PLACEHOLDER_SUBJECT} there"
     ]
+
+
+def reservation_warnings(target_versions: Collection[RegisteredVersion]) -> list[str]:
+    """As `shared_ids_warnings`, from the target's registry alone: its highest id must follow a placeholder."""
+    versions = [entry for entry in target_versions if not context_of(entry.subject)]
+    highest = max((entry.id for entry in versions), default=0)
+    if any(is_placeholder(entry.subject) and highest - entry.id < _DISTANCE for entry in versions):
+        return []
+    return [
+        f"the target's registry has no reserved ids (subject {PLACEHOLDER_SUBJECT}), so its next id, {highest + 1:,}, "
+        "may belong to another schema on the source; records with that id would then be decoded wrongly, and the "
+        "failback could not copy both schemas"
+    ]
+
+
+def lacks_import_mode(registry: SchemaRegistryClient) -> bool:
+    """Whether the registry is seen to serve no change of a mode, like Karapace. Writes nothing: the request names a
+    mode that does not exist."""
+    try:
+        registry.set_mode(PLACEHOLDER_SUBJECT, "PROBE")
+    except Cancelled:
+        raise
+    except LogctlError as error:
+        return isinstance(error, PathNotServed) and error.code in (405, 501)
+    return False
 
 
 def import_placeholder(target: SchemaRegistryClient, context: str, schema_id: int) -> None:

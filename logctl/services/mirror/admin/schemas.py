@@ -2,7 +2,8 @@
 
 `TOPIC-key` and `TOPIC-value` follow their topic, and get its prefix. Subjects that are named after no topic are always
 copied, because any record may have their ids. A subject that contradicts the target's registry is reported and left
-as it is, together with the subjects that refer to it. schema_ids.py keeps the registries from assigning the same ids.
+as it is, together with the subjects that refer to it. schema_ids.py keeps the registries from assigning the same ids,
+and schema_versions.py continues a subject that has grown on both sides.
 """
 
 from __future__ import annotations
@@ -19,12 +20,17 @@ from logctl.client.deadline import Deadline
 from logctl.common.errors import AccessDenied, OperationFailed, UsageError
 from logctl.schemas.registry_client import IMPORT, RegisteredVersion, SchemaRegistryClient, context_of
 from logctl.services.mirror.admin.schema_ids import (
+    NO_IMPORT,
+    NO_IMPORT_ADVICE,
+    PLACEHOLDER_SUBJECT,
     IdsByContext,
     ids_by_context,
     import_placeholder,
     is_placeholder,
+    lacks_import_mode,
     needed_placeholders,
 )
+from logctl.services.mirror.admin.schema_versions import new_numbers, renumbered, renumbering_warnings
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.instance_status import MirrorProblem
 from logctl.services.registry.admin.connection import registry_of
@@ -36,10 +42,12 @@ from logctl.services.registry.admin.subjects import versions_by_subject
 
 _RECHECK_S: Final = 300.0
 """Between comparisons of a subject whose versions have not changed on the source."""
+_PROBE_S: Final = 5.0
 _DEFAULT_LEVEL: Final = "BACKWARD"
 _CONFLICT_ADVICE: Final = (
-    "records with the conflicting schema ids cannot be decoded correctly on the target; leave out the subject's topic "
-    "with --exclude, or give the target an empty schema registry, or let the topic's clients keep the source's registry"
+    "records with the conflicting schema ids cannot be decoded correctly on the target; permanently delete the "
+    "target's conflicting subject if no record uses it, or leave out the topic of a subject TOPIC-key or TOPIC-value "
+    "with --exclude, or run the mirror without --schemas and let the clients keep the source's registry"
 )
 
 
@@ -52,10 +60,21 @@ class SchemasPlan(NamedTuple):
     levels: dict[str, str]
     problems: list[MirrorProblem]
     source_ids: IdsByContext
+    warnings: list[str]
 
     @property
     def missing(self) -> list[RegisteredVersion]:
         return import_order([entry for gap in self.gaps for entry in gap.missing])
+
+
+class WantedSubjects(NamedTuple):
+    """`subjects`: by the source's name, as the target shall have them. `stored` and `present`: all subjects of the
+    source and of the target, with their soft-deleted versions."""
+
+    subjects: dict[str, ExportedSubject]
+    stored: dict[str, list[RegisteredVersion]]
+    present: dict[str, list[RegisteredVersion]]
+    warnings: list[str]
 
 
 class SubjectCopyState(NamedTuple):
@@ -85,6 +104,12 @@ def mirror_registries(
     return registries[0], registries[1]
 
 
+def require_import_mode(target: SchemaRegistryClient) -> None:
+    """Raises UsageError for a registry that cannot keep ids. A registry that does not answer passes."""
+    if lacks_import_mode(SchemaRegistryClient(target.service, target.deadline.at_most(_PROBE_S))):
+        raise UsageError(f"--schemas cannot be carried out: {NO_IMPORT}", NO_IMPORT_ADVICE)
+
+
 class SchemaCopier:
     """Belongs to the thread of its sessions. The timeout of a deadline is the longest time without progress."""
 
@@ -102,6 +127,8 @@ class SchemaCopier:
         """Copy what the target lacks. Raises the errors of a registry that does not answer."""
         deadline = Deadline(deadline.timeout_s, whole=deadline)
         plan = self.plan(definition, topics, deadline)
+        for sentence in plan.warnings:
+            self._target.cluster.warn_operator(sentence)
         self._separate_ids(plan, deadline)
         failures = _SchemaWriter(registry_of(self._target.until(deadline)), plan).run()
         for gap in plan.gaps:
@@ -121,14 +148,15 @@ class SchemaCopier:
 
     def placeholders(self, plan: SchemasPlan, deadline: Deadline) -> dict[str, int]:
         """By context, the id that the target's highest id must be raised to. Writes nothing."""
-        return needed_placeholders(registry_of(self._target.until(deadline)), plan.source_ids, plan.missing)
+        cluster, registry = self._target.cluster, registry_of(self._target.until(deadline))
+        cluster_id = cluster.cluster_id or cluster.refresh(deadline).cluster_id or ""
+        return needed_placeholders(registry, plan.source_ids, plan.missing, cluster_id)
 
     def plan(self, definition: MirrorDefinition, topics: Collection[str], deadline: Deadline) -> SchemasPlan:
         """Writes nothing. `topics`: the mirrored topics, by the source's names."""
         source, target = mirror_registries(self._source, self._target, deadline)
-        stored = versions_by_subject(source, lambda line: source.deadline.renew(), deleted=True)
-        subjects = _read_subjects(source, stored, definition, topics)
-        present, oldest_s = set(target.subjects(deleted=True)), time.monotonic() - _RECHECK_S
+        subjects, stored, present, warnings = wanted_subjects(source, target, definition, topics)
+        oldest_s = time.monotonic() - _RECHECK_S
         self._copied = {name: seen for name, seen in self._copied.items() if name in present and seen[1] > oldest_s}
         comparison = ExportComparison(target, RegistryExport(list(subjects.values()), {}))
         gaps = {
@@ -136,10 +164,10 @@ class SchemaCopier:
             for name, subject in subjects.items()
             if subject.name not in self._copied or self._copied[subject.name][0] != subject
         }
-        problems = _conflicts(gaps.values())
+        problems = _conflicts(target, gaps.values())
         usable = {name: gap for name, gap in gaps.items() if gap.subject.name not in problems}
         levels, ids = _levels(source, target, usable), ids_by_context(chain.from_iterable(stored.values()))
-        return SchemasPlan(len(subjects), list(usable.values()), levels, [*problems.values()], ids)
+        return SchemasPlan(len(subjects), list(usable.values()), levels, [*problems.values()], ids, warnings)
 
 
 def subject_states(
@@ -147,19 +175,36 @@ def subject_states(
 ) -> dict[str, SubjectCopyState]:
     """Every subject of the source. Only a subject that the target does not have verbatim takes requests of its own."""
     source, target = mirror_registries(reading, writing, writing.deadline)
-    stored, present = (
-        versions_by_subject(registry, lambda line: writing.deadline.renew(), deleted=True)
-        for registry in (source, target)
-    )
-    subjects = _read_subjects(source, stored, definition, topics)
+    subjects, stored, present, _ = wanted_subjects(source, target, definition, topics)
     comparison = ExportComparison(target, RegistryExport(list(subjects.values()), {}))
     gaps = {name: comparison.gap(copy) for name, copy in subjects.items() if present.get(copy.name) != copy.versions}
-    conflicts = _conflicts(gaps.values())
+    conflicts = _conflicts(target, gaps.values())
     states = {name: SubjectCopyState(_topic_of(name, topics)) for name in stored if not is_placeholder(name)}
     for name, copy in subjects.items():
         conflict = conflicts[copy.name].problem if copy.name in conflicts else ""
         states[name] = SubjectCopyState(None, conflict, name in gaps and bool(gaps[name].missing))
     return states
+
+
+def wanted_subjects(
+    source: SchemaRegistryClient, target: SchemaRegistryClient, definition: MirrorDefinition, topics: Collection[str]
+) -> WantedSubjects:
+    """Read both registries, and return the selected subjects with the target's names and version numbers."""
+
+    def renew(line: str) -> None:
+        source.deadline.renew()
+        target.deadline.renew()
+
+    stored, present = (versions_by_subject(registry, renew, deleted=True) for registry in (source, target))
+    subjects = _read_subjects(source, stored, definition, topics)
+    numbers: dict[tuple[str, int], int] = {}
+    for subject in subjects.values():
+        placeholder = context_of(subject.name) + PLACEHOLDER_SUBJECT
+        reserved = min((entry.id for side in (stored, present) for entry in side.get(placeholder, ())), default=None)
+        numbers.update(new_numbers(subject.versions, present.get(subject.name, ()), reserved))
+    if numbers:
+        subjects = {name: renumbered(subject, numbers) for name, subject in subjects.items()}
+    return WantedSubjects(subjects, stored, present, renumbering_warnings(numbers))
 
 
 def _read_subjects(
@@ -197,12 +242,15 @@ def _topic_of(subject: str, topics: Collection[str]) -> str | None:
     return topic if dash and (suffix in ("key", "value") or topic in topics) else None
 
 
-def _conflicts(gaps: Collection[SubjectGap]) -> dict[str, MirrorProblem]:
+def _conflicts(target: SchemaRegistryClient, gaps: Collection[SubjectGap]) -> dict[str, MirrorProblem]:
     problems = {
         gap.subject.name: _not_copied(gap.subject.name, _in_mirror_terms(gap.conflicts[0]), _CONFLICT_ADVICE)
         for gap in gaps
         if gap.conflicts
     }
+    importing = [gap.subject.name for gap in gaps if gap.missing and not gap.conflicts]
+    if importing and lacks_import_mode(target):
+        problems |= {name: _not_copied(name, NO_IMPORT, NO_IMPORT_ADVICE) for name in importing}
     for entry in import_order([entry for gap in gaps for entry in gap.missing]):
         if entry.subject not in problems and (problem := _refers_to_failure(entry, problems)):
             problems[entry.subject] = problem

@@ -16,8 +16,9 @@ from logctl.services.mirror.model.instance_status import MirrorProblem
 class MirrorSchemas(Protocol):
     """The two schema registries. The command line supplies them, because services may not import `admin`."""
 
-    def check(self, deadline: Deadline) -> None:
-        """Raises UsageError unless each cluster has a registry of its own."""
+    def check(self, deadline: Deadline, *, is_new: bool = False) -> None:
+        """Raises UsageError unless each cluster has a registry of its own. `is_new`: the mirror has not copied schemas
+        before, and is also refused if the target's registry cannot import them."""
 
     def copy(self, definition: MirrorDefinition, topics: Collection[str], deadline: Deadline) -> list[MirrorProblem]:
         """Copy the schemas of these source topics."""

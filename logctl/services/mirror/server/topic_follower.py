@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable
 from typing import Final, NamedTuple
 
-from logctl.client.deadline import Backoff, Deadline
+from logctl.client.deadline import Backoff, Deadline, now_ms
 from logctl.client.routing import Cluster
 from logctl.common.errors import LogctlError
 from logctl.services.mirror.model import topic_stops
@@ -37,7 +37,8 @@ class FollowedTopics(NamedTuple):
 
 
 class TopicFollower:
-    """Belongs to one thread, as do its two clusters."""
+    """Belongs to one thread, as do its two clusters. Any thread may read `schemas_checked_ms`, the start of the last
+    copy of schemas that reached both registries."""
 
     def __init__(
         self,
@@ -47,6 +48,7 @@ class TopicFollower:
         copy_schemas: SchemaCopy | None = None,
         log: Callable[[str], None] = lambda message: None,
     ) -> None:
+        self.schemas_checked_ms: int | None = None
         self._log = log
         self._source = source
         self._target = target
@@ -72,7 +74,9 @@ class TopicFollower:
         problems += self._retention.apply(plan, deadline)
         if definition.copies_schemas and self._copy_schemas is not None:
             try:
+                started_ms = now_ms()
                 problems += self._copy_schemas(definition, plan.partitions.keys(), deadline)
+                self.schemas_checked_ms = started_ms
             except LogctlError as error:
                 problems.append(MirrorProblem("schemas", error.message, error.hint))
         return FollowedTopics(topics, stops, plan.partitions, problems)

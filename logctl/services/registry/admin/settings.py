@@ -14,7 +14,7 @@ from logctl.admin.wording import listed
 from logctl.client.deadline import Deadline
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
 from logctl.schemas.compatibility import LEVELS
-from logctl.schemas.registry_client import IMPORT, READ_ONLY_MODES, SchemaRegistryClient, check_subject
+from logctl.schemas.registry_client import IMPORT, READ_ONLY_MODES, PathNotServed, SchemaRegistryClient, check_subject
 from logctl.services.registry.admin.connection import registry_of
 from logctl.services.registry.admin.subjects import SUBJECT, observe_each, observed
 
@@ -77,10 +77,15 @@ def mode_refusal(subject: str | None, mode: str | None) -> OperationFailed:
 @contextmanager
 def import_mode(registry: SchemaRegistryClient, subject: str, afterwards: str | None) -> Iterator[None]:
     """The subject is in mode IMPORT inside, and has the own mode `afterwards` at the end, also after a failure."""
+    is_entered = False
     try:
         registry.set_mode(subject, IMPORT, force=True)
+        is_entered = True
         yield
     except BaseException as failure:
+        if isinstance(failure, PathNotServed) and not is_entered:
+            failure.hint = "this schema registry has no mode IMPORT, which is needed to keep schema ids and versions"
+            raise
         registry.service.close()  # an interrupt may have left a response unread
         try:
             SchemaRegistryClient(registry.service, Deadline(_RESTORE_TIMEOUT_S)).set_mode(subject, afterwards)

@@ -9,6 +9,7 @@ from contextlib import ExitStack, closing
 
 import pytest
 from support.clusters.registry import RegistryClient, avro_record, running_registry
+from support.fakes.scripted_http import Request, scripted_http
 from support.sessions import session_of
 
 from logctl.admin.contexts.session import Session
@@ -18,7 +19,7 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import UsageError
 from logctl.security.http_json import JsonService
 from logctl.services.mirror.admin.schema_ids import PLACEHOLDER_SUBJECT, placeholder_id, shared_ids_warnings
-from logctl.services.mirror.admin.schemas import SchemaCopier, mirror_registries
+from logctl.services.mirror.admin.schemas import SchemaCopier, mirror_registries, subject_states
 from logctl.services.mirror.model.definition import MirrorDefinition
 
 DEFINITION = MirrorDefinition("a", "a", "id", "a", "b", copies_schemas=True)
@@ -28,15 +29,22 @@ REFERRER = json.dumps({"type": "record", "name": "Cart", "fields": [{"name": "or
 class Registries:
     def __init__(self, stack: ExitStack) -> None:
         self._stack = stack
+        self.warnings: list[str] = []
         self.source = stack.enter_context(running_registry("NONE"))
         self.target = stack.enter_context(running_registry())
         self.copier = SchemaCopier(self.session(self.source), self.session(self.target))
 
     def session(self, registry: RegistryClient) -> Session:
         session = session_of(Cluster(self._stack.enter_context(Client([], "test"))), Deadline(120))
+        session.cluster.cluster_id, session.cluster.warn_operator = registry.url, self.warnings.append
         service = JsonService("the registry", (registry.url,), {}, None, "", "")
         session.services["registry"] = self._stack.enter_context(closing(service))
         return session
+
+    @property
+    def first_own_id(self) -> int:
+        """The id of the first schema that is registered on the target after a copy of few schemas."""
+        return self.target.get(f"/subjects/{PLACEHOLDER_SUBJECT}/versions/1?deleted=true")["id"] + 1
 
     def copy(self, *topics: str, has_prefix: bool = False) -> list[str]:
         problems = self.copier(DEFINITION._replace(has_prefix=has_prefix), topics, Deadline(120))
@@ -65,7 +73,7 @@ def test_subjects_keep_ids_and_references_and_get_the_prefix_of_their_topic(both
     assert versions(both.target) == [("a.carts-value", 1, 3), ("a.orders-value", 1, 2), ("shop.Event", 1, 4)]
     assert both.target.get("/schemas/ids/3")["references"][0]["subject"] == "a.orders-value"
     assert both.target.get("/config/a.carts-value")["compatibilityLevel"] == "NONE"
-    assert both.target.register("a.carts-value", avro_record("n", name="New")) == 100_001
+    assert both.target.register("a.carts-value", avro_record("n", name="New")) == both.first_own_id > 50_000
 
 
 def test_new_versions_and_soft_deletions_follow(both: Registries) -> None:
@@ -102,7 +110,7 @@ def test_a_subject_that_a_killed_instance_left_in_import_mode_becomes_writable(b
     both.target.register("orders-value", avro_record("a"))
     both.target.call("PUT", "/mode/orders-value?force=true", {"mode": "IMPORT"})
     assert both.copy("orders") == []
-    assert both.target.register("orders-value", avro_record("b")) == 100_001
+    assert both.target.register("orders-value", avro_record("b")) == both.first_own_id
 
 
 @pytest.mark.parametrize("seed", range(3))
@@ -134,25 +142,99 @@ def test_a_registry_that_refuses_the_placeholder_gets_the_schemas_and_a_warning(
     assert both.copy("orders") == []
     assert ("orders-value", 1, 1) in versions(both.target)
     registries = mirror_registries(both.session(both.source), both.session(both.target), Deadline(120))
-    [warning] = shared_ids_warnings(*registries)
-    assert "100,001" in warning
+    [warning] = shared_ids_warnings(*registries, "b")
+    assert f"{(placeholder_id([1], 2, 'b') or 0) + 1:,}" in warning
 
 
 @pytest.mark.parametrize(
-    ("source_ids", "target_highest", "expected"),
+    ("source_ids", "target_highest", "moves"),
     [
-        ((), 0, 100_000),
-        ((1, 6), 5, 100_000),
-        ((1, 6), 100_000, None),
-        ((1, 100_000), 6, None),
-        ((1, 60_000), 100_000, 200_000),
-        ((6, 80_000), 5, 200_000),
+        ((), 0, True),
+        ((1, 6), 5, True),
+        ((1, 6), 100_000, False),
+        ((1, 100_000), 6, False),
+        ((1, 60_000), 100_000, True),
+        ((6, 80_000), 5, True),
     ],
 )
 def test_the_next_id_moves_when_it_is_near_an_id_of_the_source(
-    source_ids: tuple[int, ...], target_highest: int, expected: int | None
+    source_ids: tuple[int, ...], target_highest: int, moves: bool
 ) -> None:
-    assert placeholder_id(source_ids, target_highest) == expected
+    schema_id = placeholder_id(source_ids, target_highest, "b")
+    assert (schema_id is not None) == moves
+    assert schema_id is None or schema_id > max((*source_ids, target_highest)) + 50_000
+
+
+def test_ids_last_for_hundreds_of_moves() -> None:
+    highest = 0
+    for number in range(500):
+        highest = (placeholder_id([highest], highest, f"cluster {number % 2}") or 2**31) + 1
+    assert highest < 2**31 - 50_000
+
+
+def test_two_targets_of_one_source_can_both_fail_back(both: Registries) -> None:
+    with running_registry() as third:
+        targets = {"a": both.target, "b": third}
+        sessions = {topic: both.session(target) for topic, target in targets.items()}
+        for topic, target in targets.items():
+            sessions[topic].cluster.cluster_id = topic
+            both.source.register(f"{topic}-value", avro_record("x", name=topic))
+            assert SchemaCopier(both.session(both.source), sessions[topic])(DEFINITION, [topic], Deadline(120)) == []
+            target.register(f"{topic}-value", avro_record("y", name=topic))
+        for topic, session in sessions.items():
+            assert SchemaCopier(session, both.session(both.source))(DEFINITION, [topic], Deadline(120)) == []
+
+
+@pytest.mark.parametrize("field_on_target", ["old", "new"])
+@pytest.mark.parametrize("has_common_version", [True, False])
+def test_a_subject_that_grew_on_both_sides_gets_the_ids_of_both(
+    both: Registries, field_on_target: str, has_common_version: bool
+) -> None:
+    def ids(registry: RegistryClient) -> list[int]:
+        return [schema_id for subject, _, schema_id in versions(registry) if subject == "x.Order"]
+
+    common = [both.source.register("x.Order", avro_record("a"))] if has_common_version else []
+    assert both.copy() == []
+    own = both.target.register("x.Order", avro_record(field_on_target))
+    copied, version = both.source.register("x.Order", avro_record("old")), len(common) + 1
+    cart = both.source.register("carts-value", REFERRER, references=[("Order", "x.Order", version)])
+    assert both.copy("carts") == []
+    assert ids(both.target) == [*common, own, copied]
+    assert both.target.get(f"/schemas/ids/{cart}")["references"][0]["version"] == version + 1
+    assert f"version {version} is version {version + 1} on the target" in both.warnings[-1]
+    later = both.source.register("x.Order", avro_record("later"))
+    assert both.copy("carts") == []
+    assert (
+        SchemaCopier(both.session(both.target), both.session(both.source))(DEFINITION, ["carts"], Deadline(120)) == []
+    )
+    assert (ids(both.target), ids(both.source)) == ([*common, own, copied, later], [*common, copied, later, own])
+    states = subject_states(both.session(both.source), both.session(both.target), DEFINITION, ["carts"])
+    assert not any(state.conflict or state.lacks_versions for state in states.values())
+
+
+def test_an_unrelated_subject_of_the_same_name_is_not_continued(both: Registries) -> None:
+    both.source.register("other-value", avro_record("x", name="Other"))
+    both.source.register("orders-value", avro_record("a"))
+    both.target.register("orders-value", avro_record("b"))
+    for _ in range(2):  # the second copy sees the placeholder
+        [problem] = both.copy("orders")
+        assert "has schema id 1 on the target" in problem
+    assert versions(both.target) == [("orders-value", 1, 1)]
+
+
+def test_a_registry_without_the_import_mode_is_named_as_the_cause(both: Registries) -> None:
+    def like_karapace(request: Request) -> tuple[int, object]:
+        if request.method != "GET" and request.path.startswith("/mode"):
+            return 405, {"detail": "Method Not Allowed"}
+        reply = both.target.send(request.method, request.path, request.body)
+        return reply.status, reply.body
+
+    both.source.register("orders-value", avro_record("a"))
+    with scripted_http(like_karapace) as server:
+        sessions = both.session(both.source), both.session(RegistryClient(server.url))
+        [problem] = SchemaCopier(*sessions)(DEFINITION, ["orders"], Deadline(120))
+        assert "cannot import schemas" in subject_states(*sessions, DEFINITION, ["orders"])["orders-value"].conflict
+    assert ("--topic _schemas" in problem.advice, "may remain" in problem.advice) == (True, False)
 
 
 def test_one_registry_on_both_sides_is_refused(both: Registries) -> None:
