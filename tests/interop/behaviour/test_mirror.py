@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
+import pytest
 from support.clients.live_groups import share_member, streams_member, take_shared
 from support.clusters.engine_matrix import APACHE, OURS, MatrixCluster, only
 from support.clusters.mirrors import ClusterPair, MirrorSide
@@ -14,11 +15,15 @@ from support.command_runner import CommandResult
 from support.waiting import settles, wait_until
 
 from logctl.client.deadline import Deadline
+from logctl.common.errors import OperationFailed
+from logctl.services.mirror.admin import actions
+from logctl.services.mirror.model import share_groups
 from logctl.services.mirror.model.control import ControlWriter
 from logctl.services.mirror.model.group_records import GroupRecord, changed_entries
 from logctl.services.mirror.model.share_groups import SharePosition
 
 Logctl = Callable[..., CommandResult]
+JOBS = [b"v6", b"v7", b"v8", b"v9"]
 
 
 @only(OURS, APACHE)
@@ -81,13 +86,12 @@ def test_share_and_streams_groups_of_the_source_are_read_and_named(
         assert "group.protocol=classic" in target.logctl(*leaving).err
 
 
-@only(APACHE)
-def test_share_and_streams_groups_continue_on_the_target_without_the_source(
+@pytest.fixture
+def lost_source(
     logctl: Logctl, fresh: Callable[[str], str], cluster: MatrixCluster, home: Path
-) -> None:
-    """A logctl node has no such groups, so the test stores what a mirror reads from Apache Kafka."""
+) -> Iterator[tuple[str, str, MirrorSide]]:
+    """The mirror, the topic and the target of a copy of the source offsets 3 to 9."""
     name, topic, target = fresh("old"), fresh("jobs"), MirrorSide(cluster.bootstrap)
-    workers, application = f"{topic}.workers", f"{topic}.application"
     try:
         with running_node(home / "source", NODE_SETTINGS) as node:
             source = MirrorSide(node.address)
@@ -95,23 +99,66 @@ def test_share_and_streams_groups_continue_on_the_target_without_the_source(
             source.fill(topic, 10)
             source.admin.delete_before(topic, 0, 3)
             ClusterPair(source, target).run_once("--mirror", name, "--source-alias", name)
-        records = {
-            (workers, (topic, 0)): GroupRecord(6, kind="share", share=SharePosition(6, 6, 2)),
-            (application, (topic, 0)): GroupRecord(5, kind="streams"),
-        }
-        with target.cluster() as connection:
-            ControlWriter(connection, name).write(changed_entries({}, records), Deadline(120))
-        warnings = logctl("mirror", "failover", name, "--source-lost", "-y", "--timeout", "2m").err
-        assert "up to 2 records" in warnings
-        assert "share.isolation.level=read_committed" in warnings
-        assert take_shared(target.address, workers, topic, 4) == [b"v6", b"v7", b"v8", b"v9"]
-        with streams_member(target.address, application, topic) as ready:
-            wait_until(ready, "the member to get its tasks")
-            [row] = logctl("mirror", "groups", name, "--source-lost", "--group", application, "-o", "json").json[
-                "groups"
-            ]
-            assert (row["target_offset"], row["verdict"]) == (2, "active_on_target")
+        yield name, topic, target
     finally:  # other tests expect a healthy cluster
         logctl("mirror", "delete", name, "--if-exists", "-y")
         mirror_maker = "heartbeats", f"{name}.heartbeats", f"{name}.checkpoints.internal"
         logctl("topic", "delete", *mirror_maker, "--if-exists", "-y")
+
+
+def store_groups(target: MirrorSide, name: str, topic: str, records: dict[str, GroupRecord]) -> None:
+    """A logctl node has no share or streams groups, so the tests store what a mirror reads from Apache Kafka."""
+    entries = changed_entries({}, {(group, (topic, 0)): record for group, record in records.items()})
+    with target.cluster() as connection:
+        ControlWriter(connection, name).write(entries, Deadline(120))
+
+
+def group_row(logctl: Logctl, name: str, group: str) -> tuple[int | None, str]:
+    [row] = logctl("mirror", "groups", name, "--source-lost", "--group", group, "-o", "json").json["groups"]
+    return row["target_offset"], row["verdict"]
+
+
+@only(APACHE)
+def test_share_and_streams_groups_continue_on_the_target_without_the_source(
+    logctl: Logctl, lost_source: tuple[str, str, MirrorSide]
+) -> None:
+    name, topic, target = lost_source
+    workers, application = f"{topic}.workers", f"{topic}.application"
+    records = {
+        workers: GroupRecord(6, kind="share", share=SharePosition(6, 6, 2)),
+        application: GroupRecord(5, kind="streams"),
+    }
+    store_groups(target, name, topic, records)
+    warnings = logctl("mirror", "failover", name, "--source-lost", "-y", "--timeout", "2m").err
+    assert "up to 2 records" in warnings
+    assert "share.isolation.level=read_committed" in warnings
+    assert take_shared(target.address, workers, topic, 4) == JOBS
+    with streams_member(target.address, application, topic) as ready:
+        wait_until(ready, "the member to get its tasks")
+        assert group_row(logctl, name, application) == (2, "active_on_target")
+
+
+@only(APACHE)
+def test_a_failover_discards_unreported_acknowledgements_and_keeps_those_of_the_application(
+    logctl: Logctl, lost_source: tuple[str, str, MirrorSide], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    name, topic, target = lost_source
+    workers, failover = f"{topic}.workers", ("mirror", "failover", name, "--source-lost", "-y", "--timeout", "2m")
+    store_groups(target, name, topic, {workers: GroupRecord(6, kind="share", share=SharePosition(6, 6, 0))})
+
+    def interrupt(*arguments: object) -> None:
+        raise OperationFailed("interrupted before the moved groups were recorded")
+
+    def accept_all() -> None:
+        assert take_shared(target.address, workers, topic, 4) == JOBS
+        settles(lambda: group_row(logctl, name, workers), (3, "foreign_offset"))
+
+    with monkeypatch.context() as patch:
+        patch.setattr(actions, "_committed_offsets", interrupt)
+        target.logctl(*failover, code=4)
+        accept_all()
+        patch.setattr(share_groups, "share_position", lambda stored, end: SharePosition(*[stored.offset] * 2, None))
+        target.logctl(*failover, code=1)  # without a lag, as on Apache Kafka 4.1
+    accept_all()
+    assert "acknowledged" in logctl(*failover).err
+    assert group_row(logctl, name, workers) == (3, "foreign_offset")

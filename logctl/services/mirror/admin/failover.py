@@ -124,7 +124,7 @@ class FailOverMirror(NamedTuple):
             Plan("", steps=stops, warnings=tuple(warnings)),
             decision_plan(name, () if stops else left - left_items(mirror.control)),
             _groups_plan(mirror, groups, arguments),
-            *handover_plans(session, source, mirror.control, groups),
+            *handover_plans(session, source, mirror, groups),
             *held_back_plans(session, mirror.definition),
             _completion_plan(name, stage),
         ]

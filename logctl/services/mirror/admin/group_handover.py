@@ -15,36 +15,49 @@ from logctl.client.admin.group_kinds import SHARE, STREAMS
 from logctl.client.admin.groups import serves_groups
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.services.mirror.admin.finding import FoundMirror
 from logctl.services.mirror.admin.groups import by_group
 from logctl.services.mirror.admin.held_back import planned_operations
-from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.group_offsets import named_groups
 from logctl.services.mirror.model.group_rules import GroupTranslation, is_followed, share_groups_of
-from logctl.services.mirror.model.group_settings import SettingsByGroup, read_group_settings, stored_group_settings
+from logctl.services.mirror.model.group_settings import (
+    SettingsByGroup,
+    groups_without_offsets,
+    read_group_settings,
+    stored_group_settings,
+)
 from logctl.services.mirror.model.group_sync import GroupsPlan
 
 
-def handover_plans(session: Session, source: Cluster | None, control: MirrorControl, groups: GroupsPlan) -> list[Plan]:
+def handover_plans(session: Session, source: Cluster | None, mirror: FoundMirror, groups: GroupsPlan) -> list[Plan]:
     """Without a source, the settings are those that the mirror has stored."""
     target, deadline = session.cluster, session.deadline
     entries = [entry for entry in (*groups.translations, *groups.unstarted) if not entry.obstacle]
     names = {entry.group for entry in entries}
+    unjoined: set[str] | None = set()
     if source is None:
         left = {entry.group for entry in groups.translations if entry.obstacle}
         wanted = {
             group: values
-            for group, values in stored_group_settings(control).items()
-            if group not in left and control.definition and is_followed(control.definition, group)
+            for group, values in stored_group_settings(mirror.control).items()
+            if group not in left and is_followed(mirror.definition, group)
         }
     else:
-        wanted = read_group_settings(source, names, deadline)
+        known = {entry.group for entry in (*groups.translations, *groups.unstarted)}
+        unjoined = groups_without_offsets(source, mirror.definition, known, deadline)
+        wanted = read_group_settings(source, names.union(unjoined or ()), deadline)
     present = read_group_settings(target, wanted.keys() | share_groups_of(entries), deadline)
     changes, warnings = _settings_changes(wanted, present)
+    if unjoined is None:
+        warnings.append(
+            "any settings of groups without offsets are not copied, because the source cluster does not list them; "
+            "that needs Apache Kafka 4.1 or later, and DescribeConfigs on the cluster"
+        )
     for group, reason in _refusals(target, changes, deadline).items():
         warnings.append(
             f"the settings of group {group} are not copied ({_settings_text(changes.pop(group))}): {reason}"
         )
-    effective = {group: (present.get(group) or {}) | changes.get(group, {}) for group in names}
+    effective = {group: (present.get(group) or {}) | changes.get(group, {}) for group in names | changes.keys()}
     warnings += share_warnings(entries, effective)
     streams = {entry.group for entry in entries if entry.kind == STREAMS}
     if streams and not serves_groups(target, STREAMS, deadline):
@@ -109,13 +122,21 @@ def share_warnings(entries: Collection[GroupTranslation], settings: Mapping[str,
                 else f"up to {counted(sum(filter(None, counts)), 'record')}"
             )
             yield f"share group {group} has acknowledged {records} beyond its start offsets, which are delivered again"
-        if unstarted := [place_text(entry.target_partition) for entry in partitions if entry.source_offset < 0]:
+        unread = [entry for entry in partitions if entry.source_offset < 0]
+        if tried := [place_text(entry.target_partition) for entry in unread if entry.target is not None]:
+            yield (
+                f"share group {group} has a start offset for {listed(sorted(tried))} only on the target cluster, and "
+                "continues from there; to discard that offset, delete the group there before the failover"
+            )
+        if unstarted := [place_text(entry.target_partition) for entry in unread if entry.target is None]:
             reset = settings[group].get("share.auto.offset.reset", "latest")
             yield (
                 f"share group {group} has no start offset for {listed(sorted(unstarted))}, so it starts there by "
                 f"share.auto.offset.reset={reset}"
             )
-    if uncommitted := {group for group in shares if settings[group].get("share.isolation.level") != "read_committed"}:
+    configured = {group for group, values in settings.items() if any(name.startswith("share.") for name in values)}
+    groups = configured.union(shares)
+    if uncommitted := {group for group in groups if settings[group].get("share.isolation.level") != "read_committed"}:
         yield (
             f"share {named_groups(uncommitted)} would also get the mirror's aborted attempts on the target cluster; "
             "prevent that with `logctl config set --group GROUP share.isolation.level=read_committed`"

@@ -110,7 +110,9 @@ def group_exceptions(group: str, translations: Sequence[GroupTranslation]) -> li
         return [f"{not_copied}: {obstacle}"]
     if any(one.verdict is GroupVerdict.ACTIVE_ON_TARGET for one in translations):
         return [f"{not_copied}: the group has members on the target cluster"]
-    foreign = labels(one for one in translations if one.verdict is GroupVerdict.FOREIGN_OFFSET)
+    used = [one for one in translations if one.verdict is GroupVerdict.FOREIGN_OFFSET]
+    foreign = labels(one for one in used if not one.target_finished)
+    finished = labels(one for one in used if one.target_finished)
     missing = labels(one for one in translations if one.verdict is GroupVerdict.NOT_TRANSLATED)
     early = labels(one for one in translations if one.outcome is GroupVerdict.INEXACT)
     is_active = any(one.is_active_on_source for one in translations)
@@ -119,6 +121,7 @@ def group_exceptions(group: str, translations: Sequence[GroupTranslation]) -> li
         if is_active
         else "",
         foreign and f"{not_copied} for {foreign}: the target cluster has offsets that the mirror did not write",
+        finished and f"{not_copied} for {finished}: the group has acknowledged records on the target cluster",
         missing and f"{not_copied} for {missing}: they cannot be translated to target offsets",
         early and f"group {group} may repeat or miss records in {early}: its offsets are too old to translate exactly",
     ]

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from typing import NamedTuple
 
+from logctl.admin.wording import counted
 from logctl.client.admin.offsets import Failures, fetch_offsets
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
@@ -67,6 +68,9 @@ def _missing(now: GroupTranslation, reason: str) -> MissingOffset:
         problem = f"the offsets of group {now.group} are left behind: {now.obstacle}"
     elif now.translation is None:
         problem = f"source offset {now.source_offset} of group {now.group} cannot be translated to a target offset"
+    elif now.target_finished:
+        records = counted(now.target_finished, "record")
+        problem = f"group {now.group} has acknowledged up to {records} beyond offset {now.target_offset} on the target"
     else:
         present = "no offset" if now.target is None else f"offset {now.target.offset}"
         problem = f"group {now.group} has {present} on the target instead of {now.translation.offset}{reason}"

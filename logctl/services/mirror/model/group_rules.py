@@ -30,7 +30,7 @@ class GroupVerdict(Enum):
     """Only as an `outcome`: the target has a translation from which the group may read records again."""
     ACTIVE_ON_TARGET = "active_on_target"
     FOREIGN_OFFSET = "foreign_offset"
-    """The target has another offset, which the mirror did not write."""
+    """The target has another offset, which the mirror did not write, or a share group's acknowledgements."""
     NOT_TRANSLATED = "not_translated"
     """The partition is not copied yet, a topic was created again or truncated and the mirror was not resumed, or the
     offset needs the map of a deleted mirror."""
@@ -44,7 +44,8 @@ class GroupTranslation(NamedTuple):
     `read_ms`: when the source's offset was read. `position`: the mirror's, so an offset beyond it has lost records.
     `target`: the group's present offset there, which `is_mirrors` if the mirror may replace it. A state is None for a
     group that does not exist or a source that was not read. `generation`, `inverted`, `kind` and `share` as in
-    GroupRecord. `obstacle`: why the target cannot hold the group's offsets.
+    GroupRecord. `obstacle`: why the target cannot hold the group's offsets. `target_finished`: the records beyond
+    `target` that a share group is known to have acknowledged there.
     """
 
     group: str
@@ -64,6 +65,7 @@ class GroupTranslation(NamedTuple):
     kind: str = ""
     share: SharePosition | None = None
     obstacle: str = ""
+    target_finished: int = 0
 
     @property
     def target_offset(self) -> int | None:
@@ -83,6 +85,8 @@ class GroupTranslation(NamedTuple):
             return GroupVerdict.NOT_TRANSLATED
         if self.target is None:
             return GroupVerdict.MOVE
+        if self.target_finished:
+            return GroupVerdict.MOVE if self.is_mirrors else GroupVerdict.FOREIGN_OFFSET
         if not self.is_mirrors:
             is_equal = self.target.offset == self.translation.offset
             return GroupVerdict.IN_SYNC if is_equal else GroupVerdict.FOREIGN_OFFSET
@@ -95,11 +99,12 @@ class GroupTranslation(NamedTuple):
             return self.verdict
         return GroupVerdict.INEXACT if self.translation.accuracy is Accuracy.BEFORE_MAP else GroupVerdict.IN_SYNC
 
-    def needs_commit(self, renew: bool) -> bool:
+    def needs_commit(self, renew: bool, is_failover: bool = False) -> bool:
         """`renew`: also the mirror's unchanged offsets are committed, so that they do not expire. Start offsets of
-        share groups never expire, and setting one discards the acknowledgements beyond it."""
-        verdict, renew = self.verdict, renew and self.kind != SHARE
-        return verdict is GroupVerdict.MOVE or (renew and verdict is GroupVerdict.IN_SYNC and self.is_mirrors)
+        share groups never expire. A failover sets them again, which discards the delivery counts and the
+        acknowledgements that the target does not report."""
+        verdict, is_repeated = self.verdict, is_failover if self.kind == SHARE else renew and self.is_mirrors
+        return verdict is GroupVerdict.MOVE or (verdict is GroupVerdict.IN_SYNC and is_repeated)
 
 
 def is_followed(definition: MirrorDefinition, group: str) -> bool:
@@ -156,10 +161,10 @@ def in_both_directions(found: GroupTranslation, own: GroupRecord, opposite: Grou
     source. Commits of two clusters have no order, so a reset on the target always stays."""
     if found.target is None or found.translation is None:
         return found._replace(is_mirrors=False)
-    offset, is_written = found.target.offset, found.target.offset in own.written
+    offset, is_written = found.target.offset, found.target.offset in own.written and not found.target_finished
     is_echo, is_further = found.source_offset in opposite.written, found.translation.offset > offset
     if is_echo and offset == opposite.carried:
-        return found._replace(translation=Translation(offset, Accuracy.EXACT), is_mirrors=False)
+        return found._replace(translation=Translation(offset, Accuracy.EXACT), is_mirrors=False, target_finished=0)
     if is_written:
         return found._replace(is_mirrors=not is_echo)
     if is_echo or found.source_offset == own.carried:
@@ -176,13 +181,20 @@ def unmoved_groups(translations: Sequence[GroupTranslation], *, is_copied: bool)
     if not is_copied:
         translations = [one for one in translations if _is_reached(one)]
     exclude = "or leave the group out with `logctl mirror run --exclude-group`"
+    delete = (
+        "to continue from the source cluster's offsets, delete the group on the target cluster with "
+        "`logctl group delete`"
+    )
     reasons = {
-        GroupVerdict.FOREIGN_OFFSET: (
+        (GroupVerdict.FOREIGN_OFFSET, False): (
             "the committed offsets on the target cluster were written by a client other than this mirror",
-            "to continue from the source cluster's offsets, delete the group on the target cluster with "
-            "`logctl group delete`",
+            delete,
         ),
-        GroupVerdict.NOT_TRANSLATED: (
+        (GroupVerdict.FOREIGN_OFFSET, True): (
+            "a share consumer has acknowledged records on the target cluster, which would not be delivered again",
+            delete,
+        ),
+        (GroupVerdict.NOT_TRANSLATED, False): (
             "the committed offsets on the source cluster cannot be translated to target offsets",
             "for a group that `logctl mirror groups` shows as not_translated: "
             "if copying of a partition has stopped, fix the cause that `logctl mirror status` shows; "
@@ -192,8 +204,12 @@ def unmoved_groups(translations: Sequence[GroupTranslation], *, is_copied: bool)
         ),
     }
     problems = []
-    for verdict, (reason, advice) in reasons.items():
-        if groups := {one.group for one in translations if one.verdict is verdict}:
+    causes = {
+        (entry.group, (entry.verdict, entry.verdict is GroupVerdict.FOREIGN_OFFSET and entry.target_finished > 0))
+        for entry in translations
+    }
+    for cause, (reason, advice) in reasons.items():
+        if groups := {group for group, group_cause in causes if group_cause == cause}:
             subject = f"{named_groups(groups)} {'is' if len(groups) == 1 else 'are'}"
             problem = f"{subject} not moved to the target cluster: {reason}"
             problems.append(MirrorProblem("groups", problem, f"{advice}; {exclude}"))

@@ -16,6 +16,10 @@ from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied
 from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.control_json import ControlEntry, decode, encode, reading
+from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.group_offsets import listed_groups
+from logctl.services.mirror.model.group_rules import is_followed
+from logctl.services.mirror.model.share_groups import read_offsets, share_names
 
 _PREFIX: Final = "group-settings/"
 _GROUPS_AT_ONCE: Final = 200
@@ -43,6 +47,23 @@ def read_group_settings(cluster: Cluster, groups: Collection[str], deadline: Dea
         unread = [entity.name for entity, error in described.missing.items() if not isinstance(error, NotOffered)]
         settings.update(dict.fromkeys(unread))
     return settings
+
+
+def groups_without_offsets(
+    source: Cluster, definition: MirrorDefinition, known: Collection[str], deadline: Deadline
+) -> set[str] | None:
+    """The followed groups beyond `known` that have settings but no offsets, as before their first member joins. A group
+    with offsets moves with its topics. None if the source may have such groups, but does not list them."""
+    if newest(source, "ConsumerGroupHeartbeat", deadline) < 1:  # older than the settings of groups
+        return set()
+    try:
+        configured = {entity.name for entity in existing(source, "group", deadline)}
+    except (AccessDenied, NotOffered):
+        return None
+    groups = {group for group in configured if group not in known and is_followed(definition, group)}
+    listed = listed_groups(source, groups.__contains__, {}, deadline) if groups else {}
+    offsets = read_offsets(source, listed, share_names(listed.values()), {}, deadline)
+    return {group for group in groups if not offsets.get(group)}
 
 
 def stored_group_settings(control: MirrorControl) -> SettingsByGroup:

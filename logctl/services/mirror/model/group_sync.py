@@ -40,7 +40,11 @@ from logctl.services.mirror.model.group_rules import (
     share_groups_of,
     target_topic,
 )
-from logctl.services.mirror.model.group_settings import group_settings_entries, read_group_settings
+from logctl.services.mirror.model.group_settings import (
+    group_settings_entries,
+    groups_without_offsets,
+    read_group_settings,
+)
 from logctl.services.mirror.model.group_translator import GroupTranslator
 from logctl.services.mirror.model.mirror_maker_records import MirrorMakerTopics
 from logctl.services.mirror.model.service_selection import stored_names, withheld_topics
@@ -74,10 +78,10 @@ def plan_groups(
 
 
 def commit_groups(target: Cluster, definition: MirrorDefinition, plan: GroupsPlan, deadline: Deadline) -> Failures:
-    """Store the source's offsets, and commit every offset that the rules allow. Returns why groups were not moved.
+    """For a failover, store the source's offsets and commit those that the rules allow. Returns why groups stayed.
 
     MirrorMaker's checkpoints follow if their topic exists; a failure there is a warning."""
-    failures = GroupSync(None, target, definition).commit(plan, deadline, renew=True)
+    failures = GroupSync(None, target, definition).commit(plan, deadline, renew=True, is_failover=True)
     try:
         MirrorMakerTopics(target, definition, creates_topics=False).write_checkpoints(plan.translations, deadline)
     except LogctlError as error:
@@ -153,7 +157,13 @@ class GroupSync:
         target, known = self._target, self._coordinators
         known.of.clear()
         listed = listed_groups(target, groups.__contains__, failures, deadline, known) if groups else {}
-        present = read_offsets(target, groups, share_names(listed.values()), failures, deadline, known)
+        shares = share_names(listed.values())
+        present = fetch_offsets(target, sorted(groups - shares), failures, deadline, known)
+        finished = {}
+        for group, positions in read_share_positions(known, shares, failures, deadline).items():
+            started = {partition: share for partition, share in positions.items() if share.start >= 0}
+            present[group] = {partition: OffsetAndMetadata(share.start) for partition, share in started.items()}
+            finished.update({(group, partition): share.finished_since_start for partition, share in started.items()})
         explain_denials(failures, "target")
         obstacles = group_obstacles(target, {entry.group: entry.kind for entry in found}, listed, deadline)
         completed = [
@@ -161,6 +171,7 @@ class GroupSync:
                 target=None if entry.group in obstacles else present[entry.group].get(entry.target_partition),
                 target_state=listed[entry.group].state if entry.group in listed else None,
                 obstacle=obstacles.get(entry.group, ""),
+                target_finished=finished.get((entry.group, entry.target_partition), 0),
             )
             for entry in found
             if entry.group in present
@@ -224,12 +235,19 @@ class GroupSync:
         ]
 
     def commit(
-        self, plan: GroupsPlan, deadline: Deadline, *, renew: bool, may_commit: Callable[[], bool] = lambda: True
+        self,
+        plan: GroupsPlan,
+        deadline: Deadline,
+        *,
+        renew: bool,
+        is_failover: bool = False,
+        may_commit: Callable[[], bool] = lambda: True,
     ) -> Failures:
-        """The rules are applied again to the target's present offsets. `renew` as for `needs_commit`. `may_commit` is
-        asked before each write. A group that has joined on the target since the plan is among the failures."""
+        """The rules are applied again to the target's present offsets. `renew` and `is_failover` as for
+        `needs_commit`. `may_commit` is asked before each write. A group that has joined on the target since the plan is
+        among the failures."""
         failures: Failures = {}
-        groups = sorted({one.group for one in plan.translations if one.needs_commit(renew)})
+        groups = sorted({one.group for one in plan.translations if one.needs_commit(renew, is_failover)})
         shares = share_groups_of(plan.translations)
         present = read_offsets(self._target, groups, shares, failures, deadline, self._coordinators)
         stored = self._read_records(deadline)
@@ -245,10 +263,10 @@ class GroupSync:
                 now = present[one.group].get(one.target_partition)
                 if now != one.target:
                     is_mirrors = now is not None and place in stored and now.offset in stored[place].written
-                    one = one._replace(target=now, is_mirrors=is_mirrors)
+                    one = one._replace(target=now, is_mirrors=is_mirrors, target_finished=0)
                     if one.verdict is GroupVerdict.FOREIGN_OFFSET:
                         failures[f"group {one.group}"] = _in_use(one.group, "an offset committed by another client")
-                if one.translation is not None and one.needs_commit(renew):
+                if one.translation is not None and one.needs_commit(renew, is_failover):
                     offset = OffsetAndMetadata(one.translation.offset, one.metadata)
                     commits.setdefault(one.group, {})[one.target_partition] = offset
             wanted[place] = next_record(one, stored.get(place))
@@ -266,8 +284,9 @@ class GroupSync:
         return failures
 
     def store_settings(self, groups: set[str], deadline: Deadline) -> None:
-        """Store the settings that these groups have on the source, for a failover without the source."""
+        """Store the settings of these groups and of those without offsets, for a failover without the source."""
         if self._source is not None:
+            groups = groups | (groups_without_offsets(self._source, self.definition, groups, deadline) or set())
             settings = read_group_settings(self._source, groups, deadline)
             if entries := group_settings_entries(self.read_control(deadline), settings):
                 self._writer.write(entries, deadline)

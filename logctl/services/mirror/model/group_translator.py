@@ -197,7 +197,7 @@ class GroupTranslator:
         """Before its first commit, the mirror may also replace the offset that the group left behind on the target."""
         if found.target is None:
             return False
-        if stored is not None and stored.written:
+        if stored is not None and stored.written and not found.target_finished:
             return found.target.offset in stored.written
         if self._opposite is None:
             return False

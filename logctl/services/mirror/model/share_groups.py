@@ -39,6 +39,11 @@ class SharePosition(NamedTuple):
     offset: int
     finished: int | None
 
+    @property
+    def finished_since_start(self) -> int:
+        """The records beyond `start` that are known to be finished."""
+        return self.offset - self.start + (self.finished or 0)
+
 
 def share_position(stored: StartOffset, end: int | None) -> SharePosition:
     """`end`: of the partition, read before `stored`, so that a record that arrives in between is not skipped."""

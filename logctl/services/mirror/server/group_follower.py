@@ -64,7 +64,7 @@ class GroupFollower:
 
     def _store_settings(self, deadline: Deadline) -> None:
         groups = {entry.group for entry in (*self.plan.translations, *self.plan.unstarted)}
-        if groups and self.plan.read_ms is not None and self._clock() >= self._settings_due_s:
+        if self.plan.read_ms is not None and self._clock() >= self._settings_due_s:
             self._settings_due_s = self._clock() + _SETTINGS_S
             self._sync.store_settings(groups, deadline)
 

@@ -180,11 +180,17 @@ def test_a_group_gets_its_settings_but_keeps_the_values_of_the_target(
     pair.source.logctl("group", "reset", name, "--topic", name, "--to-offset", "1", "-y")
     pair.source.logctl("config", "set", "--group", name, f"{timeout}=50000", f"{interval}=6000", "-y")
     pair.target.logctl("config", "set", "--group", name, f"{interval}=7000", "-y")
+    unjoined, later = f"{name}-unjoined", f"later-{name}"
+    pair.source.create(later)
+    pair.source.logctl("group", "reset", later, "--topic", later, "--to-offset", "0", "-y")
+    for group in (unjoined, later):
+        pair.source.logctl("config", "set", "--group", group, f"{timeout}=55000", "-y")
     copy(pair, name)
     done = pair.target.logctl("mirror", "failover", name, *(lost or ("--quiet-period", "1ms")), "-y")
     assert f"{interval}=6000" in done.err
     with pair.target.cluster() as target:
-        assert read_group_settings(target, {name}, Deadline(120)) == {name: {timeout: "50000", interval: "7000"}}
+        settings = read_group_settings(target, {name, unjoined, later}, Deadline(120))
+    assert settings == {name: {timeout: "50000", interval: "7000"}, unjoined: {timeout: "55000"}}
 
 
 def test_records_of_every_wave_and_of_the_failback_are_decoded(pair: ClusterPair, name: str) -> None:

@@ -6,7 +6,15 @@ import pytest
 
 from logctl.client.admin.offsets import OffsetAndMetadata, StartOffset
 from logctl.services.mirror.admin.group_handover import share_warnings
-from logctl.services.mirror.model.group_rules import GroupTranslation, GroupVerdict, next_record
+from logctl.services.mirror.admin.verify_groups import missing_before_failover
+from logctl.services.mirror.model.group_records import GroupRecord
+from logctl.services.mirror.model.group_rules import (
+    GroupTranslation,
+    GroupVerdict,
+    in_both_directions,
+    next_record,
+    unmoved_groups,
+)
 from logctl.services.mirror.model.offset_map import Accuracy, Translation
 from logctl.services.mirror.model.share_groups import SharePosition, share_position
 
@@ -39,10 +47,39 @@ def test_a_group_passes_its_stored_start_only_if_every_record_is_finished(
     assert share_position(stored, end) == (stored.offset, offset, finished)
 
 
-def test_an_unchanged_start_offset_is_never_set_again() -> None:
+def test_only_a_failover_sets_an_unchanged_start_offset_again() -> None:
     synced = entry(SharePosition(5, 5, 0))._replace(target=OffsetAndMetadata(2), is_mirrors=True)
     assert not synced.needs_commit(renew=True)
     assert synced._replace(kind="", share=None).needs_commit(renew=True)
+    assert synced.needs_commit(renew=True, is_failover=True)
+    assert not synced._replace(target_state="Stable").needs_commit(renew=True, is_failover=True)
+
+
+def test_acknowledgements_on_the_target_are_not_in_sync() -> None:
+    tried = entry(SharePosition(5, 5, 0))._replace(target=OffsetAndMetadata(2), target_finished=40)
+    assert (tried.verdict, tried.needs_commit(renew=True, is_failover=True)) == (GroupVerdict.FOREIGN_OFFSET, False)
+    [refusal] = unmoved_groups([tried], is_copied=True)
+    missing = missing_before_failover(tried, tried)
+    assert "acknowledged" in refusal.problem
+    assert missing is not None
+    assert "40 records" in missing.problem
+    assert tried._replace(is_mirrors=True).verdict is GroupVerdict.MOVE  # as the group left them before a failback
+
+
+def test_mirrors_in_both_directions_keep_the_acknowledgements_on_the_target() -> None:
+    used = entry(SharePosition(5, 5, 0))._replace(target=OffsetAndMetadata(2), target_finished=3)
+    assert in_both_directions(used, GroupRecord(5, written=(2,), carried=5), GroupRecord(2)) is None
+    echo = in_both_directions(used, GroupRecord(5), GroupRecord(2, written=(5,), carried=2))
+    assert echo is not None
+    assert echo.verdict is GroupVerdict.IN_SYNC
+
+
+def test_a_failover_names_what_a_share_group_without_start_offsets_meets_on_the_target() -> None:
+    unstarted = entry(SharePosition(-1, -1, None))._replace(target=OffsetAndMetadata(7))
+    [warning] = share_warnings([unstarted], COMMITTED)
+    assert "only on the target" in warning
+    [warning] = share_warnings([], {"jobs": {"share.auto.offset.reset": "earliest"}, "other": {}})
+    assert "group jobs would" in warning
 
 
 def test_a_group_that_the_target_cannot_hold_is_stored_but_not_moved() -> None:
