@@ -26,19 +26,22 @@ MIRROR_MAKER_LAYOUTS: Final = {
     OFFSET_SYNCS_ROLE: ({"topic": "s", "partition": "i"}, {"upstreamOffset": "q", "offset": "q"}),
 }
 """The fields of key and value, each with its code of `struct`, or 's' for a string."""
-_CONNECT_CONFIGS: Final = {
-    r"connector-.*|task-.*-\d+": {"properties"},
-    r"commit-.*": {"tasks"},
-    r"target-state-.*": {"state"},
-    r"tasks-fencing-.*": {"task-count"},
-    r"session-key": {"key", "algorithm"},
-    r"restart-connector-.*": {"include-tasks"},
-    r"logger-cluster-.*": {"level"},
+_Shape = Mapping[str, "_Shape"] | type | tuple[str, ...]
+"""Of a JSON value: an object with at least these fields, a type, or the possible texts."""
+_CONNECT_CONFIGS: Final[Mapping[str, _Shape]] = {
+    r"connector-.*": {"properties": {"connector.class": str}},
+    r"task-.*-\d+": {"properties": {"task.class": str}},
+    r"commit-.*": {"tasks": int},
+    r"target-state-.*": {"state": ("STARTED", "PAUSED", "STOPPED")},
+    r"tasks-fencing-.*": {"task-count": int},
+    r"session-key": {"key": str, "algorithm": str, "creation-timestamp": int},
+    r"restart-connector-.*": {"include-tasks": bool},
+    r"logger-cluster-.*": {"level": str},
 }
 """The keys of Apache's KafkaConfigBackingStore, each with fields that its value always has."""
-_CONNECT_STATUSES: Final = {
-    r"status-connector-.*|status-task-.*-\d+": {"state", "worker_id"},
-    r"status-topic-.*:connector-.*": {"topic"},
+_CONNECT_STATUSES: Final[Mapping[str, _Shape]] = {
+    r"status-connector-.*|status-task-.*-\d+": {"state": str, "worker_id": str, "generation": int},
+    r"status-topic-.*:connector-.*": {"topic": {"name": str, "connector": str}},
 }
 """The same for KafkaStatusBackingStore."""
 
@@ -100,10 +103,19 @@ def _has_fields(data: bytes | None, fields: set[str]) -> bool:
     return data is None or (isinstance(document := _payload(data), dict) and fields <= document.keys())
 
 
-def _fits_keys(keys: Mapping[str, set[str]], key: bytes, value: bytes | None) -> bool:
+def _has_shape(document: object, shape: _Shape) -> bool:
+    if isinstance(shape, type):
+        return type(document) is shape
+    if isinstance(shape, tuple):
+        return document in shape
+    return isinstance(document, dict) and all(_has_shape(document.get(name), shape[name]) for name in shape)
+
+
+def _fits_keys(keys: Mapping[str, _Shape], key: bytes, value: bytes | None) -> bool:
     text = key.decode()
     return any(
-        re.fullmatch(pattern, text, re.DOTALL) and _has_fields(value, fields) for pattern, fields in keys.items()
+        re.fullmatch(pattern, text, re.DOTALL) and (value is None or _has_shape(_payload(value), shape))
+        for pattern, shape in keys.items()
     )
 
 

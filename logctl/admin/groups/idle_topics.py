@@ -13,7 +13,7 @@ from typing import NamedTuple
 from logctl.admin.changes.snapshot import Topic
 from logctl.admin.contexts.session import Session
 from logctl.admin.groups.commit_times import GroupActivity, group_activity
-from logctl.admin.topics.service_topics import service_topics
+from logctl.admin.topics.service_topics import protected_topics
 from logctl.admin.topics.usage_listing import TopicUsage
 from logctl.admin.wording import counted
 from logctl.client.admin.partition_offsets import edges
@@ -34,7 +34,7 @@ def idle_topics(
     now_ms = int(time.time() * 1000)
     since_ms = max(0, now_ms - int(span_s * 1000))
     quiet = [topic for topic in topics if not topic.internal and not _is_used(usage[topic.name], since_ms)]
-    held = service_topics(session.cluster, [topic.name for topic in quiet], session.renewed().deadline)
+    held = protected_topics(session.cluster, [topic.name for topic in quiet], session.renewed().deadline)
     quiet = [topic for topic in quiet if topic.name not in held]
     groups = {reader["group"] for topic in quiet for reader in usage[topic.name]["readers"]}
     activity = group_activity(session.cluster, groups, session.renewed().deadline, since_ms)

@@ -11,7 +11,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.plugins import load
 from logctl.admin.state.files import SECTIONS, Declared, DeclaredTopic, load_state, read_acls, read_quotas
 from logctl.admin.state.plan import ApplyState, KindPlan, ServiceOperations
-from logctl.admin.topics.service_topics import service_topics
+from logctl.admin.topics.service_topics import ServiceTopic, protected_topics
 from logctl.common.errors import UsageError
 
 
@@ -74,11 +74,11 @@ class ApplyFiles(NamedTuple):
         return state._replace(has_password=refuse_unreadable) if self.needs_passwords else state
 
 
-def _undeclared_service_topics(session: Session, declared: Declared) -> frozenset[str]:
+def _undeclared_service_topics(session: Session, declared: Declared) -> dict[str, ServiceTopic]:
     if not declared.scoped("topics"):
-        return frozenset()
+        return {}
     session.deadline.renew()  # stdin may have taken long
     names = {item.wanted.name for item in declared.items if isinstance(item.wanted, DeclaredTopic)}
     topics = {topic.name for topic in session.cluster.refresh(session.deadline, None).topics if not topic.is_internal}
     undeclared = [topic for topic in topics - names if declared.claimants("topics", topic)]
-    return frozenset(service_topics(session.cluster, undeclared, session.deadline))
+    return protected_topics(session.cluster, undeclared, session.deadline)

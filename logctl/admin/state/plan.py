@@ -17,7 +17,7 @@ reverse. A gap in access during the change is thereby avoided where the files th
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from logctl.admin.access import acls, quotas, users
@@ -30,6 +30,7 @@ from logctl.admin.configs.losses import inherited
 from logctl.admin.configs.setting_names import OF_TOPICS, settings_known
 from logctl.admin.state.files import Declared, DeclaredQuota, DeclaredTopic, DeclaredUser, Item
 from logctl.admin.topics.changes import AddPartitions, CreateTopic, DeleteTopics, merged
+from logctl.admin.topics.service_topics import ServiceTopic
 from logctl.admin.wording import counted
 from logctl.client.admin.configs import OF_A_MOVE, Config, Entity, Layer
 from logctl.client.admin.users import User
@@ -81,7 +82,7 @@ class ApplyState(NamedTuple):
     delete: bool = False
     has_password: Callable[[str, str], None] = lambda user, place: None
     services: ServiceOperations | None = None
-    service_topics: Collection[str] = ()
+    service_topics: Mapping[str, ServiceTopic] = {}
 
     def check(self) -> None:
         """Reading the files has checked everything that needs no request."""
@@ -196,7 +197,7 @@ def _declared_topics(declared: Declared) -> list[_TopicItem]:
     return [_TopicItem(item.wanted, item.where) for item in declared.items if isinstance(item.wanted, DeclaredTopic)]
 
 
-def _topics(declared: Declared, snapshot: Snapshot, service_topics: Collection[str]) -> KindPlan:
+def _topics(declared: Declared, snapshot: Snapshot, service_topics: Mapping[str, ServiceTopic]) -> KindPlan:
     part = _part()
     settings = [config.name for config in settings_known(snapshot, OF_TOPICS)]
     for declaration, where in _declared_topics(declared):
@@ -216,6 +217,11 @@ def _topics(declared: Declared, snapshot: Snapshot, service_topics: Collection[s
     scopes = [scope for owner in declared.owners for scope in owner.scopes]
     for name, topic in sorted(snapshot.topics.items()):
         if name in service_topics and not any(scope.names_topic(name) for scope in scopes):
+            if not service_topics[name].is_certain:
+                part.warnings.append(
+                    f"topic {name} is not declared, but --delete keeps it unless `scope.topics` names it exactly: "
+                    f"{service_topics[name].reason}"
+                )
             continue
         if name not in names and not topic.internal and is_undeclared(declared, part, "topics", name, f"topic {name}"):
             part.taken.append(DeleteTopics((name,)).plan(snapshot))

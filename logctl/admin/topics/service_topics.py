@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 from logctl.admin.plugins import StateTopic, plugins
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
+from logctl.client.service_records import customary_format
 from logctl.client.service_topics import recognise_topics
 from logctl.tier.names import METADATA_TOPIC
 
@@ -28,7 +29,7 @@ _TOPICS: Final = {topic.role: topic for topic in (*(t for plugin in plugins() fo
 
 class ServiceTopic(NamedTuple):
     """`content` is None for a program that is no service of logctl. Unless `is_certain`, the topic has a service's
-    name, and its records could not be checked."""
+    name, and its records do not confirm the name."""
 
     content: StateTopic | None
     reason: str
@@ -48,6 +49,17 @@ def service_topics(cluster: Cluster, topics: Collection[str], deadline: Deadline
             content = _TOPICS.get(recognised.format.role) if recognised.format else None
             held[topic] = ServiceTopic(content, recognised.reason, recognised.is_certain)
     return held
+
+
+def protected_topics(cluster: Cluster, topics: Collection[str], deadline: Deadline) -> dict[str, ServiceTopic]:
+    """Return the topics that only their exact names select for deletion: the `service_topics`, and those with a
+    service's customary name, whatever they hold. Earlier releases left the latter out of exported state files."""
+    named = {
+        topic: ServiceTopic(_TOPICS[content.role], f"the name is customary for {content.text}", is_certain=False)
+        for topic in topics
+        if (content := customary_format(topic)) and content.role in _TOPICS
+    }
+    return named | service_topics(cluster, topics, deadline)
 
 
 def reserved_content(topic: str) -> StateTopic | None:

@@ -98,7 +98,7 @@ def test_a_topic_names_its_readers_with_their_lag_in_that_topic(logctl, topic):
 
 
 def test_a_topic_is_idle_only_if_its_writes_and_readers_show_that(logctl, bootstrap, name):
-    ages_ms = dict.fromkeys(["old", "read", "committed", "overdue"], 40 * DAY_MS)
+    ages_ms = dict.fromkeys(["old", "read", "committed", "overdue", "connect-status"], 40 * DAY_MS)
     ages_ms |= {"emptied": 0, "new": 0, "future": -1_800_000, "seconds": int(time.time() * 999)}
     make_topic(logctl, f"{name}-blank")
     for kind, age_ms in ages_ms.items():
@@ -109,7 +109,7 @@ def test_a_topic_is_idle_only_if_its_writes_and_readers_show_that(logctl, bootst
     with member(bootstrap, name, f"{name}-read"):
         document = idle(logctl, f"{name}-*", "30d")
     assert [topic["name"] for topic in document["topics"]] == [f"{name}-old"]
-    unchecked = ["blank", "emptied", "future", "overdue", "seconds"]
+    unchecked = ["blank", "connect-status", "emptied", "future", "overdue", "seconds"]
     assert sorted(document["unchecked"]) == [f"{name}-{kind}" for kind in unchecked]
 
 

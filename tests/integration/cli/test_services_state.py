@@ -268,9 +268,10 @@ def test_state_files_judge_a_topic_by_its_records(logctl):
     exported = logctl("state", "export", "--owner", "shop", "--topic", "judged-*")
     assert [topic["name"] for topic in yaml.safe_load(exported.out)["topics"]] == ["judged-connect-status"]
     assert "judged-positions (the topic holds Kafka Connect's source offsets)" in exported.err
-    plan = state(logctl, "plan", {"scope": {"topics": ["judged-*"]}, "topics": []}, "--delete").out
-    assert "delete topic judged-connect-status" in plan
-    assert "judged-positions" not in plan
+    plan = state(logctl, "plan", {"scope": {"topics": ["judged-*"]}, "topics": []}, "--delete", "--exit-code")
+    assert (plan.code, "topic judged-connect-status" in plan.err, "judged-positions" in plan.out) == (0, True, False)
+    plan = state(logctl, "plan", {"scope": {"topics": ["judged-connect-status"]}, "topics": []}, "--delete")
+    assert "delete topic judged-connect-status" in plan.out
     for name, is_warned in {"judged-connect-status": False, "judged-positions": True}.items():
         assert ("Connect cluster" in logctl("topic", "delete", name, "--dry-run").out) == is_warned
 

@@ -13,7 +13,12 @@ from logctl.services.sql.model.definitions import retirement_record
 from logctl.wire.records import Record
 
 SAMPLES = {
-    "config": [(b"connector-files", b'{"properties":{}}'), (b"commit-files", b'{"tasks":1}'), (b"task-files-0", None)],
+    "config": [
+        (b"connector-files", b'{"properties":{"connector.class":"a.B"}}'),
+        (b"task-files-0", b'{"properties":{"task.class":"a.C"}}'),
+        (b"commit-files", b'{"tasks":1}'),
+        (b"task-files-1", None),
+    ],
     "offset": [(b'["files",{"filename":"a"}]', b'{"position":3}')],
     "status": [(b"status-task-files-0", b'{"state":"RUNNING","trace":null,"worker_id":"w:8083","generation":2}')],
     "schemas": [(BARRIER.encode(), None), (Key("CONFIG").encode(), b'{"compatibilityLevel":"NONE"}')],
@@ -32,6 +37,20 @@ def test_a_format_is_recognised_under_any_name_unless_another_record_is_among_th
     assert role(SAMPLES[expected]) == expected
     assert role(SAMPLES[expected], partitions=5) == (expected if expected in ("offset", "status") else None)
     assert role([*SAMPLES[expected], (b"device-1", b'{"state":"up"}')]) is None
+
+
+@pytest.mark.parametrize(
+    "pair",
+    [
+        (b"task-build-1", b'{"properties":{"owner":"bob"}}'),
+        (b"connector-7", b'{"properties":{"kw":22}}'),
+        (b"commit-4f2a", b'{"tasks":["lint"]}'),
+        (b"target-state-door", b'{"state":"open"}'),
+        (b"status-task-build-1", b'{"state":"done","worker_id":"w1"}'),
+    ],
+)
+def test_connects_keys_need_connects_values(pair: tuple) -> None:
+    assert role([pair]) is None
 
 
 def test_weak_evidence_needs_the_customary_name() -> None:
