@@ -1,6 +1,9 @@
 """Shell patterns of names: the only code that matches them, and the checks of what an operator wrote.
 
 A pattern matches a whole name, with `*`, `?`, `[a-z]` and `[!a-z]`, and always matches the name that it spells.
+
+A pattern that selects nothing is refused if it can only be a regular expression. That depends on the noun: no topic has
+'|', '\\' or ',' in its name, but a group, a user or a subject can have any character.
 """
 
 from __future__ import annotations
@@ -12,10 +15,17 @@ from functools import lru_cache
 from typing import Final, NamedTuple
 
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
-from logctl.common.regex_spelling import looks_like_regex, shell_spelling, with_literal_dots
+from logctl.common.regex_spelling import (
+    literal_spelling,
+    looks_like_regex,
+    must_be_regex,
+    shell_spelling,
+    with_literal_dots,
+)
 
 EVERYTHING: Final = "*"
 _SHOWN_NAMES: Final = 5
+_TOPIC_NOUN: Final = re.compile(r"(\w+ )?topic( of .*)?")
 
 
 def is_pattern(text: str) -> bool:
@@ -25,7 +35,7 @@ def is_pattern(text: str) -> bool:
 
 def may_be_pattern(text: str) -> bool:
     """Whether only the existing names can tell a name from a pattern or a regular expression."""
-    return is_pattern(text) or looks_like_regex(text)
+    return is_pattern(text) or must_be_regex(text)
 
 
 def literal_prefix(pattern: str) -> str:
@@ -110,8 +120,9 @@ def checked_patterns(
 
 
 def refuse_regexes(patterns: Iterable[str], option: str = "", names: Iterable[str] = ()) -> None:
-    """Raises UsageError for a regular expression, unless it selects one of the `names` as a shell pattern."""
-    checked_patterns(patterns, names, "name", option)
+    """For names as plain as topics': raises UsageError for a regular expression or a list, unless it selects one of
+    the `names` as a shell pattern."""
+    checked_patterns(patterns, names, "topic", option)
 
 
 def report_patterns(
@@ -125,7 +136,7 @@ def report_patterns(
 
 
 def report_listed(patterns: Iterable[str], names: Iterable[str], noun: str, warn: Callable[[str], None]) -> None:
-    """As `report_patterns`, for a listing in which a missing exact name is no error and is reported too."""
+    """As `report_patterns`, where a missing exact name is no error and is reported too."""
     for finding in checked_patterns(patterns, names, noun):
         if finding.pattern != EVERYTHING:
             warn(finding.sentence)
@@ -134,7 +145,7 @@ def report_listed(patterns: Iterable[str], names: Iterable[str], noun: str, warn
 def require_matches(
     patterns: Iterable[str], names: Iterable[str], noun: str, option: str = "", hint: str = ""
 ) -> list[str]:
-    """For a change: raises UsageError for a regular expression, and OperationFailed for any pattern without a match.
+    """Raises UsageError for a regular expression, and OperationFailed for any pattern without a match.
     Returns the warnings about the other patterns."""
     findings = checked_patterns(patterns, names, noun, option)
     for finding in findings:
@@ -146,16 +157,16 @@ def require_matches(
 def _finding(pattern: str, existing: Collection[str], noun: str, option: str) -> PatternFinding | None:
     selected = set(matching(existing, [pattern])) if is_pattern(pattern) else set()
     label = f"{option} {pattern}".lstrip()
-    if not selected and looks_like_regex(pattern):
-        spelling = shell_spelling(pattern)
-        hint = (
-            f"write {_quoted(spelling)}"
-            if spelling
-            else "no shell pattern selects the same names: give the names, or patterns with *, ? and [0-9]"
-        )
-        message = f"{label} looks like a regular expression or a list, but a shell pattern is expected"
-        return PatternFinding(pattern, message, hint, is_regex=True, is_unmatched=True)
+    is_topic = _TOPIC_NOUN.fullmatch(noun) is not None
+    if not selected and (looks_like_regex if is_topic else must_be_regex)(pattern):
+        return _regex_finding(pattern, label, None if is_topic else literal_spelling(pattern))
     unmatched = "" if selected else f"no {noun} matches {label}"
+    if unmatched and looks_like_regex(pattern):
+        spelling = [] if "\\" in pattern else shell_spelling(pattern) or []
+        hint = "in a shell pattern, only *, ? and [...] are special"
+        hint += f": for a list or a regular expression, write {_quoted(spelling)}" if spelling else ""
+        is_ambiguous = any(name in existing for name in spelling) and not is_pattern(pattern)
+        return PatternFinding(pattern, unmatched, hint, is_unmatched=True, is_ambiguous=is_ambiguous)
     reading = _regex_reading(pattern)
     if others := sorted(set(matching(existing, reading)) - selected):
         more = f" and {len(others) - _SHOWN_NAMES:,} more" if len(others) > _SHOWN_NAMES else ""
@@ -166,6 +177,18 @@ def _finding(pattern: str, existing: Collection[str], noun: str, option: str) ->
         hint = f"write {_quoted(reading)} to match these too, or '{with_literal_dots(pattern)}' for a literal dot"
         return PatternFinding(pattern, message, hint, is_unmatched=not selected, is_ambiguous=True)
     return PatternFinding(pattern, unmatched, is_unmatched=True) if unmatched else None
+
+
+def _regex_finding(pattern: str, label: str, literal: str | None) -> PatternFinding:
+    spelling = shell_spelling(pattern)
+    hint = (
+        f"write {_quoted(spelling)}"
+        if spelling
+        else "no shell pattern selects the same names: give the names, or patterns with *, ? and [0-9]"
+    )
+    hint += f"; if the characters are part of the names, write '{literal}'" if literal else ""
+    message = f"{label} looks like a regular expression or a list, but a shell pattern is expected"
+    return PatternFinding(pattern, message, hint, is_regex=True, is_unmatched=True)
 
 
 def _quoted(patterns: Collection[str]) -> str:

@@ -14,6 +14,11 @@ _SIGN_OF_REGEX: Final = re.compile(
     r"^\^|\$$|\||\[\^|\(\?|\)[*?]|[.\0)]\+|\{\d+(,\d*)?\}|\\[-.*]|\\[dwsDWS](?![A-Za-z])|(^|[-_.(])\.\*"
 )
 """Searched in a text whose character classes are replaced by NUL."""
+_PROOF_OF_REGEX: Final = re.compile(
+    r"^\^|\$$|\([^()|]*\|[^()]*\)|\[\^|\(\?[:!=<i]|[.\0)]\+|\\\.|\\d(?![A-Za-z])|\\[ws][+{]|(^|[-_.(|,])\.\*"
+)
+"""The signs that no sensible shell pattern has, even of names such as 'auth0|17', 'CORP\\sam' or 'app(eu)'."""
+_CLASS_OR_OPERATOR: Final = re.compile(r"\[!?\]?[^]]*\]|([|^$\\{()+,])")
 _LIST_COMMA: Final = re.compile(r"\s*,(?![^{]*\}|[^[]*\]|[^(]*\))\s*")
 _TOKEN: Final = re.compile(r"\\.|\[\^?(?:\\.|[^]\\])+\]|\(\?:|\{\d{1,3}(?:,\d{0,3})?\}|.", re.DOTALL)
 _CLASS_MEMBER: Final = re.compile(r"[0-9]-[0-9]|[a-z]-[a-z]|[A-Z]-[A-Z]|\\[-.dw]|[A-Za-z0-9_.]|^-|-$")
@@ -30,8 +35,22 @@ class _NoSpelling(Exception):
 
 def looks_like_regex(text: str) -> bool:
     """Whether the text has syntax that only a regular expression or a list of names needs. 'orders.*' has none."""
-    bare = _SHELL_CLASS.sub(lambda match: match[1] or "\0", text)
-    return _SIGN_OF_REGEX.search(bare) is not None or len(_listed(text)) > 1
+    return _SIGN_OF_REGEX.search(_without_classes(text)) is not None or len(_listed(text)) > 1
+
+
+def must_be_regex(text: str) -> bool:
+    """As `looks_like_regex`, for names that can have any character: 'team|*', 'CORP\\*' and 'a,b' can be meant so."""
+    return looks_like_regex(text) and _PROOF_OF_REGEX.search(_without_classes(text)) is not None
+
+
+def _without_classes(text: str) -> str:
+    return _SHELL_CLASS.sub(lambda match: match[1] or "\0", text)
+
+
+def literal_spelling(pattern: str) -> str | None:
+    """Return the shell pattern with the same meaning that looks like no regular expression, or None."""
+    spelling = _CLASS_OR_OPERATOR.sub(lambda match: f"[{match[1]}]" if match[1] else match[0], pattern)
+    return None if looks_like_regex(spelling := with_literal_dots(spelling)) else spelling
 
 
 def shell_spelling(expression: str) -> list[str] | None:

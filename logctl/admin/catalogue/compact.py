@@ -18,7 +18,9 @@ if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
 
 Topics = Annotated[tuple[str, ...], Argument("The names of the compacted topics.", "TOPIC", also=("--topic",))]
-CompactedTopics = Annotated[tuple[str, ...], Argument("Topic names. Default: all compacted topics.", "TOPIC")]
+CompactedTopics = Annotated[
+    tuple[str, ...], Argument("Topic names or shell patterns. Default: all compacted topics.", "TOPIC")
+]
 Replicas = Annotated[bool, Argument("Also list follower replicas, which are compacted independently of the leader.")]
 
 

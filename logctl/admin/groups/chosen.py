@@ -8,7 +8,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.groups.groups import GroupSelection, list_groups
 from logctl.admin.groups.operations import DeleteGroups
 from logctl.common.errors import OperationFailed, UsageError
-from logctl.common.patterns import is_pattern, matching, report_patterns, require_matches
+from logctl.common.patterns import is_pattern, matching, report_listed, require_matches
 
 
 class ChosenGroups(NamedTuple):
@@ -26,7 +26,7 @@ class ChosenGroups(NamedTuple):
             raise UsageError("no group was named", "name a group, or give --matching PATTERN or --all-groups")
 
     def find(self, session: Session, *, if_exists: bool = False) -> tuple[str, ...]:
-        """The names of the groups. Raises OperationFailed when a pattern matches none, and for a name that does not
+        """The names of the groups. Raises OperationFailed when nothing is selected, and for a name that does not
         exist but looks like a pattern: a reset is not to create a group of that name."""
         if not (self.every or self.patterns or any(map(is_pattern, self.names))):
             return self.names
@@ -39,13 +39,10 @@ class ChosenGroups(NamedTuple):
                 hint = f"to select every matching group, use --matching '{name}'"
                 raise OperationFailed(f"group {name} does not exist", hint)
         matched = existing if self.every else matching(existing, self.patterns)
-        if if_exists and (self.names or matched):
-            report_patterns(self.patterns, existing, "group", session.cluster.warn_operator)
-        else:
-            for sentence in require_matches(self.patterns, existing, "group"):
-                session.cluster.warn_operator(sentence)
-        if not (self.names or matched):
+        if not (self.names or matched or (if_exists and self.patterns)):
+            require_matches(self.patterns, existing, "group")
             raise OperationFailed("there are no groups", "run `logctl group list` to list the groups")
+        report_listed(self.patterns, existing, "group", session.cluster.warn_operator)
         return tuple(dict.fromkeys([*self.names, *matched]))
 
 

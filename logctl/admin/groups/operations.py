@@ -20,7 +20,7 @@ from logctl.client.admin.group_kinds import IDLE_STATES, SHARE
 from logctl.client.names import or_near, refuse_patterns
 from logctl.client.positions import TopicPartition
 from logctl.common.errors import OperationFailed, UsageError
-from logctl.common.patterns import matches, require_matches
+from logctl.common.patterns import checked_patterns, matches
 
 _NAMED = 8
 """So many partitions a sentence names; the others are in the list of changes."""
@@ -150,15 +150,18 @@ class CloneOffsets(NamedTuple):
                 "run `logctl group reset` to set a share group's offsets",
             )
         noun, hint = f"topic of group {self.source}", "run `logctl group lag` to list committed offsets"
-        warnings = tuple(require_matches(self.patterns, (topic for topic, _ in positions(source)), noun, hint=hint))
+        findings = checked_patterns(self.patterns, (topic for topic, _ in positions(source)), noun)
+        warnings = tuple(finding.sentence for finding in findings)
         held = {at: offset for at, offset in positions(source).items() if self._includes(at[0])}
         if not held:
+            if findings:
+                raise findings[0].refusal(hint)
             raise OperationFailed(f"group {self.source} has no committed offsets to copy", hint)
         current = positions(target)
         new = {at: offset for at, offset in held.items() if current.get(at) != offset}
         if not new:
             note = f"group {self.target} already has the committed offsets of {self.source}"
-            return Plan(title, notes=(note,), cluster_id=snapshot.cluster_id)
+            return Plan(title, notes=(note,), warnings=warnings, cluster_id=snapshot.cluster_id)
         sentence = f"set group {self.target} to the offsets of group {self.source}: {moves_text(current, new)}"
         change, step = moving(self.target, target, new, sentence)
         if is_live(source):

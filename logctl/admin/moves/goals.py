@@ -15,7 +15,7 @@ from logctl.admin.moves.reassignments import MOVES, TargetReplicas
 from logctl.admin.wording import counted
 from logctl.client.names import check_name, legal, unknown_topics
 from logctl.common.errors import Declined, OperationFailed, UsageError
-from logctl.common.patterns import is_pattern, matches, refuse_regexes, require_matches
+from logctl.common.patterns import checked_patterns, is_pattern, matches, refuse_regexes, require_matches
 
 SELECTED: Final = "*"
 """In `MoveGoal.factors`: every topic that `topics` selects."""
@@ -125,13 +125,10 @@ class MoveGoal(NamedTuple):
         return {name for name in snapshot.topics if matches(name, self.topics) and not matches(name, self.pinned)}
 
     def pattern_warnings(self, snapshot: Snapshot) -> list[str]:
-        """Return the warnings about the patterns of topics. Raises as `require_matches`."""
-        options = {"--topic": self.topics, "--pin": self.pinned}
-        return [
-            sentence
-            for option, names in options.items()
-            for sentence in require_matches(filter(is_pattern, names), snapshot.topics, "topic", option)
-        ]
+        """Return the warnings about the patterns of topics. For --topic, raises as `require_matches`."""
+        warnings = require_matches(filter(is_pattern, self.topics), snapshot.topics, "topic", "--topic")
+        findings = checked_patterns(filter(is_pattern, self.pinned), snapshot.topics, "topic", "--pin")
+        return [*warnings, *(finding.sentence for finding in findings)]
 
     def factors_of(self, snapshot: Snapshot) -> dict[str, int]:
         """Return the replication factors that were asked for, by topic."""

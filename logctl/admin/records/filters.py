@@ -11,8 +11,8 @@ from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
 from logctl.common.errors import UsageError
-from logctl.common.patterns import is_pattern, regex_hint, text_matcher
-from logctl.common.regex_spelling import looks_like_regex, shell_spelling
+from logctl.common.patterns import regex_hint, text_matcher
+from logctl.common.regex_spelling import looks_like_regex, must_be_regex, shell_spelling
 from logctl.wire.records import Record
 
 Keep = Callable[[Record], bool]
@@ -46,23 +46,18 @@ class Filters(NamedTuple):
         return tests[0] if len(tests) == 1 else lambda record: all(test(record) for test in tests)
 
     def warnings(self) -> Iterable[str]:
-        """Yield a sentence for each shell pattern that looks like a regular expression. Keys and headers can hold any
-        text, so none is refused."""
-        given = [("--key", self.key or ""), *(("--header", text.partition("=")[2]) for text in self.headers)]
-        for option, pattern in given:
-            if looks_like_regex(pattern) and (is_pattern(pattern) or pattern.startswith("^") or "\\" in pattern):
-                spelling = shell_spelling(pattern) or []
-                advice = [f"write '{spelling[0]}'"] if len(spelling) == 1 else []
-                advice += ["use --key-regex"] if option == "--key" else []
-                problem = f"{option} takes a shell pattern, but {pattern} looks like a regular expression"
-                yield f"{problem}; {' or '.join(advice)}" if advice else problem
+        """Yield a sentence for each regular expression in place of a shell pattern of inverted filters. These keep
+        every record if nothing matches; other reads without a match end with `pattern_words`."""
+        for option, text in (("--key", self.key or ""), *(("--header", text) for text in self.headers)):
+            if self.inverted and must_be_regex(_pattern_of(option, text)):
+                yield f"{option} {text}: {_hint(option, text)}"
 
     def pattern_words(self) -> Iterable[str]:
         """Yield each pattern that a wanted record must match, with its option."""
         given = [("--key", self.key), ("--key-regex", self.key_regex), ("--value-regex", self.value_regex)]
         for option, pattern in () if self.inverted else (*given, *(("--header", text) for text in self.headers)):
             if pattern is not None:
-                hint = regex_hint(pattern) if option.endswith("-regex") else ""
+                hint = _hint(option, pattern)
                 yield f"{option} {pattern} ({hint})" if hint else f"{option} {pattern}"
 
     def _tests(self) -> Iterable[Keep]:
@@ -78,6 +73,23 @@ class Filters(NamedTuple):
             yield _of_headers(text)
         if self.search is not None:
             yield self.search
+
+
+def _pattern_of(option: str, text: str) -> str:
+    return text.partition("=")[2] if option == "--header" else text
+
+
+def _hint(option: str, text: str) -> str:
+    """Return advice if the text seems to be in the wrong language for the option, else ''."""
+    if option.endswith("-regex"):
+        return regex_hint(text)
+    pattern = _pattern_of(option, text)
+    if not (looks_like_regex(pattern) or ".*" in pattern):
+        return ""
+    spelling = [] if "\\*" in pattern else shell_spelling(pattern) or []
+    advice = [f"write '{spelling[0]}'"] if len(spelling) == 1 else []
+    advice += ["use --key-regex"] if option == "--key" else []
+    return ": ".join(filter(None, ("read as a shell pattern, not as a regular expression", " or ".join(advice))))
 
 
 def _expression(flag: str, text: str) -> Matches:

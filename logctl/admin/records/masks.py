@@ -2,7 +2,8 @@
 or exported.
 
     key, value           all of it
-    header:NAME          the value of this header, in upper or lower case; NAME may be a shell pattern
+    header:NAME          the value of this header, in upper or lower case; NAME may be a shell pattern;
+                         'a,b' and 'a|b' mask the header of that name, and also a and b
     value:$.card         a value in the JSON of the value, which Avro and Protobuf are decoded to; $..card: at any depth
     key:$.id             the same of the key
 
@@ -23,12 +24,14 @@ from logctl.admin.records.json_path import JsonPath
 from logctl.admin.records.record_fields import HEADER, KEY, VALUE, RecordField, parse_field
 from logctl.admin.records.text import DecodedJson
 from logctl.common.errors import UsageError
-from logctl.common.patterns import matches_either_reading, may_be_pattern, refuse_regexes
+from logctl.common.patterns import is_pattern, matches_either_reading, refuse_regexes
+from logctl.common.regex_spelling import looks_like_regex, must_be_regex
 from logctl.wire.records import Record
 
 MASK: Final = "***"
 _SEARCHED_BYTES_MAX: Final = 1 << 20
 _BRACKETED_STEP: Final = re.compile(r"""\[(?:'[^']*'|"[^"]*"|[^]]*)\]""")
+_JOINED_RULE: Final = re.compile(r"[,|](header:|key:|value:|\$\.|(key|value)(,|$))")
 
 Masked = Callable[[Record], Record]
 
@@ -39,7 +42,7 @@ def parse_masks(rules: Iterable[str], structure: Callable[[bytes], Any]) -> Mask
     fields = [_field(rule) for rule in rules]
     if not fields:
         return None
-    headers = {field.header.lower() for field in fields if field.part == HEADER}
+    headers = {name for field in fields if field.part == HEADER for name in _header_patterns(field.header.lower())}
     key, value = (_rule([field for field in fields if field.part == part], structure) for part in (KEY, VALUE))
 
     @lru_cache(maxsize=1024)
@@ -56,10 +59,17 @@ def parse_masks(rules: Iterable[str], structure: Callable[[bytes], Any]) -> Mask
     return masked
 
 
+def _header_patterns(pattern: str) -> list[str]:
+    """Return the pattern and, since it may be meant as a list, its items. The '*' of 'a|*' is no item."""
+    return [pattern, *(item for item in re.split("[,|]", pattern) if item.strip("*"))]
+
+
 def _field(rule: str) -> RecordField:
     try:
         field = parse_field(rule)
-        if field.part == HEADER:
+        if field.part == HEADER and _JOINED_RULE.search(field.header):
+            raise UsageError("several rules are joined", "separate masking rules by blanks")
+        if field.part == HEADER and must_be_regex(field.header):
             refuse_regexes([field.header])
         elif field.path is not None:
             _refuse_field_patterns(rule)
@@ -71,7 +81,7 @@ def _field(rule: str) -> RecordField:
 def _refuse_field_patterns(rule: str) -> None:
     """A pattern in a JSON path would be taken for a field's name, and mask nothing. Raises UsageError."""
     for name in _BRACKETED_STEP.sub(".", rule).split(".")[1:]:
-        if name != "*" and (may_be_pattern(name) or name == "+" or name.endswith("\\")):
+        if name != "*" and (is_pattern(name) or looks_like_regex(name) or name == "+" or name.endswith("\\")):
             raise UsageError(
                 f"{name} looks like a pattern, but a JSON path names its fields exactly",
                 f"give a rule for each field, separated by blanks; write ['{name}'] if the field has this name",

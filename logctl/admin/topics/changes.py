@@ -334,8 +334,8 @@ class DeleteTopics(NamedTuple):
         chosen = [snapshot.topics[name] for name in (*self.names, *matched) if name in snapshot.topics]
         findings = TopicSelection(regex=self.regex).findings(snapshot.topics)
         findings += checked_patterns(self.patterns, snapshot.topics, "topic")
-        if not self.if_exists and (unmatched := [finding for finding in findings if finding.is_unmatched]):
-            raise no_match(unmatched)
+        if self._searches and not (chosen or self.if_exists):
+            raise no_match(findings)
         present = [topic for topic in chosen if self.internal or not topic.internal]
         if any(topic.internal for topic in chosen if topic.name in self.names) and not self.internal:
             raise _not_ours(next(topic.name for topic in chosen if topic.internal))

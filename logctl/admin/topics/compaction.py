@@ -43,6 +43,7 @@ from logctl.client.names import unknown_topics
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, refusal, refusal_in
 from logctl.common.errors import LogctlError, OperationFailed, UsageError
+from logctl.common.patterns import is_pattern, matching, refuse_regexes, report_patterns
 from logctl.wire import errors
 
 HELD_BY: Final = ("", "active segment", "last stable offset", "min.compaction.lag.ms")
@@ -94,7 +95,9 @@ class CompactionStatus(NamedTuple):
 
 def compaction_status(cluster: Cluster, topics: Sequence[str], deadline: Deadline) -> CompactionStatus:
     """Of the replicas of these topics, or of every compacted one when none is named. Raises OperationFailed for a topic
-    that does not exist, or is not compacted."""
+    that does not exist, or is not compacted. A shell pattern selects among the compacted topics."""
+    if topics and not (topics := _selected(cluster, topics, deadline)):
+        return CompactionStatus([], {}, is_exact=True)
     names = _existing(cluster, topics, deadline)
     if cluster.offers("DescribeCompaction"):
         return _reported(cluster, names if topics else None, deadline)
@@ -110,6 +113,21 @@ def compaction_status(cluster: Cluster, topics: Sequence[str], deadline: Deadlin
         limit = None if ratio is None or ratio.value is None else float(ratio.value)
         found.append(CompactedReplica(place, leader, True, state, sizes.get(place), min_dirty_ratio=limit))
     return CompactionStatus(found, failures, is_exact=False)
+
+
+def _selected(cluster: Cluster, topics: Sequence[str], deadline: Deadline) -> list[str]:
+    """Return the exact names, and the matching topics that are compacted or whose settings cannot be read."""
+    names = [name for name in topics if not is_pattern(name)]
+    refuse_regexes(names)
+    if patterns := list(filter(is_pattern, topics)):
+        existing = _existing(cluster, (), deadline)
+        report_patterns(patterns, existing, "topic", cluster.warn_operator)
+        compacted, failures = _compacted(cluster, matching(existing, patterns), deadline)
+        for pattern in patterns:
+            if matching(existing, [pattern]) and not matching((*compacted, *failures), [pattern]):
+                cluster.warn_operator(f"no compacted topic matches {pattern}")
+        names += [*compacted, *failures]
+    return list(dict.fromkeys(names))
 
 
 def _existing(cluster: Cluster, topics: Sequence[str], deadline: Deadline) -> list[str]:

@@ -7,6 +7,8 @@ from collections.abc import Mapping
 from numbers import Number
 from typing import Any, Final
 
+from logctl.admin.wording import listed
+from logctl.cli.shell import output
 from logctl.common.amounts import size_bytes
 from logctl.common.durations import parse_timeout_s
 from logctl.common.errors import UsageError
@@ -41,6 +43,12 @@ _RATES: Final = range(1024, 1 << 50)
 def merged_options(given: Mapping[str, Any], path: str | None) -> dict[str, Any]:
     """The options that are set, by their names in a file. `given` is the command line, which takes precedence."""
     options = {} if path is None else _read_file(path)
+    for name, option in (("exclude", "--exclude"), ("exclude-groups", "--exclude-group")):
+        if given.get(name) and (dropped := [text for text in options.get(name, ()) if text not in given[name]]):
+            output.warn(
+                f"{option} replaces the field `{name}` of {path}, so these exclusions no longer apply: "
+                f"{listed(dropped, 10)}; repeat them with {option} to keep them"
+            )
     options.update({name: value for name, value in given.items() if value is not None and value != []})
     for name, cluster in (("from", "source"), ("to", "target")):
         if name not in options:

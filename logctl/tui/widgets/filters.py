@@ -2,6 +2,7 @@
 
 pay            rows with the text in a column of names; upper and lower case are the same
 pay !test      both parts hold; '!' negates a part
+pay*           a shell pattern of a whole name
 re:^pay.*v2$   a regular expression
 lag>1000       a column compared with a number, in units that the column shows: size>10MiB, time-lag>5m
 state=empty    a column that contains the text
@@ -15,6 +16,7 @@ from typing import Final
 
 from logctl.common.durations import span_ms
 from logctl.common.errors import UsageError
+from logctl.common.patterns import is_pattern, text_matcher
 from logctl.tui.data.collect import Item
 from logctl.tui.widgets.columns import TableColumn
 
@@ -57,12 +59,13 @@ def _named(text: str, columns: Sequence[TableColumn]) -> Keep:
     """Fields that are texts. They are searched in the items, not in the cells: a hundred thousand rows are filtered
     with each key that is typed."""
     wanted = text.lower()
+    matches = text_matcher(wanted) if is_pattern(wanted) else None
     fields = [column.field for column in columns if column.field and not column.number]
 
     def test(item: Item) -> bool:
         for field in fields:
             found = item.get(field)
-            if found.__class__ is str and wanted in found.lower():
+            if found.__class__ is str and (wanted in found.lower() or (matches and matches(found.lower()))):
                 return True
         return False
 

@@ -93,6 +93,24 @@ def test_each_pattern_without_a_match_is_reported_or_refused():
         require_matches(["orders*", "bills*"], NAMES, "topic")
 
 
+@pytest.mark.parametrize("pattern", ["team|*", "User:auth0|*", "DOM\\*", r"DOM\s*", "a,*", "app(eu)*", "gone|x"])
+def test_characters_that_no_topic_has_are_refused_only_for_topics(pattern):
+    [finding] = pattern_findings([pattern], NAMES, "group of mirror topic")
+    assert (finding.is_regex, finding.is_unmatched, bool(finding.hint)) == (False, True, True)
+    assert "[*]" not in finding.hint
+    for noun in ("topic", "source topic", "topic of group g"):
+        assert pattern_findings([pattern], NAMES, noun)[0].is_regex
+
+
+@pytest.mark.parametrize("pattern", [".*x", "app-.*", "^a*", "*a$", "x-(a|b)", r"v\d*", "a.+", r"a\.b"])
+def test_a_refusal_for_names_of_any_characters_offers_the_literal_spelling(pattern):
+    [finding] = pattern_findings([pattern], NAMES, "group")
+    assert finding.is_regex
+    literal = re.findall("'(.*?)'", finding.hint)[-1]
+    assert matches(pattern.replace("*", "z"), [literal])
+    assert not pattern_findings([literal], NAMES, "group")[0].hint
+
+
 def test_a_shell_pattern_in_place_of_a_regular_expression_gets_a_hint():
     assert r"'.*\.eu'" in regex_hint("*.eu")
     assert "'bills-.*'" in regex_hint("bills-*")
@@ -131,4 +149,5 @@ def test_no_text_breaks_the_checks():
     rng = random.Random(2)
     for _ in range(3000):
         text = "".join(rng.choices("a1.*+?|()[]{},^$\\-!: \n", k=rng.randint(0, 8)))
-        assert all(finding.sentence for finding in pattern_findings([text], NAMES, "topic"))
+        for noun in ("topic", "group"):
+            assert all(finding.sentence for finding in pattern_findings([text], NAMES, noun))

@@ -29,6 +29,11 @@ def item(name, state="ok", lag=0, size=0):
 ITEMS = [item("pay", "empty", 5, 3 << 20), item("orders", lag=2000), item("Payments-test", lag=None, size=100)]
 
 
+def test_a_filter_takes_shell_patterns():
+    for text, names in {"PAY*": ["pay", "Payments-test"], "!pay*": ["orders"], "*der": [], "p?y": ["pay"]}.items():
+        assert [row["name"] for row in filter(keep(text, COLUMNS), ITEMS)] == names
+
+
 @pytest.mark.parametrize(
     ("text", "kept"),
     [

@@ -8,7 +8,7 @@ from typing import NamedTuple
 from logctl.admin.changes.snapshot import observe
 from logctl.admin.contexts.session import Session
 from logctl.common.errors import OperationFailed, UsageError
-from logctl.common.patterns import EVERYTHING, matching, report_patterns, require_matches
+from logctl.common.patterns import matching, report_listed, require_matches
 from logctl.security.secret_sources import resolve_nonempty
 from logctl.security.secrets import Secret
 from logctl.services.connect.admin.actions import check_settings
@@ -71,18 +71,15 @@ class Selected(NamedTuple):
             raise UsageError("no connector was named", "give connector names, or a pattern with --matching")
         self.operation.check()
 
-    def resolve(self, session: Session, *, may_match_later: bool = False) -> NamedOperation:
+    def resolve(self, session: Session) -> NamedOperation:
         operation = self.operation
         existing = connector_names(ConnectApi(session))
         may_be_missing = isinstance(operation, DeleteConnectors) and operation.if_exists
         for name in operation.names:
             if name not in existing and not may_be_missing:
                 raise unknown_connector(name, existing)
-        if may_be_missing or may_match_later or self.patterns == (EVERYTHING,):
-            report_patterns(self.patterns, existing, "connector", session.front_end.warn)
-            matched = matching(existing, self.patterns)
-        else:
-            matched = _required(session, self.patterns, existing)
+        report_listed(self.patterns, existing, "connector", session.front_end.warn)
+        matched = matching(existing, self.patterns)
         return operation._replace(names=tuple(dict.fromkeys((*operation.names, *matched))))
 
 

@@ -62,7 +62,7 @@ class Supervision(NamedTuple):
         self.selected.check()
 
     def resolve(self, session: Session) -> Operation:
-        return self.selected.resolve(session, may_match_later=True)
+        return self.selected.resolve(session)
 
     def rounds(self, session: Session) -> Iterator[Operation]:
         """The restart of each connector when it is due, without end. A Connect cluster that is away is waited for."""

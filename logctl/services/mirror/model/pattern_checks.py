@@ -53,14 +53,31 @@ def pattern_warnings(definition: MirrorDefinition, names: SourceNames) -> list[s
 
 
 def check_patterns(definition: MirrorDefinition, names: SourceNames, stored: MirrorDefinition | None) -> list[str]:
-    """Return the warnings for a start. Raises UsageError for a regular expression, and for a new exclusion such as
-    'pii.*' that would exclude something only as a regular expression, since copied records cannot be taken back."""
-    earlier = () if stored is None else (*stored.excluded_topics, *stored.excluded_groups)
-    for finding, is_exclusion in _findings(definition, names):
+    """Return the warnings for a start. Raises UsageError for a new regular expression, and for a new exclusion such as
+    'pii.*' that would exclude something only as a regular expression, since copied records cannot be taken back.
+    A stored pattern is never refused: a restart must not depend on the names that exist at that moment."""
+    for finding, is_exclusion in _findings(_new_patterns(definition, stored), names):
         is_ineffective = is_exclusion and finding.is_unmatched and finding.is_ambiguous
-        if finding.is_regex or (is_ineffective and finding.pattern not in earlier):
+        if finding.is_regex or is_ineffective:
             raise UsageError(finding.message, finding.hint)
     return pattern_warnings(definition, names)
+
+
+def _new_patterns(definition: MirrorDefinition, stored: MirrorDefinition | None) -> MirrorDefinition:
+    """Return the definition without the patterns that the stored definition has in the same option."""
+    if stored is None:
+        return definition
+    return definition._replace(
+        topics=_added(definition.topics, stored.topics),
+        excluded_topics=_added(definition.excluded_topics, stored.excluded_topics),
+        groups=_added(definition.groups, stored.groups),
+        excluded_groups=_added(definition.excluded_groups, stored.excluded_groups),
+    )
+
+
+def _added(patterns: Collection[str], earlier: Collection[str]) -> tuple[str, ...]:
+    known = set(earlier)
+    return tuple(pattern for pattern in patterns if pattern not in known)
 
 
 def _findings(definition: MirrorDefinition, names: SourceNames) -> Iterator[tuple[PatternFinding, bool]]:

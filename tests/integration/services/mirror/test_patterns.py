@@ -90,6 +90,9 @@ def test_a_stored_regular_expression_still_opens_and_is_named(pair):
     definition = pair.target.control("stored").definition._replace(excluded_topics=(".*cards",), groups=(".*",))
     with pair.target.cluster() as cluster:
         ControlWriter(cluster, "stored").write_definition(definition, Deadline(PATIENCE_S))
+    text = pair.run_once("--mirror", "stored", "--topic", "pii*", "--exclude", ".*cards", "--group", ".*").err
+    assert "--exclude .*cards" in text
+    pair.run_once("--mirror", "stored", "--topic", "pii*", "--exclude", ".*", code=2)
     assert len(pair.target.logctl("mirror", "account", "stored", "-o", "json").json["pattern_warnings"]) == 2
     for words in (("status",), ("verify",), ("failover", "-y", "--quiet-period", "100ms")):
         text = pair.target.logctl("mirror", words[0], "stored", *words[1:]).err
@@ -104,17 +107,27 @@ def test_a_stored_regular_expression_still_opens_and_is_named(pair):
         ("topic list orders.*", 0, "'orders*'"),
         ("topic list --topic orders,bills-*", 0, "'bills-.*'"),
         ("topic describe orders|bills", 2, "'orders' 'bills'"),
-        ("topic delete --matching orders* --matching bills* -y", 1, "no topic matches bills*"),
+        ("topic delete --matching orders* --matching bills* --dry-run", 0, "no topic matches bills*"),
         ("topic delete --matching bills* --if-exists -y", 0, "no topic matches bills*"),
         ("config set --topics-matching .*cards retention.ms=1h -y", 2, "'*cards'"),
-        ("reassign execute --balance replicas --pin bills* --dry-run", 1, "--pin bills*"),
+        ("reassign execute --balance replicas --pin bills* --dry-run", 0, "--pin bills*"),
+        ("topic delete --matching bills* -y", 1, "no topic matches bills*"),
+        ("compact status bills*", 0, "no topic matches bills*"),
+        ("compact status orders*", 0, "no compacted topic matches orders*"),
+        ("compact status .*cards", 2, "'*cards'"),
+        ("record consume orders --key user.*", 0, "--key-regex"),
+        ("record consume orders --key ^user --invert", 0, "--key-regex"),
         ("record consume .*cards", 2, "'*cards'"),
         ("record consume orders --key absent*", 0, "no match in 3 records; searched for --key absent*"),
         ("record consume orders --key .*1", 0, "'*1'"),
         ("record consume orders -X logctl.mask=header:.*token", 2, "'*token'"),
         ("group list a|b audit* absent", 0, "no group matches absent"),
-        ("group lag billing|audit", 2, "'billing' 'audit'"),
-        ("group delete --matching billing --matching audit* -y", 1, "no group matches audit*"),
+        ("group lag (billing|audit)", 2, "'billing' 'audit'"),
+        ("group lag team|*", 0, "no group matches team|*"),
+        ("group delete --matching team|* -y", 1, "no group matches team|*"),
+        ("group delete --matching team|* --if-exists -y", 0, "no group matches team|*"),
+        ("group clone-offsets billing b2 --topics-matching o* --topics-matching x* --dry-run", 0, "matches x*"),
+        ("group delete --matching billing --matching audit* --dry-run", 0, "no group matches audit*"),
         ("user list app-.*", 2, "'app-*'"),
         ("stream list shop*", 0, "matches shop*"),
         ("state export --topic orders* --topic bills*", 0, "no topic matches bills*"),

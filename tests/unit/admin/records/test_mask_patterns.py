@@ -13,7 +13,7 @@ from logctl.wire.records import Record
     "rule",
     [
         "header:.*token",
-        "header:token|cookie",
+        "header:(token|cookie)",
         "header:token,header:cookie",
         "value:$.card*",
         "value:$..*card",
@@ -34,8 +34,11 @@ def test_json_paths_stay_valid(rule):
     assert parse_masks([rule], json.loads) is not None
 
 
-def test_a_pattern_of_headers_masks_under_both_readings():
-    headers = [(name, b"secret") for name in ("X-Token", "auth.user", "authorization", "trace")]
+@pytest.mark.parametrize("separator", ",|")
+def test_a_pattern_of_headers_masks_under_both_readings(separator):
+    headers = [(name, b"secret") for name in ("X-Token", "auth.user", "authorization", f"a{separator}b", "b", "trace")]
     record = Record._make([None] * len(Record._fields))._replace(headers=headers)
-    masked = parse_masks(["header:x-*", "header:auth.*"], json.loads)(record)
+    masked = parse_masks(["header:x-*", "header:auth.*", f"header:a{separator}b", f"header:c{separator}*"], json.loads)(
+        record
+    )
     assert [name for name, value in masked.headers if value == b"secret"] == ["trace"]

@@ -112,7 +112,7 @@ def test_a_pattern_that_matches_nothing_needs_no_broker(monkeypatch, tmp_path):
     monkeypatch.setenv("XDG_DATA_HOME", str(tmp_path))
     with scripted_http(OneConnector()) as worker:
         result = run_command("connector", "stop", "--matching", "x*", "--connect", worker.url)
-    assert result.code == 1
+    assert result.code == 0
     assert "no connector matches x*" in result.err
 
 

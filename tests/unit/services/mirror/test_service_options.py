@@ -75,6 +75,12 @@ def test_the_command_line_overrides_a_file_from_windows(tmp_path):
     assert definition.target_topic("c") == "old.c"
 
 
+def test_exclusions_that_the_command_line_replaces_are_named(tmp_path):
+    (tmp_path / "m.yaml").write_text("exclude: ['pii*', 'tmp*']\nexclude-groups: ['test-*']")
+    done = unit(*CLUSTERS, "-f", str(tmp_path / "m.yaml"), "--exclude", "tmp*", "--exclude-group", "ci-*")
+    assert (done.code, "pii*" in done.err, "test-*" in done.err, "tmp*" in done.err) == (0, True, True, False)
+
+
 def test_a_duration_in_a_file_may_be_a_number_as_on_the_command_line(tmp_path):
     (tmp_path / "m.yaml").write_text("group-interval: 5\nstatus-interval: 0.5")
     done = unit(*CLUSTERS, "-f", str(tmp_path / "m.yaml"))
