@@ -35,6 +35,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.common.errors import Declined, LogctlError, OperationFailed
+from logctl.common.patterns import may_be_pattern
 
 TEMPORARY: Final = {"min.cleanable.dirty.ratio": "0.0", "segment.ms": "10000"}
 BY_SETTINGS: Final = "compaction.hurry"
@@ -289,6 +290,8 @@ class RestoreCleaning(NamedTuple):
         """Raises Declined for a named topic whose trigger still runs."""
         triggers = open_triggers(session.cluster.refresh(session.deadline).cluster_id)
         refuse_running(triggers, self.topics)
+        for pattern in filter(may_be_pattern, self.topics):
+            session.front_end.warn(f"{pattern} selects nothing: give topic names, or none to restore all topics")
         chosen = [topic for topic in self.topics or triggers if topic in triggers and triggers[topic].pid is None]
         return CloseTriggers({topic: triggers[topic] for topic in chosen})
 

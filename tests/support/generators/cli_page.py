@@ -75,8 +75,11 @@ matches itself. Only options that show *REGEX*, and Apache's scripts, take regul
 
 | Pattern | Result |
 | --- | --- |
-| matches nothing | a warning; a change is refused, unless it has `--if-exists` |
-| `.*cards`, `^a`, `a{2}`, `a,b`, or another regular expression | exit code 2, with the shell spelling |
+| matches nothing | a warning |
+| ... and no topic is selected | exit code 1, except in `topic list`, `compact`, `state` and `mirror status` |
+| ... and a change selects no group | exit code 1; `--if-exists` makes it 0, also for topics |
+| ... in `config`, `reassign --topic`, `stream reset`, `connector set` or `mirror verify` | exit code 1 |
+| `.*cards`, `^a`, or another regular expression; for topics also `a,b` | exit code 2, with the shell spelling |
 | `orders.*` | matches `orders.eu`, and warns if `orders` or `orders-v2` exists; `orders[.]*` does not warn |
 
 """

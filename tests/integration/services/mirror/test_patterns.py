@@ -114,6 +114,7 @@ def test_a_stored_regular_expression_still_opens_and_is_named(pair):
         ("topic delete --matching bills* -y", 1, "no topic matches bills*"),
         ("compact status bills*", 0, "no topic matches bills*"),
         ("compact status orders*", 0, "no compacted topic matches orders*"),
+        ("compact restore orders* -y", 0, "orders* selects nothing"),
         ("compact status .*cards", 2, "'*cards'"),
         ("record consume orders --key user.*", 0, "--key-regex"),
         ("record consume orders --key ^user --invert", 0, "--key-regex"),
