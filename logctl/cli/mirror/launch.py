@@ -22,7 +22,8 @@ from logctl.cli.shell import output
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import Declined, LogctlError, OperationFailed, PartialFailure, UsageError
-from logctl.common.patterns import is_pattern, may_be_pattern
+from logctl.common.patterns import is_pattern
+from logctl.common.regex_spelling import looks_like_regex
 from logctl.services.mirror.model.account import SourceAccount
 from logctl.services.mirror.model.control import MirrorControl, read_control
 from logctl.services.mirror.model.definition import MirrorDefinition
@@ -102,8 +103,8 @@ def _check_without_source(requested: MirrorDefinition) -> None:
     """Raises UsageError for a regular expression. Only the source could tell whether a group has a name like 'a|b'."""
     check_patterns(requested, {}, None)
     for group in (*requested.groups, *requested.excluded_groups):
-        if may_be_pattern(group) and not is_pattern(group):
-            output.warn(f"{group} looks like a regular expression: the mirror starts only if a group has this name")
+        if looks_like_regex(group) and not is_pattern(group):
+            output.warn(f"{group} looks like a regular expression or a list, but matches only a group of this name")
 
 
 def _mirror_source(call: ServiceCall) -> MirrorSource:
