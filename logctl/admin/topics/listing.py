@@ -284,6 +284,8 @@ def size_headline(item: Mapping[str, Any]) -> str:
 
 
 def _headline(item: Mapping[str, Any]) -> str:
+    from logctl.client.admin.configs import HELD_RETENTION
+
     parts = [
         f"topic {item['name']}",
         f"id {item['id']}",
@@ -291,7 +293,10 @@ def _headline(item: Mapping[str, Any]) -> str:
         f"replication factor {item['replication_factor']}",
         *(["internal"] if item["internal"] else []),
     ]
-    configs = "".join(f"  {name}={value}\n" for name, value in sorted(item["configs"].items()))
+    notes = {("retention.ms", HELD_RETENTION): " (a mirror holds the real value back: see `logctl mirror status`)"}
+    configs = "".join(
+        f"  {name}={value}{notes.get((name, value), '')}\n" for name, value in sorted(item["configs"].items())
+    )
     return neutral(", ".join(parts)) + "\n" + neutral_text(configs)
 
 

@@ -27,6 +27,10 @@ OF_A_MOVE: Final = ("leader.replication.throttled.replicas", "follower.replicati
 """Settings of a topic that belong to a throttled reassignment: they name partitions and brokers, and go when it ends.
 They are no part of what a topic is declared to be, nor of its clone."""
 
+HELD_RETENTION: Final = "7777777777777777777"
+"""The retention.ms of a topic whose records a mirror deletes in place of the brokers. It is as good as no limit, is no
+value that an operator types for that, and leaves room for adding a timestamp in 64 bits."""
+
 _TYPES: Final = {"topic": 2, "broker": 4, "all": 4, "broker-logger": 8, "client-metrics": 16, "group": 32}
 _SOURCES: Final = {
     1: "topic",

@@ -138,7 +138,7 @@ def dry_run(reading: Session, writing: Session, definition: MirrorDefinition) ->
     groups, active = _groups(source, target, plan, failures, deadline)
     deadline.renew()
     account = source_account(reading, writing, definition, control, plan=plan)
-    warnings = plan.tiering_warnings()
+    warnings = plan.warnings()
     schemas = _schemas(reading, writing, plan, control, failures, warnings) if definition.copies_schemas else None
     facts = DryRunFacts(
         mirror=definition.name,

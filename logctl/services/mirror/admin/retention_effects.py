@@ -13,7 +13,7 @@ from logctl.admin.consequences.readers import GroupPositions
 from logctl.admin.consequences.retention import deletion_by_limits
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted, listed
-from logctl.client.admin.configs import topic_settings
+from logctl.client.admin.configs import HELD_RETENTION, topic_settings
 from logctl.client.admin.partition_offsets import spots_at
 from logctl.client.deadline import now_ms
 from logctl.client.positions import Range, TopicPartition, ranges
@@ -22,7 +22,7 @@ from logctl.services.mirror.admin.finding import kept_source, read_mirror
 from logctl.services.mirror.admin.states import FailoverStage, failover_stage
 from logctl.services.mirror.model.acls import held_back_acls
 from logctl.services.mirror.model.control import read_control
-from logctl.services.mirror.model.copy_settings import HELD_RETENTION, effective_values
+from logctl.services.mirror.model.copy_settings import effective_values
 from logctl.services.mirror.model.expired_records import ExpirySearch, find_expired
 from logctl.services.mirror.model.source_starts import SourceStarts
 from logctl.services.mirror.model.topic_plan import held_back_settings
@@ -108,19 +108,25 @@ def of_released_retention(plan: Plan, session: Session) -> Iterator[Consequence]
     }
     if not retentions_ms:
         return
-    held, spans = _held(session, list(retentions_ms)), {}
+    held, time_ms, searches = _held(session, list(retentions_ms)), now_ms(), {}
     starts = _source_starts(plan, session, list(retentions_ms))
     for retention_ms in set(retentions_ms.values()):
         partitions = [
             key for key, (first, end) in held.items() if retentions_ms[key[0]] == retention_ms and first < end
         ]
-        kept = spots_at(session.cluster, partitions, max(0, now_ms() - retention_ms), False, session.deadline)
+        kept = spots_at(session.cluster, partitions, max(0, time_ms - retention_ms), False, session.deadline)
         for error in kept.failures.values():
             raise error
         for key, answer in kept.found.items():
-            first = max(held[key].first, (starts or {}).get(key, 0))
-            if first < (end := held[key].end if answer.offset < 0 else answer.offset):
-                spans[key] = first, end
+            first, end = max(held[key].first, (starts or {}).get(key, 0)), held[key].end
+            searches[key] = ExpirySearch(
+                first, end if answer.offset < 0 else answer.offset, end, time_ms - retention_ms
+            )
+    firsts = {key: search.offset for key, search in searches.items()}
+    # ListOffsets has skipped the records without a timestamp, which have not expired.
+    find_expired(session.cluster, searches, time_ms, session.deadline.at_most(session.deadline.left_s / 6))
+    ends = {key: search.limit if search.kept_ms is None else search.offset for key, search in searches.items()}
+    spans = {key: (firsts[key], end) for key, end in ends.items() if firsts[key] < end}
     if spans:
         yield _expiry(session, spans, is_compared=starts is not None)
     message = (

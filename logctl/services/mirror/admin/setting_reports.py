@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Final
 
+from logctl.admin.listings.units import duration_text
 from logctl.admin.wording import counted, listed
 from logctl.services.mirror.model.control import MirrorControl
-from logctl.services.mirror.model.copy_settings import CopySettings, SettingDifference
+from logctl.services.mirror.model.copy_settings import CopySettings, SettingDifference, missing_delete_warnings
 from logctl.services.mirror.model.selection import is_selected
 from logctl.services.mirror.model.topic_records import stored_topics
 from logctl.services.mirror.model.topic_settings import RETENTION_MS
@@ -43,7 +44,10 @@ def waiting_changes(control: MirrorControl) -> list[tuple[list[str], str]]:
 
 def decision_hint(mirror: str, topics: list[str]) -> str:
     command = f"logctl mirror resume {topics[0] if len(topics) == 1 else 'TOPIC...'} --mirror {mirror}"
-    return f"restore the value on the source, accept the change with `{command}`, or add --keep SETTING to refuse it"
+    return (
+        f"keep the target's value with `{command} --keep SETTING`, or accept the source's value without --keep; if "
+        "the source was changed by mistake, restore its value"
+    )
 
 
 def waiting_lines(control: MirrorControl) -> list[str]:
@@ -51,12 +55,13 @@ def waiting_lines(control: MirrorControl) -> list[str]:
     changes = waiting_changes(control)
     lines = [f"{sentence}; {decision_hint(control.name, topics)}" for topics, sentence in changes[:_TOPICS_SHOWN]]
     if rest := [topic for topics, _ in changes[_TOPICS_SHOWN:] for topic in topics]:
-        lines.append(f"changes of the source's settings also wait for {_named(rest)}")
+        lines.append(f"settings of {_named(rest)} also wait for a decision")
     return lines
 
 
 def own_setting_lines(control: MirrorControl, topics: Collection[str]) -> list[str]:
-    """Return lines about the topics' settings that an operator has chosen, and about decisions that are not applied."""
+    """Return lines about the topics' settings that an operator has chosen, decisions that are not applied, and the
+    retention that the mirror holds back or leaves to the brokers."""
     memories = {topic: settings for topic, settings in copy_settings(control).items() if topic in topics}
     alike = _alike({topic: settings.own for topic, settings in memories.items()})
     lines = [
@@ -69,7 +74,19 @@ def own_setting_lines(control: MirrorControl, topics: Collection[str]) -> list[s
         lines.append("  hint: `logctl mirror resume TOPIC --follow SETTING` lets a setting follow the source again")
     if accepted := [topic for topic, settings in memories.items() if settings.accepted]:
         lines.append(f"the accepted settings of {_named(accepted)} are applied when the mirror next checks the source")
-    return lines
+    return lines + _retention_lines(control, memories)
+
+
+def _retention_lines(control: MirrorControl, memories: Mapping[str, CopySettings]) -> list[str]:
+    if control.definition is None:
+        return []
+    stored, held = stored_topics(control), {}
+    for topic in memories:
+        if retention_ms := stored[topic].held_back.get(RETENTION_MS):
+            held[topic] = f"{topic} ({duration_text(int(retention_ms))})"
+    lines = [f"retention that the mirror applies to the copies: {listed(held.values())}"] if held else []
+    copies = [control.definition.target_topic(topic) for topic, memory in memories.items() if memory.lacks_delete]
+    return lines + [f"warning: {warning}" for warning in missing_delete_warnings(copies)]
 
 
 def unfollowed_settings(settings: CopySettings) -> dict[str, str]:

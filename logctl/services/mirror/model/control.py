@@ -1,7 +1,7 @@
 """A mirror's control topic on the target: definition, phase, slots, accepted stops and the status of instances.
 
 Keys are text, and values are JSON objects with a `version`. Unknown keys and fields are ignored, and a value of a later
-version is refused. The topic is not transactional: the last record of a key holds.
+version is refused. The topic is read uncommitted: the last record of a key holds.
 
     definition                     MirrorDefinition
     phase                          MirrorPhase; a mirror without this record is active
@@ -11,6 +11,7 @@ version is refused. The topic is not transactional: the last record of a key hol
     slot/N                         the transactional id of slot N may have been used
     accept/TOPIC/PARTITION         the stop that an operator has accepted with `mirror resume`
     decision/TOPIC/SETTING         see topic_records.py
+    clock                          only tombstones, in transactions: see server/target_clock.py
     state-topics                   see state_topics.py
     instance/ID, partitions/ID/N   see instance_status.py
 

@@ -8,20 +8,19 @@ operator's; that loses nothing, because a change that would delete records waits
 
 Transaction markers bear the time of the copy, so a broker would apply retention.ms wrongly. The topic therefore has
 HELD_RETENTION, and the mirror applies the real value, which it holds back with the timestamp settings. HELD_RETENTION
-is not -1, so that an operator's -1 is a change that the mirror sees.
+is neither -1 nor the largest number, so that an operator's unlimited retention is a change that the mirror sees.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from types import MappingProxyType
 from typing import Final, NamedTuple
 
-from logctl.client.admin.configs import TopicSettings
+from logctl.client.admin.configs import HELD_RETENTION, TopicSettings
 from logctl.services.mirror.model.topic_settings import (
     RETENTION_BYTES,
     RETENTION_MS,
-    UNLIMITED,
     WHILE_MIRRORED,
     SettingsPlan,
     deleting_changes,
@@ -31,7 +30,6 @@ from logctl.services.mirror.model.topic_settings import (
     same_value,
 )
 
-HELD_RETENTION: Final = UNLIMITED
 _LOCAL_RETENTION_MS: Final = "local.retention.ms"
 
 
@@ -48,7 +46,7 @@ class CopySettings(NamedTuple):
     `left`: the values that were set on the topic after the last round. `writing`: changes that may have been made
     since. `own`: the operator's settings. `waiting`: the source's changes that would delete records. `accepted`: the
     source's values that an operator has accepted, until the next round. `decided`: the ids of the decisions that these
-    fields include."""
+    fields include. `lacks_delete`: the brokers apply retention.ms, because the mirror may not delete records."""
 
     left: Mapping[str, str] = MappingProxyType({})
     writing: Mapping[str, str] = MappingProxyType({})
@@ -56,6 +54,7 @@ class CopySettings(NamedTuple):
     waiting: Mapping[str, SettingDifference] = MappingProxyType({})
     accepted: Mapping[str, str] = MappingProxyType({})
     decided: tuple[str, ...] = ()
+    lacks_delete: bool = False
 
     def following(self, name: str, value: str) -> CopySettings:
         """Return the memory after the decision that the copy gets the source's `value`."""
@@ -102,9 +101,9 @@ def plan_copy(
 ) -> tuple[SettingsPlan, CopySettings]:
     """Return the plan, and the memory before the plan is carried out. `held_back` and `memory` are those of the last
     round; `memory` is None in a topic's first round. No change waits on a topic without records. `may_hold` is false if
-    the target refuses HELD_RETENTION."""
+    the target refuses HELD_RETENTION, or the mirror may not delete records."""
     present = effective_values(target.values, held_back)
-    own = {} if memory is None else _own_values(source, target, memory)
+    own = {} if memory is None else _own_values(source, target, memory, may_hold)
     accepted = {} if memory is None else memory.accepted
     plan = plan_settings(source, target._replace(values=present), is_new=is_new)
     for name in plan.left_out.keys() & accepted.keys():  # a higher max.message.bytes
@@ -123,8 +122,8 @@ def plan_copy(
         elif memory is None and _is_prepared(target, name):
             own[name] = present[name]
             del plan.changes[name]
-    if may_hold and (RETENTION_MS not in own or target.values[RETENTION_MS] == HELD_RETENTION):
-        _hold_retention(target, present | plan.changes, plan)
+    if RETENTION_MS not in own or target.values[RETENTION_MS] == HELD_RETENTION:
+        _hold_retention(target, present | plan.changes, plan, may_hold)
     differences = {name: SettingDifference(value, source.values.get(name, "")) for name, value in own.items()}
     return plan, CopySettings(set_values(target), {}, differences, waiting, {}, memory.decided if memory else ())
 
@@ -135,10 +134,11 @@ def _is_prepared(target: TopicSettings, name: str) -> bool:
     return is_limit and name in target.overrides and target.values[name] != HELD_RETENTION
 
 
-def _own_values(source: TopicSettings, target: TopicSettings, memory: CopySettings) -> dict[str, str]:
+def _own_values(source: TopicSettings, target: TopicSettings, memory: CopySettings, may_hold: bool) -> dict[str, str]:
     """A change to the value that the mirror would write is the mirror's: another instance may have made it."""
     wanted = {**source.values, **WHILE_MIRRORED}
-    if expires_by_time({**target.values, RETENTION_MS: wanted.get(RETENTION_MS, "-1")}):
+    is_held = may_hold or target.values.get(RETENTION_MS) == HELD_RETENTION
+    if is_held and expires_by_time({**target.values, RETENTION_MS: wanted.get(RETENTION_MS, "-1")}):
         wanted[RETENTION_MS] = HELD_RETENTION
     own = {}
     for name in sorted(wanted.keys() & target.values.keys()):
@@ -150,18 +150,30 @@ def _own_values(source: TopicSettings, target: TopicSettings, memory: CopySettin
     return own
 
 
-def _hold_retention(target: TopicSettings, values: Mapping[str, str], plan: SettingsPlan) -> None:
+def _hold_retention(target: TopicSettings, values: Mapping[str, str], plan: SettingsPlan, may_hold: bool) -> None:
     """`values`: the effective values after the plan."""
     if RETENTION_MS not in target.values or RETENTION_MS in target.read_only:
         return
     is_held = target.values[RETENTION_MS] == HELD_RETENTION
-    if expires_by_time(values):
+    if may_hold and expires_by_time(values):
         plan.held_back[RETENTION_MS] = values[RETENTION_MS]
         plan.changes[RETENTION_MS] = HELD_RETENTION
         if is_held and RETENTION_MS in target.overrides:
             del plan.changes[RETENTION_MS]
     elif is_held and values[RETENTION_MS] != HELD_RETENTION:
         plan.changes[RETENTION_MS] = values[RETENTION_MS]
+
+
+def missing_delete_warnings(copies: Collection[str]) -> list[str]:
+    """Return one sentence, unless there is no copy whose brokers apply the retention for lack of that right."""
+    if not copies:
+        return []
+    more = f" and {len(copies) - 1:,} more" * (len(copies) > 1)
+    return [
+        f"the mirror's user lacks Delete on topic {min(copies)}{more} of the target cluster, so the brokers apply "
+        f"{RETENTION_MS} there, and may delete records earlier or later than the source; grant Delete to let the "
+        "mirror apply the retention"
+    ]
 
 
 def settings_to_release(

@@ -1,7 +1,10 @@
-"""Finds the records at the start of a copy that are older than a time, by their own timestamps.
+"""Finds the records at the start of a copy that are older than a time.
 
-ListOffsets also counts markers, so its answer is only where the search begins. A record with a timestamp in the future,
-or without a timestamp, has the age of its transaction's marker: otherwise that record would keep all later records.
+A record has the earlier of two times: its own timestamp, if it has one, and that of its transaction's marker, which is
+the time of the copy. So a record that is dated in the future does not keep all later records.
+
+ListOffsets counts markers, and skips records without a timestamp. The search therefore begins at the last marker before
+that answer: everything before an expired marker has expired.
 """
 
 from __future__ import annotations
@@ -19,12 +22,14 @@ from logctl.common.errors import LogctlError
 from logctl.wire.records import BatchHeader
 
 _FETCH: Final = fetch_options(committed=True, count=1)._replace(max_wait_ms=100)
+_LOOK_BACKS: Final = (256, 4_096, 65_536)
+"""How many offsets are read to find a marker. Without a marker there, the search begins at its first offset."""
 
 
 @dataclass
 class ExpirySearch:
     """The search in one partition, for records before `cutoff_ms`. All records before `offset` are that old; `offset`
-    grows up to `limit`. `end` is the last stable offset. `kept_ms`: the time of the batch that has ended the search."""
+    grows up to `limit`. `end` is the last stable offset. `kept_ms`: the time of the first kept batch."""
 
     offset: int
     limit: int
@@ -33,6 +38,7 @@ class ExpirySearch:
     kept_ms: int | None = None
     error: LogctlError | None = None
     _awaits_marker: bool = False
+    _stamped_ms: int | None = None
 
     @property
     def is_done(self) -> bool:
@@ -43,13 +49,21 @@ class ExpirySearch:
         for header, is_read in batches:
             if self.is_done:
                 return
-            is_dated = header.is_control if self._awaits_marker else is_read and 0 <= header.max_timestamp <= time_ms
-            if is_dated and header.max_timestamp >= self.cutoff_ms:
-                self.kept_ms = header.max_timestamp
-            elif is_dated or not (is_read or self._awaits_marker):
-                self.offset, self._awaits_marker = max(self.offset, min(self.limit, header.last_offset + 1)), False
+            if self._awaits_marker and not header.is_control:
+                continue
+            time_of_batch_ms, is_dated = header.max_timestamp, min(header.base_timestamp, header.max_timestamp) >= 0
+            if self._awaits_marker and time_of_batch_ms >= self.cutoff_ms:
+                self.kept_ms = min(time_of_batch_ms, self._stamped_ms or time_of_batch_ms)
+            elif not is_read or (is_dated and time_of_batch_ms < self.cutoff_ms):
+                self.pass_batch(header)
+            elif is_dated and time_of_batch_ms <= time_ms and not header.is_transactional:
+                self.kept_ms = time_of_batch_ms  # the next marker may be far away
             else:
-                self._awaits_marker = True
+                self._awaits_marker, self._stamped_ms = True, time_of_batch_ms if is_dated else None
+
+    def pass_batch(self, header: BatchHeader) -> None:
+        """Count everything up to the end of the batch as expired."""
+        self.offset, self._awaits_marker = max(self.offset, min(self.limit, header.last_offset + 1)), False
 
 
 def find_expired(
@@ -57,6 +71,7 @@ def find_expired(
 ) -> None:
     """Advance the searches. Those that are unfinished at the deadline keep what they have found."""
     by_cutoff: dict[int, list[TopicPartition]] = {}
+    ends: dict[TopicPartition, int] = {}
     for partition, search in searches.items():
         if not search.is_done:
             by_cutoff.setdefault(search.cutoff_ms, []).append(partition)
@@ -65,8 +80,12 @@ def find_expired(
         for partition, error in answers.failures.items():
             searches[partition].error = error
         for partition, answer in answers.found.items():
-            search = searches[partition]
-            search.offset = search.limit if answer.offset < 0 else max(search.offset, min(search.limit, answer.offset))
+            end = searches[partition].end
+            ends[partition] = end if answer.offset < 0 else min(end, answer.offset)
+    for count in _LOOK_BACKS:
+        spans = {key: (end - count, end) for key, end in ends.items() if end - count > searches[key].offset}
+        passed = _pass_expired_markers(cluster, searches, spans, deadline)
+        ends = {key: end for key, (_, end) in spans.items() if key not in passed}
     reader = SpanReader(cluster, _FETCH, deadline.timeout_s, skips_unreadable=True)
     reader.add({key: (search.offset, search.end) for key, search in searches.items() if not search.is_done})
     for event in reader.events():
@@ -78,3 +97,25 @@ def find_expired(
                 reader.drop([event.partition])
         if deadline.expired:
             return
+
+
+def _pass_expired_markers(
+    cluster: Cluster,
+    searches: Mapping[TopicPartition, ExpirySearch],
+    spans: Mapping[TopicPartition, tuple[int, int]],
+    deadline: Deadline,
+) -> set[TopicPartition]:
+    """Advance each search behind the last expired marker in its span. Returns the partitions with such a marker."""
+    passed = set()
+    reader = SpanReader(cluster, _FETCH, deadline.timeout_s, skips_unreadable=True)
+    reader.add({} if deadline.expired else spans)
+    for event in reader.events():
+        if isinstance(event, Portion):
+            search = searches[event.partition]
+            for _, header, _ in event.walked:
+                if header.is_control and header.max_timestamp < search.cutoff_ms:
+                    search.pass_batch(header)
+                    passed.add(event.partition)
+        if deadline.expired:
+            break
+    return passed

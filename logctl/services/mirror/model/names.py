@@ -50,6 +50,10 @@ def transactional_id(name: str, slot: int) -> str:
     return f"{GROUP_PREFIX}{name}.{slot}"
 
 
+def clock_transactional_id(name: str) -> str:
+    return f"{GROUP_PREFIX}{name}.clock"
+
+
 def checkpoints_topic(source_alias: str) -> str:
     """MirrorMaker's topic of checkpoints."""
     return f"{source_alias}.checkpoints.internal"

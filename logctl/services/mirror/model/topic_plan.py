@@ -13,7 +13,8 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any, Final
 
-from logctl.client.admin.configs import TopicSettings, set_topic_configs, topic_settings
+from logctl.client.admin.cluster import topic_operations
+from logctl.client.admin.configs import HELD_RETENTION, TopicSettings, set_topic_configs, topic_settings
 from logctl.client.admin.partition_offsets import edges
 from logctl.client.admin.topics import CreatedTopic, TopicCreation, create_topics
 from logctl.client.deadline import Deadline
@@ -26,9 +27,9 @@ from logctl.common.patterns import is_pattern
 from logctl.services.mirror.model import topic_stops
 from logctl.services.mirror.model.control import MirrorControl, read_control
 from logctl.services.mirror.model.copy_settings import (
-    HELD_RETENTION,
     CopySettings,
     effective_values,
+    missing_delete_warnings,
     plan_copy,
     set_values,
     settings_to_release,
@@ -45,12 +46,14 @@ from logctl.services.mirror.model.topic_records import RecreatedSource, StoredTo
 from logctl.services.mirror.model.topic_settings import (
     RETENTION_MS,
     SettingsPlan,
+    expires_by_time,
     harm_to_copies,
     plan_settings,
     restamping,
 )
 from logctl.tier.names import TOPIC_SWITCH
 from logctl.wire import errors
+from logctl.wire.access_control import AclOperation
 from logctl.wire.primitives import ZERO_UUID
 
 _HAS_OTHER_RECORDS: Final = (
@@ -87,6 +90,7 @@ class PlannedTopic:
     recreated: RecreatedSource | None = None
     memory: CopySettings = field(default_factory=CopySettings)
     may_hold: bool = True
+    may_delete: bool = True
 
     @property
     def is_new(self) -> bool:
@@ -100,8 +104,11 @@ class PlannedTopic:
         self, held_back: Mapping[str, str], memory: CopySettings | None, *, is_empty: bool = False
     ) -> None:
         """Set `settings` and `memory` from those of the last round."""
-        options = {"is_new": self.is_new, "is_empty": is_empty, "may_hold": self.may_hold}
+        options = {"is_new": self.is_new, "is_empty": is_empty, "may_hold": self.may_hold and self.may_delete}
         self.settings, self.memory = plan_copy(self.source_settings, self.target_settings, held_back, memory, **options)
+        if self.may_hold and not self.may_delete and RETENTION_MS not in self.memory.own:
+            values = {**self.target_settings.values, **self.settings.changes}
+            self.memory = self.memory._replace(lacks_delete=expires_by_time(values))
 
     def harm(self) -> str | None:
         """Return how the target would harm the copies after the planned changes, unless an operator has the say."""
@@ -156,7 +163,11 @@ class TopicsPlan:
         existing = (topic for topic in self.topics.values() if not topic.is_new and not topic.has_other_records)
         return [topic for topic in existing if topic.target_id not in owned]
 
-    def tiering_warnings(self) -> list[str]:
+    def warnings(self) -> list[str]:
+        undeletable = [topic.target for topic in self.topics.values() if topic.memory.lacks_delete]
+        return [*self._tiering_warnings(), *missing_delete_warnings(undeletable)]
+
+    def _tiering_warnings(self) -> list[str]:
         """Return one sentence if tiered topics have copies that are not tiered."""
         tiered = (topic for topic in self.topics.values() if topic.is_tiered)
         copies = sorted(topic.target for topic in tiered if topic.target_settings.values.get(TOPIC_SWITCH) != "true")
@@ -207,6 +218,13 @@ def held_back_settings(target: Cluster, definition: MirrorDefinition, deadline: 
             name: value for name, value in record.held_back.items() if is_mirrored or name == RETENTION_MS
         }:
             wanted[definition.target_topic(topic)] = record._replace(held_back=held_back)
+    return releasable_settings(target, wanted, deadline)
+
+
+def releasable_settings(
+    target: Cluster, wanted: Mapping[str, StoredTopic], deadline: Deadline
+) -> dict[str, dict[str, str]]:
+    """By target topic, the held-back settings of these records that the copies get. Raises the target's refusals."""
     ids = {topic.name: topic.topic_id for topic in target.refresh(deadline, wanted).topics if topic.partitions}
     copies = [name for name in sorted(ids) if wanted[name].target_id == ids[name]]
     released = {}
@@ -236,6 +254,7 @@ class _TopicPlanner:
         self._read_target(missing)
         self._mark_other_records()
         self._check_owners()
+        self._read_rights()
         self._plan_existing([topic for topic in self._plan.topics.values() if not topic.is_new])
         self._plan_new([topic for topic in self._plan.topics.values() if topic.is_new])
         return self._plan
@@ -360,7 +379,8 @@ class _TopicPlanner:
                 plan.forgotten.append(name)
             else:
                 plan.partitions[name] = len(found[target_name(name)].partitions)
-                plan.stop(name, topic_stops.source_deleted(name, target_name(name)))
+                held_ms = plan.stored[name].held_back.get(RETENTION_MS)
+                plan.stop(name, topic_stops.source_deleted(name, target_name(name), held_ms))
         settings = topic_settings(self._target, [name for name in names if found[name].partitions], self._deadline)
         for topic in list(plan.topics.values()):
             metadata, present = found[topic.target], settings.get(topic.target)
@@ -419,6 +439,12 @@ class _TopicPlanner:
             owners = copies_of_other_sources(self._target, definition, self._deadline)
             for topic in (topic for topic in adopted if topic.target_id in owners):
                 plan.stop(topic.source, topic_stops.taken_by_mirror(topic.target, owners[topic.target_id]))
+
+    def _read_rights(self) -> None:
+        """Brokers also report the rights on a topic that does not exist yet. A negative number means no report."""
+        topics = {topic.target: topic for topic in self._plan.topics.values()}
+        for name, operations in topic_operations(self._target, topics, self._deadline).items() if topics else ():
+            topics[name].may_delete = operations < 0 or bool(operations >> AclOperation.DELETE & 1)
 
     def _plan_existing(self, topics: list[PlannedTopic]) -> None:
         self._plan_settings(topics)

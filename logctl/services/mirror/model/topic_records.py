@@ -83,7 +83,9 @@ def _copy_settings(fields: Mapping[str, Any]) -> CopySettings:
         {name: SettingDifference(*pair) for name, pair in fields[key].items()} for key in ("own", "waiting")
     )
     left, writing, accepted = (dict(fields[key]) for key in ("left", "writing", "accepted"))
-    return CopySettings(left, writing, own, waiting, accepted, tuple(fields["decided"]))
+    return CopySettings(
+        left, writing, own, waiting, accepted, tuple(fields["decided"]), fields.get("lacks_delete", False)
+    )
 
 
 def topic_entry(topic: str, stored: StoredTopic | None) -> ControlEntry:

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from decimal import Decimal, InvalidOperation
 from typing import Final, NamedTuple
 
-from logctl.client.admin.configs import OF_A_MOVE, TopicSettings
+from logctl.client.admin.configs import HELD_RETENTION, OF_A_MOVE, TopicSettings
 
 MAX_BATCH_BYTES: Final = "max.message.bytes"
 RETENTION_MS: Final = "retention.ms"
@@ -157,5 +157,5 @@ def _number(text: str) -> int:
 
 
 def _limit(text: str) -> int:
-    """A negative value means no limit."""
-    return int(UNLIMITED) if _number(text) < 0 else _number(text)
+    """A negative value means no limit, as does the held retention."""
+    return int(UNLIMITED) if _number(text) < 0 or text == HELD_RETENTION else _number(text)

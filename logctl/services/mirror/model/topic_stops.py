@@ -103,12 +103,16 @@ def not_visible(target_topic: str) -> PartitionStop:
     )
 
 
-def source_deleted(topic: str, target_topic: str) -> PartitionStop:
-    return PartitionStop(
-        StopCause.SOURCE_DELETED,
-        f"topic {topic} was deleted on the source cluster",
-        f"delete topic {target_topic} on the target cluster too, or keep it and run the mirror with --exclude {topic}",
+def source_deleted(topic: str, target_topic: str, held_retention_ms: str | None) -> PartitionStop:
+    """The copy may have the only records that are left, so its retention stays held back until an operator decides."""
+    problem = f"topic {topic} was deleted on the source cluster"
+    advice = (
+        f"delete topic {target_topic} on the target cluster too, or keep it and run the mirror with --exclude {topic}"
     )
+    if held_retention_ms is not None:
+        problem += ", and the records of its copy do not expire"
+        advice += f", which gives the copy retention.ms={held_retention_ms}"
+    return PartitionStop(StopCause.SOURCE_DELETED, problem, advice)
 
 
 def partitions_await_resume(topic: str) -> PartitionStop:

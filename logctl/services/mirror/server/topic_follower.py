@@ -54,7 +54,7 @@ class TopicFollower:
         self._target = target
         self._control = ControlReader(target, name)
         self._copy_schemas = copy_schemas
-        self._retention = CopyRetention(source, target)
+        self._retention = CopyRetention(source, target, log)
         self._left_out: set[str] = set()
 
     def follow(self, definition: MirrorDefinition, deadline: Deadline) -> FollowedTopics:
@@ -121,7 +121,7 @@ class TopicFollower:
                     f"Topic {topic.target} on the target cluster keeps {setting}={copy}: the source's value {source} "
                     f"would delete copied records, and waits for `logctl mirror resume {name}`"
                 )
-        lines.update(f"Warning: {warning}" for warning in plan.tiering_warnings())
+        lines.update(f"Warning: {warning}" for warning in plan.warnings())
         for line in sorted(lines - self._left_out):
             self._log(line)
         self._left_out = lines

@@ -11,8 +11,9 @@ import pytest
 from support.clusters.mirrors import PATIENCE_S, ClusterPair, MirrorProcess, MirrorSide, cluster_pair
 from support.waiting import wait_until
 
+from logctl.client.admin.configs import HELD_RETENTION
 from logctl.client.deadline import now_ms
-from logctl.services.mirror.model.copy_settings import HELD_RETENTION
+from logctl.services.mirror.server import copy_retention
 from logctl.wire.records import NewRecord
 
 pytestmark = pytest.mark.timeout(600)
@@ -150,18 +151,78 @@ def test_the_copy_keeps_expired_records_while_the_source_does_and_the_failover_n
     }  # fmt: skip
 
 
-def test_the_mirror_deletes_only_the_expired_records_of_a_trimmed_source_and_needs_the_right(pair: ClusterPair) -> None:
-    source, target = pair
+def test_the_mirror_deletes_only_the_expired_records_of_a_trimmed_source(pair: ClusterPair) -> None:
     old_and_new(pair, "aged")
-    source.admin.delete_before("aged", 0, 30)
-    acl = "User:ANONYMOUS", "--topic", "aged", "--yes", "--force"
+    pair.source.admin.delete_before("aged", 0, 30)
+    assert "expired records of topic aged" in run(pair, "aged")
+    assert count(pair.target, "aged") == 10
+
+
+def test_a_mirror_whose_clock_is_ahead_deletes_nothing_early(
+    pair: ClusterPair, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    pair.source.create("skewed")
+    pair.source.fill("skewed", 5)
+    run(pair, "skewed")
+    pair.source.admin.delete_before("skewed", 0, 5)
+    monkeypatch.setattr(copy_retention, "now_ms", lambda: now_ms() + 8 * DAY_MS)
+    run(pair, "skewed")
+    assert count(pair.target, "skewed") == 5
+
+
+def test_records_without_a_timestamp_age_from_their_copying(pair: ClusterPair, monkeypatch: pytest.MonkeyPatch) -> None:
+    pair.source.create("undated")
+    with monkeypatch.context() as patch:
+        patch.setattr("support.clusters.mirrors.now_ms", lambda: -1)
+        pair.source.fill("undated", 400)
+    run(pair, "undated")
+    assert "copies-expire" not in consequences(pair.target, "failover", "undated")
+    pair.source.admin.delete_before("undated", 0, 400)
+    run(pair, "undated")
+    assert count(pair.target, "undated") == 400
+    change(pair.source, "undated", "1")
+    run(pair, "undated")
+    pair.target.logctl("mirror", "resume", "undated", "--mirror", "undated", "--yes")
+    run(pair, "undated")
+    assert count(pair.target, "undated") == 0
+
+
+def test_without_the_right_delete_the_brokers_keep_the_retention(pair: ClusterPair) -> None:
+    source, target = pair
+    source.create("denied")
+    source.fill("denied", 5)
+    acl = "User:ANONYMOUS", "--topic", "denied", "--yes", "--force"
     target.logctl("acl", "grant", "--principal", *acl, "--operation", "all")
-    target.logctl("acl", "grant", "--deny-principal", *acl, "--operation", "delete")
-    assert "Delete" in run(pair, "aged", code=1)
-    assert count(target, "aged") == 30
+    deny = "acl", "grant", "--deny-principal", *acl, "--operation", "delete"
+    target.logctl(*deny)
+    assert "lacks Delete" in run(pair, "denied")
+    purge(source, "denied")
+    run(pair, "denied")
+    assert (value(target, "denied"), count(target, "denied")) == (WEEK, 5)
+    assert differences(pair, "denied") == ({}, {RETENTION: "1"})
+    assert "lacks Delete" in target.logctl("mirror", "status", "denied").err
     target.logctl("acl", "revoke", "--deny-principal", *acl)
-    run(pair, "aged")
-    assert count(target, "aged") == 10
+    assert "lacks Delete" not in run(pair, "denied")
+    assert value(target, "denied") == HELD_RETENTION
+    assert "logctl mirror status" in target.logctl("topic", "describe", "denied").out
+    target.logctl(*deny)
+    run(pair, "denied")
+    assert (value(target, "denied"), differences(pair, "denied")) == (WEEK, ({}, {RETENTION: "1"}))
+
+
+def test_an_excluded_copy_gets_its_retention_and_that_of_a_deleted_topic_is_reported(pair: ClusterPair) -> None:
+    source, target = pair
+    for topic in ("left.a", "left.b", "left.gone"):
+        source.create(topic)
+    mirror = "--mirror", "left", "--topic", "left.*"
+    pair.run_once(*mirror)
+    source.logctl("topic", "delete", "left.gone", "--yes")
+    done = pair.run_once(*mirror, "--exclude", "left.a", code=1)
+    assert f"{RETENTION}={WEEK}" in next(line for line in done.err.splitlines() if "--exclude left.gone" in line)
+    assert [value(target, topic) for topic in ("left.a", "left.gone")] == [WEEK, HELD_RETENTION]
+    change(source, "left.a", "-1")
+    pair.run_once(*mirror, "--exclude", "left.gone")
+    assert [value(target, topic) for topic in ("left.a", "left.b", "left.gone")] == ["-1", HELD_RETENTION, WEEK]
 
 
 def test_a_deleted_mirror_leaves_the_retention_and_names_the_rest(pair: ClusterPair) -> None:

@@ -10,11 +10,11 @@ import pytest
 from support.clusters.mirrors import PATIENCE_S, ClusterPair, MirrorSide, cluster_pair
 from support.waiting import wait_until
 
+from logctl.client.admin.configs import HELD_RETENTION
 from logctl.client.deadline import Deadline
 from logctl.services.mirror.model import topic_changes, topic_plan
 from logctl.services.mirror.model.acls import held_back_acls, read_acls
 from logctl.services.mirror.model.control import ControlWriter, create_state_topics
-from logctl.services.mirror.model.copy_settings import HELD_RETENTION
 from logctl.services.mirror.model.definition import MirrorDefinition
 from logctl.services.mirror.model.progress import StopCause
 from logctl.services.mirror.model.topic_plan import held_back_settings

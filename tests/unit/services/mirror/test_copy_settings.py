@@ -7,10 +7,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from logctl.client.admin.configs import TopicSettings
+from logctl.client.admin.configs import HELD_RETENTION, TopicSettings
+from logctl.services.mirror.admin.setting_reports import decision_hint
 from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.copy_settings import (
-    HELD_RETENTION,
     CopySettings,
     SettingDifference,
     effective_values,
@@ -21,12 +21,12 @@ from logctl.services.mirror.model.copy_settings import (
 from logctl.services.mirror.model.expired_records import ExpirySearch
 from logctl.services.mirror.model.topic_plan import PlannedTopic
 from logctl.services.mirror.model.topic_records import StoredTopic, decision_entry, stored_topics, topic_entry
-from logctl.services.mirror.model.topic_settings import deleting_changes
+from logctl.services.mirror.model.topic_settings import UNLIMITED, deleting_changes
 
 MS, BYTES, POLICY, LAG = "retention.ms", "retention.bytes", "cleanup.policy", "min.compaction.lag.ms"
 DEFAULTS = {MS: "700", BYTES: "-1", POLICY: "delete", LAG: "0", "segment.ms": "700"}
 CHOICES = {
-    MS: ("-1", "1", "700", "900"),
+    MS: ("-1", "1", "700", "900", UNLIMITED),
     BYTES: ("-1", "5", "50"),
     POLICY: ("delete", "compact", "compact,delete"),
     LAG: ("0", "9"),
@@ -94,7 +94,7 @@ def test_no_round_deletes_records_unasked_or_replaces_an_operators_value(seed: i
         )
         assert all(after[key] == before[key] == own.copy for key, own in memory.own.items())
         assert {key for key in after if after[key] != (DEFAULTS | copy.source)[key]} <= {*memory.own, *memory.waiting}
-        if "delete" in after[POLICY] and after[MS] != "-1" and MS not in memory.own:
+        if "delete" in after[POLICY] and after[MS] not in ("-1", UNLIMITED) and MS not in memory.own:
             assert copy.target[MS] == HELD_RETENTION
 
 
@@ -139,6 +139,19 @@ def test_a_kept_retention_stays_held_and_follows_again_when_it_is_unset() -> Non
     assert (copy.values[MS], copy.stored.settings.own) == ("900", {})
 
 
+def test_the_largest_retention_is_an_operators_value() -> None:
+    copy = SimulatedCopy()
+    copy.follow()
+    copy.target[MS] = UNLIMITED
+    copy.follow()
+    assert (copy.stored.held_back, copy.stored.settings.own) == ({}, {MS: (UNLIMITED, "700")})
+
+
+def test_the_advice_on_a_waiting_change_also_fits_an_operators_value_from_before_an_upgrade() -> None:
+    hint = decision_hint("m", ["t"])
+    assert hint.index("--keep") < hint.index("if the source")
+
+
 def test_a_target_that_refuses_the_held_value_gets_the_real_retention() -> None:
     plan, _ = plan_copy(settings({MS: "900"}), settings({}), {}, None, may_hold=False)
     assert (plan.changes, plan.held_back) == ({MS: "900"}, {})
@@ -171,13 +184,18 @@ def test_a_local_retention_does_not_exceed_the_released_retention() -> None:
         ("r999 r60 m20 r10 m90 r60", 5),
         ("r10 r999 m90 r10", 1),
         ("r-1 m90", 0),
+        ("r70 m20 r-1 m30 r70 m60", 4),
+        ("n10 n70 m20", 1),
         ("r10 m90 r10 m90 r10 m90 r10 m90", 6),
     ],
 )
-def test_records_expire_by_their_own_time_and_undated_records_by_their_marker(batches: str, offset: int) -> None:
-    """r: records, a: aborted records, m: a marker; each with its time. It is 100 now, and the cutoff is 50."""
+def test_records_expire_by_their_own_time_or_their_markers_whichever_is_earlier(batches: str, offset: int) -> None:
+    """r: records, n: records outside a transaction, a: aborted records, m: a marker; each with its time. It is 100
+    now, and the cutoff is 50."""
     search = ExpirySearch(0, 6, 9, 50)
     for number, batch in enumerate(batches.split()):
-        header = SimpleNamespace(last_offset=number, max_timestamp=int(batch[1:]), is_control=batch[0] == "m")
-        search.take([(header, batch[0] == "r")], 100)
+        times = dict.fromkeys(("base_timestamp", "max_timestamp"), int(batch[1:]))
+        kinds = {"is_control": batch[0] == "m", "is_transactional": batch[0] != "n"}
+        header = SimpleNamespace(last_offset=number, **times, **kinds)
+        search.take([(header, batch[0] in "rn")], 100)
     assert search.offset == offset
