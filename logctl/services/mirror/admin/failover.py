@@ -113,7 +113,10 @@ class FailOverMirror(NamedTuple):
             if changed := wait_for_last_changes(session, reading.cluster, mirror.definition):
                 raise catch_up.refusal(changed, FOLLOW_HINT)
             mirror = read_mirror(target, name, deadline)
-            warnings += _schema_id_warnings(reading, session, mirror.definition)
+        if mirror.definition.copies_schemas and stage is FailoverStage.ACTIVE:
+            from logctl.services.mirror.admin.record_schemas import schema_warnings
+
+            warnings += schema_warnings(session, reading, mirror, account.mirrored_topics())
         warnings += [*waiting_lines(mirror.control), *acl_warnings(source, target, mirror, deadline)]
         digest = held_back_digest(mirror.control)
         stopping = StopArguments(mirror=name, source=self.source, source_lost=is_source_lost, held_back=digest)
@@ -202,15 +205,6 @@ def _loss_warnings(session: Session, mirror: FoundMirror, account: SourceAccount
     if running and not any(status.away for status in running):
         warnings.append("the mirror still reaches the source cluster; leave out --source-lost to lose no records")
     return warnings
-
-
-def _schema_id_warnings(reading: Session, session: Session, definition: MirrorDefinition) -> list[str]:
-    if not definition.copies_schemas:
-        return []
-    from logctl.services.mirror.admin.schema_ids import shared_ids_warnings
-    from logctl.services.mirror.admin.schemas import mirror_registries
-
-    return shared_ids_warnings(*mirror_registries(reading, session, session.deadline))
 
 
 def _groups_plan(mirror: FoundMirror, groups: GroupsPlan, arguments: FailoverArguments) -> Plan:

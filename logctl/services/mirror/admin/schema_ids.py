@@ -89,7 +89,7 @@ def all_versions(registry: SchemaRegistryClient) -> list[RegisteredVersion]:
     return [entry for versions in stored.values() for entry in versions]
 
 
-def shared_ids_warnings(source: SchemaRegistryClient, target: SchemaRegistryClient, cluster_id: str = "") -> list[str]:
+def shared_ids_warnings(source: SchemaRegistryClient, target: SchemaRegistryClient, cluster_id: str) -> list[str]:
     """A warning if both registries would soon assign the same ids."""
     try:
         needed = needed_placeholders(target, ids_by_context(all_versions(source)), (), cluster_id)
@@ -121,11 +121,15 @@ def lacks_import_mode(registry: SchemaRegistryClient) -> bool:
     """Whether the registry is seen to serve no change of a mode, like Karapace. Writes nothing: the request names a
     mode that does not exist."""
     try:
-        registry.set_mode(PLACEHOLDER_SUBJECT, "PROBE")
+        try:
+            registry.set_mode(PLACEHOLDER_SUBJECT, "PROBE")
+        except PathNotServed:
+            registry.versions(PLACEHOLDER_SUBJECT)  # raises for a URL that is no registry's
+            return True
     except Cancelled:
         raise
-    except LogctlError as error:
-        return isinstance(error, PathNotServed) and error.code in (405, 501)
+    except LogctlError:
+        pass  # the refusal of the mode, or an error that the copy reports
     return False
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.wording import counted
@@ -26,17 +26,22 @@ from logctl.services.mirror.admin.verify_waiting import is_copying
 from logctl.services.mirror.model.repartitions import purged_partitions
 from logctl.wire import errors
 
+if TYPE_CHECKING:
+    from logctl.services.mirror.admin.record_schemas import SchemaIdCheck
+
 _NO_TOPIC_ID: Final = bytes(16)
 
 
 class VerifiedMirror(NamedTuple):
-    """What was read before the comparison. `bounds`: the source's logs when the verification began."""
+    """What was read before the comparison. `bounds`: the source's logs when the verification began.
+    `schema_ids`: None without --schemas, or why the registries could not be compared."""
 
     mirror: FoundMirror
     maps: CopyMaps
     bounds: Mapping[TopicPartition, LogBounds]
     copied_back: CopiedBack
     missing_offsets: Mapping[TopicPartition, Sequence[MissingOffset]]
+    schema_ids: SchemaIdCheck | LogctlError | None = None
 
 
 class _HeldTopic(NamedTuple):
@@ -194,6 +199,7 @@ class PartitionVerifier:
             assert copies is not None
             counts = compare_partition(originals, copies, copy.runs, copy.span, has_other_writers=self._is_failed_over)
             _add_counts(row, number, counts, copy.position.skipped)
+            self._check_schema_ids(row, copies, copy.span.target_end, lambda: report(copied[0]))
         if not self._is_failed_over and (stop := self._mirror.control.stop_of(partition)) is not None:
             lower(row, "incomplete", f"copying has stopped: {stop.problem}")
         else:
@@ -206,6 +212,16 @@ class PartitionVerifier:
         if partition in self._purged and row["problem"] is None:
             row["problem"] = f"offsets before {first} not compared: Kafka Streams has processed and purged them"
         return row
+
+    def _check_schema_ids(self, row: VerifiedCopy, log: FetchedLog, end: int, on_turn: Callable[[], None]) -> None:
+        check, span = self._verified.schema_ids, (log.held.first, min(end, log.held.end))
+        if isinstance(check, LogctlError):
+            lower(row, "partly-compared", f"the records' schema ids are not checked: {check.message}")
+        elif check is not None:
+            unresolved = check.of_partition(log.cluster, log.partition, span, row["topic"], log.timeout_s, on_turn)
+            if sentences := unresolved.sentences():
+                verdict: CopyVerdict = "differs" if unresolved.different else "incomplete"
+                lower(row, verdict, f"copied records cannot be decoded: {'; '.join(sentences)}")
 
     def _check_source_tail(
         self, row: VerifiedCopy, log: FetchedLog, copy: MappedCopy | None, copied: tuple[int, int]
