@@ -183,6 +183,8 @@ class Plugin(NamedTuple):
     topics: tuple[StateTopic, ...] = ()
     query_fields: tuple[QueryField, ...] = ()
     check: ServiceCheck | None = None
+    consequences: Mapping[str, str] = MappingProxyType({})
+    """By a kind of resource that is not the service's own, a function as in `ResourceKind.consequences`."""
     filter_backlogs: str = ""
     """(cluster, topics, backlogs, deadline) -> the backlogs of groups that are a fault."""
     amend_group_cause: str = ""

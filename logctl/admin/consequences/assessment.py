@@ -9,7 +9,7 @@ from logctl.admin.changes.consequence import NOTES_ONLY, Consequence, Severity, 
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.resource_kinds import resource_kind
 from logctl.admin.contexts.session import Session
-from logctl.admin.plugins import load
+from logctl.admin.plugins import load, plugins
 from logctl.client.deadline import Deadline
 from logctl.common.errors import LogctlError
 
@@ -23,7 +23,7 @@ def consequences_of(plan: Plan, session: Session, *, warnings_only: bool = False
     """Return the consequences, warnings first. What cannot be read is named as unknown, and never stops the change.
     The time that this takes does not count against the session's deadline."""
     kinds = [change.resource.kind for change in plan.changes] + [step.action.partition(".")[0] for step in plan.steps]
-    names = dict.fromkeys(name for kind in dict.fromkeys(kinds) for name in resource_kind(kind).consequences)
+    names = dict.fromkeys(name for kind in dict.fromkeys(kinds) for name in _assessor_names(kind))
     assessors: list[Assessor] = [load(name) for name in names if plan.steps]
     consequences = [
         consequence
@@ -33,6 +33,11 @@ def consequences_of(plan: Plan, session: Session, *, warnings_only: bool = False
         if not warnings_only or consequence.severity is Severity.WARNING
     ]
     return tuple(sorted(consequences, key=lambda consequence: -consequence.severity))
+
+
+def _assessor_names(kind: str) -> list[str]:
+    added = (plugin.consequences[kind] for plugin in plugins() if kind in plugin.consequences)
+    return [*resource_kind(kind).consequences, *added]
 
 
 def _assessed(assess: Assessor, plan: Plan, session: Session) -> Iterator[Consequence]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
 from logctl.client.admin.group_kinds import (
@@ -27,6 +28,8 @@ from logctl.wire.schema import Message
 _NOT_OF_THIS_KIND: Final = (errors.GROUP_ID_NOT_FOUND, errors.UNSUPPORTED_VERSION)
 """The second is the error of a cluster without the feature for this type of groups: it has no such groups."""
 _LEAVES: Final = -1
+_DESCRIBES_UNKNOWN_GROUPS: Final = 5
+"""The last version of DescribeGroups that answers for a group that does not exist."""
 _API_OF_KIND: Final = {SHARE: "AlterShareGroupOffsets", STREAMS: "StreamsGroupHeartbeat"}
 
 
@@ -112,6 +115,22 @@ def describe_classic(
         return (GroupResult(group.group_id, group.error_code, None, classic_group(group)) for group in response.groups)
 
     return coordinators.ask(groups, describe_classic_request, read, deadline, final=final)
+
+
+def group_operations(cluster: Cluster, group: str, deadline: Deadline) -> int:
+    """Return a bit for each operation that the user may do on the group, which need not exist; 0 if no broker reports
+    them. Each broker is asked, because a search for the coordinator would create __consumer_offsets."""
+    from logctl.wire.messages.describe_groups import DescribeGroupsRequest
+
+    request, client = DescribeGroupsRequest(groups=[group], include_authorized_operations=True), cluster.client
+    calls = [client.submit(cluster.address(node), request, _DESCRIBES_UNKNOWN_GROUPS) for node in cluster.brokers]
+    client.wait(calls, deadline)
+    operations = 0
+    for call in calls:
+        with suppress(Unreachable, DeadlineExceeded):
+            [described] = client.finish(call, deadline).groups
+            operations = max(operations, 0 if described.error_code else described.authorized_operations)
+    return operations
 
 
 def delete_group(coordinators: Coordinators, group: str, deadline: Deadline) -> LogctlError | None:

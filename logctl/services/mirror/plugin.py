@@ -68,6 +68,7 @@ PLUGIN = Plugin(
         ".mirror.admin.health:mirror_causes",
         cause_kinds=("mirror-stopped", "mirror-behind"),
     ),
+    consequences={"log": ".mirror.admin.trimmed_copies:of_trimmed_copies"},
     filter_backlogs=".mirror.admin.health:without_mirrored_groups",
     topics=(
         StateTopic(

@@ -11,7 +11,7 @@ TOPICS = (
     *("_private", "__audit", "a", "topic", "new.orders", "x.checkpoints.internal", "app-store-changelog", "A-b_c.9"),
 )
 GROUPS = (
-    *("billing", "console-consumer-7", "__probe", "a b", "a*", "[x]", "team/a", "group:g", "größe", "it's", "a|b"),
+    *("billing", "console-consumer-x", "__probe", "a b", "a*", "[x]", "team/a", "group:g", "größe", "it's", "a|b"),
     *("orders", "-y"),
 )
 _TOPIC_PATTERNS = ("*", "orders*", "*.*", "*cards", "_*", "?", "*status", "[a-o]*")

@@ -7,19 +7,23 @@ from typing import Final
 
 from logctl.admin.access.acl_rules import rule_of
 from logctl.client.admin.acls import describe_acls
+from logctl.client.admin.groups import group_operations
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.common.errors import AccessDenied, LogctlError, OperationFailed
+from logctl.services.mirror.admin.hidden_topics import hidden_topics
 from logctl.services.mirror.model.account import AccountClass, AccountItem, AccountKind, AccountReason, SourceAccount
 from logctl.services.mirror.model.account_rules import group_rule, topic_rule, with_items
 from logctl.services.mirror.model.acl_rules import is_deny, translate_acls
 from logctl.services.mirror.model.acls import failover_acls, read_acls
 from logctl.services.mirror.model.control import MirrorControl
 from logctl.services.mirror.model.definition import MirrorDefinition
-from logctl.wire.access_control import EVERY_NAME, AccessControlEntry, AclResource, PatternType
+from logctl.services.mirror.model.topic_records import stored_topics
+from logctl.wire.access_control import EVERY_NAME, AccessControlEntry, AclOperation, AclResource, PatternType
 from logctl.wire.addresses import java_spelling
 
 _HIDDEN_GROUPS: Final = "without Describe on the cluster, the source lists only the groups that the user may describe"
+_PROBED_GROUP: Final = "logctl-probe"
 
 
 def with_acls(
@@ -30,14 +34,18 @@ def with_acls(
     control: MirrorControl,
     deadline: Deadline,
 ) -> SourceAccount:
-    """Add the source's ACLs to the account of its topics and groups. Without a `target`, as in a dry run, every ACL
-    that the mirror would copy counts as copied."""
+    """Add the source's ACLs and the topics that they hide to the account. Without a `target`, as in a dry run, every
+    ACL that the mirror would copy counts as copied."""
     acls = describe_acls(source, "cannot list the ACLs", deadline)
     if isinstance(acls, LogctlError):
         if acls.kafka_name == "SECURITY_DISABLED":  # a cluster without an authorizer has no ACLs
             return account
-        hidden = {AccountKind.GROUP: _HIDDEN_GROUPS} if isinstance(acls, AccessDenied) else {}
-        return account._replace(unlisted={**hidden, **account.unlisted, AccountKind.ACL: acls.message})
+        may_hide = isinstance(acls, AccessDenied) and not _describes_every_group(source, deadline)
+        hidden = {AccountKind.GROUP: _HIDDEN_GROUPS} if may_hide else {}
+        return account._replace(unlisted={**hidden, **account.unlisted, AccountKind.ACL: acls.message}, may_deny=True)
+    known = {*stored_topics(control), *(item.name for item in account.items if item.kind is AccountKind.TOPIC)}
+    lists_all = AccountKind.TOPIC not in account.unlisted
+    account = with_items(account, hidden_topics(source, definition, acls, known, deadline, lists_all=lists_all))
     wanted: set[AccessControlEntry] = set()
     present = wanted
     if definition.copies_acls and acls:
@@ -49,6 +57,13 @@ def with_acls(
         except (AccessDenied, OperationFailed) as error:
             return account._replace(unlisted={**account.unlisted, AccountKind.ACL: error.message})
     return with_items(account, acl_items(definition, account, acls, wanted, present))
+
+
+def _describes_every_group(source: Cluster, deadline: Deadline) -> bool:
+    """Whether an ACL for group * allows Describe. Every right at once may also come from
+    allow.everyone.if.no.acl.found, which does not hold for the groups that have ACLs."""
+    operations = group_operations(source, _PROBED_GROUP, deadline.at_most(deadline.left_s / 4))
+    return bool(operations >> AclOperation.DESCRIBE & 1 and not operations >> AclOperation.DELETE & 1)
 
 
 def acl_items(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, Final, TypedDict
 
-from logctl.admin.listings.columns import DETAIL, USEFUL, plain
+from logctl.admin.listings.columns import DETAIL, USEFUL, count, plain
 from logctl.admin.listings.listing import Listing, OfCluster
 
 
@@ -23,6 +23,12 @@ class ListedAccountItem(TypedDict):
     needs_decision: Annotated[bool, "whether `mirror failover` refuses until --leave names the item"]
     group_type: Annotated[str | None, "classic, consumer, share, streams, or another protocol, such as connect"]
     uncopied_topics: Annotated[list[str], "the topics that are not copied, and in which the group has offsets"]
+    deleted_records: Annotated[
+        int,
+        "upper limit of a topic's copied records that were deleted on the target while the source has them; of a "
+        "group, those that the group has yet to read",
+    ]
+    other_mirror: Annotated[str | None, "another mirror of the same source that copies the item"]
 
 
 class AccountCounts(TypedDict):
@@ -76,6 +82,8 @@ SOURCE_ACCOUNT: Final = Listing(
         plain("UNCOPIED-TOPICS", "uncopied_topics", wide=True),
         plain("PROBLEM", "problem", wide=True, prose=True),
         plain("ADVICE", "advice", wide=True, prose=True),
+        count("DELETED-RECORDS", "deleted_records", wide=True),
+        plain("OTHER-MIRROR", "other_mirror", wide=True),
     ),
     also=AccountFacts,
 )

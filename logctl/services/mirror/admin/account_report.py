@@ -11,6 +11,7 @@ from logctl.admin.wording import counted, listed
 from logctl.client.deadline import now_ms
 from logctl.services.mirror.admin.account_listing import AccountCounts, AccountSummary, ListedAccount, ListedAccountItem
 from logctl.services.mirror.model.account import AccountClass, AccountItem, AccountKind, AccountReason, SourceAccount
+from logctl.services.mirror.model.instance_status import EARLIER_RELEASE
 
 _SHOWN_NAMES: Final = 20
 _SHOWN_ACLS: Final = 3
@@ -22,6 +23,9 @@ _NOUNS: Final = {kind: kind.value for kind in AccountKind} | {
     AccountKind.SUBJECT: "schema subject",
 }
 _BY_STATE: Final = "copy them with `logctl state export --kind {}` and `logctl state apply`"
+_UNSEEN_DENY: Final = (
+    "the source's ACLs cannot be read, so topics or groups that a DENY hides from the user are unknown"
+)
 _IN_OTHER_TOPICS: Final = "offsets in topics that are not mirrored"
 _REASONS: Final[Mapping[AccountReason | tuple[AccountReason, AccountKind], tuple[str, str]]] = {
     AccountReason.INTERNAL: ("internal to Kafka or to a mirror, and valid on one cluster only", ""),
@@ -56,8 +60,14 @@ _REASONS: Final[Mapping[AccountReason | tuple[AccountReason, AccountKind], tuple
         "set the passwords on the target with `logctl user create`",
     ),
     (AccountReason.NOT_SUPPORTED, AccountKind.QUOTA): ("a mirror copies no quotas", _BY_STATE.format("quotas")),
-    AccountReason.AFTER_FAILOVER: ("new on the source since the failover", "start a new mirror for these names"),
-    AccountReason.NOT_YET: ("new since the mirror's last check of the source", "`logctl mirror run` copies them"),
+    AccountReason.AFTER_FAILOVER: ("not copied by the time of the failover", "start a new mirror for these names"),
+    AccountReason.HIDDEN: ("hidden by ACLs", "change the ACLs, or exclude the name"),
+    AccountReason.UNREAD_DELETED: (
+        "has yet to read records that were deleted on the target, and would skip them there",
+        "let the group read them on the source first",
+    ),
+    AccountReason.EARLIER_RELEASE: EARLIER_RELEASE,
+    AccountReason.NOT_YET: ("not found by the mirror's last check of the source", "`logctl mirror run` copies them"),
     AccountReason.STOPPED: ("copying has stopped", "`logctl mirror status` shows the remedy"),
     AccountReason.NOT_MOVED: ("the offsets are not on the target", "`logctl mirror groups` shows the cause"),
     AccountReason.UNREADABLE: ("the offsets cannot be read", "the user needs Describe on the group and its topics"),
@@ -90,6 +100,25 @@ def counted_items(items: Sequence[AccountItem]) -> str:
     return " and ".join(counted(count, _NOUNS[kind]) for kind, count in Counter(item.kind for item in items).items())
 
 
+def deleted_records(topics: Sequence[AccountItem]) -> str:
+    """'up to 12 records'."""
+    return f"up to {counted(sum(item.deleted_records for item in topics), 'record')}"
+
+
+def deletion_sentence(topics: Sequence[AccountItem]) -> str:
+    """`topics`: some of `SourceAccount.with_deletions`."""
+    cause = " by the copy's retention" if all(item.is_by_retention for item in topics) else ""
+    return (
+        f"the source cluster has {deleted_records(topics)} of {named_items(topics, 5)} that the target deleted{cause}"
+    )
+
+
+def unseen_deny_warnings(account: SourceAccount) -> list[str]:
+    """Empty also if both lists are already called incomplete."""
+    is_said = AccountKind.TOPIC in account.unlisted and AccountKind.GROUP in account.unlisted
+    return [_UNSEEN_DENY] if account.may_deny and not is_said else []
+
+
 # -- text --------------------------------------------------------------------------------------------------------------
 
 
@@ -100,7 +129,11 @@ def account_lines(account: SourceAccount, all_items: str | None) -> list[str]:
     if account.stored_ms is not None:
         heading += f", as the mirror stored it {duration_text(max(0, now_ms() - account.stored_ms))} ago"
     groups = _named_groups(account)
-    lines = [*_count_lines(account), *(_item_line(*group) for group in groups[:_SHOWN_LINES])]
+    lines = [
+        *_count_lines(account),
+        *unseen_deny_warnings(account),
+        *(_item_line(*group) for group in groups[:_SHOWN_LINES]),
+    ]
     if account.omitted_missing:
         lines.append(f"left behind with data: {account.omitted_missing:,} more, whose names were too many to store")
     limits = (len(items) > (_SHOWN_ACLS if items[0].kind is AccountKind.ACL else _SHOWN_NAMES) for *_, items in groups)
@@ -110,14 +143,18 @@ def account_lines(account: SourceAccount, all_items: str | None) -> list[str]:
 
 
 def account_warnings(account: SourceAccount) -> list[str]:
-    """What a failover leaves although no --leave names it: the groups that read mirrored topics and are excluded, and
-    the topics and groups that cannot be listed."""
+    """What a failover leaves although no --leave names it: the groups that read mirrored topics and are excluded, the
+    topics and groups that cannot be listed, and the records that were deleted on the target."""
     warnings = [
         f"the source cluster may have further {_NOUNS[kind]}s: {account.unlisted[kind]}"
         for kind in (AccountKind.TOPIC, AccountKind.GROUP)
         if kind in account.unlisted
     ]
-    if groups := [item for item in account.items if item.reason is AccountReason.RULE and item.reads_mirrored_topics]:
+    warnings += unseen_deny_warnings(account)
+    if topics := account.with_deletions():
+        warnings.append(deletion_sentence(topics))
+    excluded = (item for item in account.items if item.reason is AccountReason.RULE and not item.other_mirror)
+    if groups := [item for item in excluded if item.reads_mirrored_topics]:
         warnings.append(
             f"offsets in mirrored topics are not moved for {named_items(groups)} ({groups[0].detail}); on the target "
             "cluster, such a group starts as its auto.offset.reset says"
@@ -135,8 +172,15 @@ def undecided_warning(account: SourceAccount) -> str:
 
 def loss_with_account(records: str, account: SourceAccount) -> str:
     """Complete a count of the mirrored topics' lost records, such as '0 records', with what the count leaves out."""
-    if items := [item for item in account.missing() if item.needs_decision or item.kind is AccountKind.GROUP]:
-        return f"the data of {counted_items(items)} left behind, and {records} of the mirrored topics"
+    missing = (item for item in account.missing() if item.reason is not AccountReason.UNREAD_DELETED)
+    items, topics = (
+        [item for item in missing if item.needs_decision or item.kind is AccountKind.GROUP],
+        account.with_deletions(),
+    )
+    phrases = [f"the data of {counted_items(items)} left behind"] if items else []
+    phrases += [f"{deleted_records(topics)} deleted on the target"] if topics else []
+    if phrases:
+        return f"{', '.join(phrases)}, and {records} of the mirrored topics{' not yet copied' * bool(topics)}"
     is_partial = AccountKind.TOPIC in account.unlisted or account.omitted_missing > 0
     is_partial |= any(item.reason is AccountReason.LEFT_AT_FAILOVER for item in account.items)
     return f"{records} of the mirrored topics" if is_partial else records
@@ -145,12 +189,14 @@ def loss_with_account(records: str, account: SourceAccount) -> str:
 def left_out_sentence(account: SourceAccount) -> str:
     """What a completed failover has not copied, apart from excluded and internal items; empty if nothing."""
     left = [item for item in account.items if item.reason is AccountReason.LEFT_AT_FAILOVER or item.is_missing]
+    left = [item for item in left if not item.deleted_records or item.uncopied_topics]
+    deleted = f"{deleted_records(topics)} deleted on the target" if (topics := account.with_deletions()) else ""
     others = [
         item
         for item in account.items
         if item.account_class is AccountClass.LEFT_BEHIND and item.kind not in (AccountKind.TOPIC, AccountKind.GROUP)
     ]
-    phrases = ", and ".join(filter(None, (named_items(left, 5), counted_items(others))))
+    phrases = ", and ".join(filter(None, (named_items(left, 5), deleted, counted_items(others))))
     return f"left on the source cluster: {phrases}" if phrases else ""
 
 
@@ -183,6 +229,15 @@ def _named_groups(account: SourceAccount) -> list[tuple[str, str, list[AccountIt
 
 
 def _label_and_sentence(item: AccountItem) -> tuple[str, str]:
+    if item.other_mirror:
+        return f"copied by mirror {item.other_mirror}", f"`logctl mirror verify {item.other_mirror}` compares them"
+    if item.deleted_records and item.reason is None and item.kind is AccountKind.TOPIC:
+        cause = "the copy's retention" if item.is_by_retention else "a trim or an earlier retention setting"
+        return "only on the source", f"deleted on the target by {cause}"
+    if item.deleted_records and item.reason is AccountReason.LEFT_AT_FAILOVER:
+        return "accepted by the operator", "skips the records that were deleted on the target"
+    if item.reason is AccountReason.UNREAD_DELETED:
+        return "needs a decision", "; ".join(explanation(item))
     if item.account_class is AccountClass.LEFT_BEHIND:
         contents = "records" if item.kind is AccountKind.TOPIC else "offsets"
         label = "not copied yet" if item.reason is AccountReason.NOT_YET else "left behind"
@@ -200,6 +255,8 @@ def _label_and_sentence(item: AccountItem) -> tuple[str, str]:
 
 def _item_line(label: str, sentence: str, items: Sequence[AccountItem]) -> str:
     topics = sorted({topic for item in items for topic in item.uncopied_topics})
+    if items[0].deleted_records and items[0].reason is None and items[0].kind is AccountKind.TOPIC:
+        label += f", {deleted_records(items)}"
     return f"{label}: {named_items(items)}: {sentence}" + (f" (not copied: {listed(topics, 5)})" if topics else "")
 
 
@@ -255,4 +312,6 @@ def listed_item(item: AccountItem) -> ListedAccountItem:
         needs_decision=item.needs_decision,
         group_type=item.group_type,
         uncopied_topics=list(item.uncopied_topics),
+        deleted_records=item.deleted_records,
+        other_mirror=item.other_mirror,
     )

@@ -201,7 +201,8 @@ def failover(
         tuple[str, ...],
         Argument(
             "Fail over without this topic or group that the mirror leaves behind, such as topic:_schemas or "
-            "'group:console-*'.",
+            "'group:console-*'. "
+            "A group that has yet to read records deleted on the target is moved past them.",
             "KIND:NAME",
         ),
     ] = (),

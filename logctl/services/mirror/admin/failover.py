@@ -17,7 +17,7 @@ from logctl.common.durations import parse_duration_s
 from logctl.common.errors import DeadlineExceeded, Unreachable, UsageError
 from logctl.services.mirror.admin.account import mirror_account
 from logctl.services.mirror.admin.account_report import account_lines, account_warnings
-from logctl.services.mirror.admin.catch_up import FOLLOW_HINT, CatchUp, FailoverRefused
+from logctl.services.mirror.admin.catch_up import CatchUp, FailoverRefused, follow_hint
 from logctl.services.mirror.admin.finding import FoundMirror, find_mirror, kept_source, read_mirror
 from logctl.services.mirror.admin.group_handover import handover_plans
 from logctl.services.mirror.admin.groups import by_group, group_exceptions, group_loss, is_movable
@@ -111,7 +111,7 @@ class FailOverMirror(NamedTuple):
             catch_up = CatchUp(reading, session, mirror)
             warnings += [*catch_up.check(deadline).warnings, *mirror_problems(mirror.control)]
             if changed := wait_for_last_changes(session, reading.cluster, mirror.definition):
-                raise catch_up.refusal(changed, FOLLOW_HINT)
+                raise catch_up.refusal(changed, follow_hint(mirror.control))
             mirror = read_mirror(target, name, deadline)
         if mirror.definition.copies_schemas and stage is FailoverStage.ACTIVE:
             from logctl.services.mirror.admin.record_schemas import schema_warnings

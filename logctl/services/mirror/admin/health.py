@@ -41,6 +41,7 @@ class MirrorCode(Enum):
     NEAR_RETENTION = auto()
     BEHIND = auto()
     LEFT_BEHIND = auto()
+    DELETED = auto()
     SETTING_WAITS = auto()
     PROBLEM = auto()
 
@@ -52,6 +53,7 @@ _EVENTS: Final[Mapping[Enum | None, tuple[Kind, str]]] = {
     MirrorCode.NEAR_RETENTION: ("mirror-behind", "is near the source's retention"),
     MirrorCode.BEHIND: ("mirror-behind", "is behind"),
     MirrorCode.LEFT_BEHIND: ("service-problem", "leaves selected data behind"),
+    MirrorCode.DELETED: ("service-problem", "has lost copied records"),
     MirrorCode.SETTING_WAITS: ("service-problem", "awaits a decision on a setting"),
     MirrorCode.PROBLEM: ("service-problem", "has a problem"),
 }
@@ -114,6 +116,8 @@ def _finding(name: str, sentence: str, hint: str, code: MirrorCode = MirrorCode.
 
 def findings_of_mirror(control: MirrorControl, retention_ms: Mapping[str, int], time_ms: int) -> list[HealthFinding]:
     """Of a mirror that has not failed over. `retention_ms`: by source topic. Pure."""
+    from logctl.services.mirror.model.instance_status import earlier_release_problem
+
     name = control.name
     running = [status for status in control.instances.values() if status.is_running(time_ms)]
     findings = [] if running else [_not_running(name, control.instances.values(), time_ms)]
@@ -125,8 +129,10 @@ def findings_of_mirror(control: MirrorControl, retention_ms: Mapping[str, int], 
         findings.append(_finding(name, sentence, hint, MirrorCode.CLUSTER_AWAY))
     findings += [*_stop_findings(control), *_setting_findings(control)]
     findings += _delay_findings(name, _delays_ms(control, time_ms), retention_ms)
-    findings += _left_behind_findings(control)
+    findings += [*_left_behind_findings(control), *_deletion_findings(control)]
     problems = dict.fromkeys(problem for status in running for problem in status.problems)
+    if earlier := earlier_release_problem(running, time_ms):
+        findings.append(_finding(name, earlier.problem, earlier.advice)._replace(severity=FindingSeverity.INFO))
     return findings + [_finding(name, f"{area}: {problem}", advice) for area, problem, advice in problems]
 
 
@@ -164,7 +170,8 @@ def _left_behind_findings(control: MirrorControl) -> Iterator[HealthFinding]:
     from logctl.services.mirror.model.account_records import stored_account
 
     account = stored_account(control)
-    if account is None or not (items := account.undecided()):
+    items = [item for item in account.undecided() if item.reason is not AccountReason.UNREAD_DELETED] if account else []
+    if not items:
         return
     sentence = f"the mirror does not copy the selected {named_items(items, 5)}, so the target lacks records or offsets"
     hint = (
@@ -174,6 +181,22 @@ def _left_behind_findings(control: MirrorControl) -> Iterator[HealthFinding]:
     finding = _finding(control.name, sentence, hint, MirrorCode.LEFT_BEHIND)
     is_harmless = all(item.reason is AccountReason.RESERVED_NAME for item in items)
     yield finding._replace(severity=FindingSeverity.INFO) if is_harmless else finding
+
+
+def _deletion_findings(control: MirrorControl) -> Iterator[HealthFinding]:
+    """By the stored account. The copy's own retention is no fault, unless a group has yet to read the records."""
+    from logctl.services.mirror.admin.account_report import deletion_sentence, named_items
+    from logctl.services.mirror.model.account_records import stored_account
+
+    account = stored_account(control)
+    if account is None or not (topics := account.with_deletions()):
+        return
+    groups = [item for item in account.undecided() if item.deleted_records]
+    sentence = deletion_sentence(topics) + (f"; not yet read by {named_items(groups, 5)}" if groups else "")
+    hint = "a failover loses these records; to copy a topic again, delete its copy, and run `logctl mirror resume`"
+    finding = _finding(control.name, sentence, hint, MirrorCode.DELETED)
+    is_intended = not groups and all(item.is_by_retention for item in topics)
+    yield finding._replace(severity=FindingSeverity.INFO) if is_intended else finding
 
 
 def _setting_findings(control: MirrorControl) -> Iterator[HealthFinding]:
@@ -256,7 +279,7 @@ def mirror_causes(unexplained: Unexplained) -> Iterator[Cause]:
 def _remedies(name: str, findings: Sequence[HealthFinding]) -> list[Remedy]:
     if findings[0].code is MirrorCode.PROBLEM:
         return [read_remedy("list the mirrors", ["mirror", "list"])]
-    if findings[0].code is MirrorCode.LEFT_BEHIND:
+    if findings[0].code in (MirrorCode.LEFT_BEHIND, MirrorCode.DELETED):
         return [read_remedy("show the account of the source", ["mirror", "account", name])]
     remedies = [read_remedy("show the mirror's status", ["mirror", "status", name])]
     if topics := list(dict.fromkeys(finding.topic for finding in findings if finding.topic)):

@@ -135,7 +135,13 @@ def _copy_remedies(session: Session, definition: MirrorDefinition, items: Sequen
         )
         command = run_command_line(wider, _target_name(session))
         remedies.append(f"to copy {named_items([*topics, *groups], 3)}, first run `{command}`")
-    reasons = (AccountReason.PREFIXED_COPY, AccountReason.ACTIVE_ON_TARGET, AccountReason.NOT_SUPPORTED)
+    reasons = (
+        AccountReason.PREFIXED_COPY,
+        AccountReason.ACTIVE_ON_TARGET,
+        AccountReason.NOT_SUPPORTED,
+        AccountReason.HIDDEN,
+        AccountReason.UNREAD_DELETED,
+    )
     alike: dict[str, list[AccountItem]] = {}
     for item in items:
         if item.reason in reasons:

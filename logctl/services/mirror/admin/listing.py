@@ -40,7 +40,7 @@ class ListedMirror(TypedDict):
     left_behind: Annotated[
         int | None,
         "number of selected topics and groups with records or offsets that the mirror does not copy, by its stored "
-        "account; null if the mirror has stored no account",
+        "account; null if the mirror has stored no account, or runs an earlier release",
     ]
     undecided: Annotated[list[str], "the values of --leave that `mirror failover` needs, by the stored account"]
     account: Annotated[str | None, "the stored account of the source cluster, as the text of `mirror status`"]
@@ -160,7 +160,7 @@ MIRRORS: Final = Listing(
         Column("PROBLEMS", lambda item: "; ".join(item["problems"]) or None, prose=True),
         Column(
             "LEFT-BEHIND",
-            lambda item: count_text(item.get("left_behind")),
+            lambda item: "unknown" if item.get("left_behind") is None else count_text(item["left_behind"]),
             number=True,
             value=lambda item: item.get("left_behind"),
         ),

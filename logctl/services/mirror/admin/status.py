@@ -43,11 +43,11 @@ from logctl.services.mirror.admin.partition_progress import (
 )
 from logctl.services.mirror.admin.setting_reports import copy_settings, own_setting_lines, waiting_lines
 from logctl.services.mirror.admin.states import FailoverStage, failover_stage
-from logctl.services.mirror.model.account import SourceAccount
+from logctl.services.mirror.model.account import AccountKind, AccountReason, SourceAccount
 from logctl.services.mirror.model.control import ACCEPTED_ADVICE, MirrorControl, is_accepted
 from logctl.services.mirror.model.control_json import UnreadableControl
 from logctl.services.mirror.model.copy_settings import CopySettings
-from logctl.services.mirror.model.instance_status import MirrorProblem, PartitionStatus
+from logctl.services.mirror.model.instance_status import MirrorProblem, PartitionStatus, earlier_release_problem
 from logctl.services.mirror.model.mirror_maker_records import unwritten_notes
 from logctl.services.mirror.model.positions import read_positions
 from logctl.services.mirror.model.progress import CopyPosition, PartitionStop, StopCause
@@ -256,7 +256,8 @@ def mirror_problems(control: MirrorControl) -> list[str]:
         incomplete = f"the failover is incomplete: repeat `logctl mirror failover {control.name}`"
         return [] if stage is FailoverStage.COMPLETE else [incomplete]
     problems = [f"the {status.away} cluster does not answer" for status in running if status.away]
-    problems += ["; ".join(filter(None, (one.problem, one.advice))) for one in _reported_problems(control)]
+    reported = filter(None, (*_reported_problems(control), earlier_release_problem(running, now_ms())))
+    problems += ["; ".join(filter(None, (one.problem, one.advice))) for one in reported]
     return list(dict.fromkeys(problems))
 
 
@@ -287,6 +288,7 @@ def _listed(session: Session, figures: _MirrorFigures) -> ListedMirror:
     (name, definition, control), rows, running = figures.mirror, figures.rows(), figures.running
     current = _with_source(rows) if figures.state == "running" else []
     account = mirror_account(session, figures.mirror, None)
+    is_known = account.stored_ms is not None and earlier_release_problem(running, now_ms()) is None
     return {
         "name": name,
         "source": definition.source,
@@ -304,7 +306,7 @@ def _listed(session: Session, figures: _MirrorFigures) -> ListedMirror:
         "failed_over_ms": control.phase.failed_over_ms,
         "reverses": definition.reverses,
         "problems": [*mirror_problems(control), *waiting_lines(control)],
-        "left_behind": None if account.stored_ms is None else len(account.undecided()) + account.omitted_missing,
+        "left_behind": len(account.undecided()) + account.omitted_missing if is_known else None,
         "undecided": [item.label for item in account.to_leave()],
         "account": "\n".join([*account.pattern_warnings, *account_lines(account, f"`logctl mirror account {name}`")]),
     }
@@ -348,13 +350,14 @@ def mirror_status(
             else:
                 errors[each] = error
             continue
-        rows = figures.rows()
+        others = {item.key for item in account.items if item.reason is AccountReason.OTHER_MIRROR}
+        rows = [row for row in figures.rows() if (AccountKind.TOPIC, row["topic"]) not in others]
         topics.update(topic for topic, _ in figures.partitions())
         has_failed |= bool(_reported_problems(figures.mirror.control))
         errors.update((f"{each}/{topic}", error) for topic, error in figures.failures.items())
         items += rows if by_partition else _by_topic(rows)
         accounts.append(account_document(account, each))
-        for line in _notes(figures, rows, account):
+        for line in _notes(figures, rows, account, patterns):
             session.front_end.note(line)
     if not errors:
         report_listed(patterns, topics, "mirrored topic", session.front_end.warn if items else lambda sentence: None)
@@ -368,14 +371,21 @@ def mirror_status(
     return view._replace(outcome="failed" if has_failed else "ok", empty=empty)
 
 
-def _notes(figures: _MirrorFigures, rows: Sequence[ListedMirrorTopic], account: SourceAccount) -> list[str]:
+def _notes(
+    figures: _MirrorFigures, rows: Sequence[ListedMirrorTopic], account: SourceAccount, patterns: Sequence[str]
+) -> list[str]:
     """The state of the mirror, its loss at a failover, its problems, the first stop of each topic, and the account."""
     name, failed_over_ms = figures.mirror.name, figures.mirror.control.phase.failed_over_ms
     state = f"runs with {counted(len(figures.running), 'instance')}" if figures.running else "has no running instance"
     if failed_over_ms is not None:
         state = f"failed over at {time_text(failed_over_ms)}"
     present = [row for row in _with_source(rows) if row["topic"] not in figures.deleted_topics]
-    loss = f"; {_loss(_summed(present), failed_over_ms is not None, account)}" if present else ""
+    scope = f"for --topic {listed(patterns)} only, " if patterns else ""
+    items = (
+        item for item in account.items if item.kind is not AccountKind.TOPIC or matches(item.name, patterns or ("*",))
+    )
+    claimed = account._replace(items=tuple(items))
+    loss = f"; {scope}{_loss(_summed(present), failed_over_ms is not None, claimed)}" if present else ""
     if loss and any(row["cause"] == StopCause.RECORDS_LEFT_OUT.value for row in rows):
         loss += "; the target also lacks older records, from before the offsets at which this mirror started"
     notes = [f"mirror {name} {state}{loss}"]

@@ -16,16 +16,23 @@ from logctl.client.positions import TopicPartition, by_topic
 from logctl.common.errors import LogctlError
 from logctl.common.patterns import is_pattern, matches, require_matches
 from logctl.services.mirror.admin.account import mirror_account
-from logctl.services.mirror.admin.account_report import account_document, account_lines, explanation, named_items
+from logctl.services.mirror.admin.account_report import (
+    account_document,
+    account_lines,
+    deletion_sentence,
+    explanation,
+    named_items,
+)
 from logctl.services.mirror.admin.client_effects import client_effects
 from logctl.services.mirror.admin.finding import FoundMirror, find_mirror, open_source
+from logctl.services.mirror.admin.hidden_topics import may_match
 from logctl.services.mirror.admin.partition_progress import SourceLogs, known_partitions, read_source_logs, with_purges
 from logctl.services.mirror.admin.verify_groups import GroupCheck, MissingOffset
 from logctl.services.mirror.admin.verify_listing import VERIFIED_COPIES, CopyVerdict, VerifiedCopy, not_compared
 from logctl.services.mirror.admin.verify_partitions import PartitionVerifier, VerifiedMirror, empty_row, lower
 from logctl.services.mirror.admin.verify_spans import CopyMaps
 from logctl.services.mirror.admin.verify_tails import CopiedBack, read_copied_back
-from logctl.services.mirror.admin.verify_verdict import outcome_of, summed, whole_verdict, worst
+from logctl.services.mirror.admin.verify_verdict import outcome_of, summed, uncompared_reasons, whole_verdict, worst
 from logctl.services.mirror.admin.verify_waiting import is_copying, wait_for_mirror
 from logctl.services.mirror.model.account import AccountItem, AccountKind, AccountReason, SourceAccount
 from logctl.services.mirror.model.account_records import left_items
@@ -103,6 +110,7 @@ def _verify(
     verified = VerifiedMirror(mirror, maps, bounds, back, offsets)
     verifier = PartitionVerifier(source, session, verified, show, sum(map(len, topics.values())))
     rows = {topic: verifier.verify_topic(topic, numbers) for topic, numbers in topics.items()}
+    account = _judge_deletions(session, opened, mirror, account, rows)
     judged = _judged(account, patterns, rows, groups, back)
     names = patterns or mirror.definition.topics
     if not any(map(is_pattern, names)) and topics.keys() >= set(names):  # no selected topic can be hidden
@@ -112,6 +120,25 @@ def _verify(
     rows |= _uncompared_rows(mirror, judged, [offset for offset in missing if offset.partition[0] not in topics])
     failures = {**groups.failures, **verifier.failures}
     return _Verification(dict(sorted(rows.items())), account, judged, len(groups.compared), failures)
+
+
+def _judge_deletions(
+    session: Session,
+    opened: Session,
+    mirror: FoundMirror,
+    account: SourceAccount,
+    rows: Mapping[str, Sequence[VerifiedCopy]],
+) -> SourceAccount:
+    """Lower the rows whose records the target has deleted, unless the copy's retention explains that. Returns the
+    account, which is read again if it is older than a deletion."""
+    deleted = [row for of_topic in rows.values() for row in of_topic if row["expired_on_target"]]
+    if {row["topic"] for row in deleted} - {item.name for item in account.with_deletions()}:
+        session.deadline.renew()
+        account = mirror_account(session, mirror, opened)
+    explained = {item.name for item in account.with_deletions() if item.is_by_retention}
+    for row in (row for row in deleted if row["topic"] not in explained):
+        lower(row, "incomplete", f"{uncompared_reasons(row)}; the copy's retention settings do not explain that")
+    return account
 
 
 def _uncompared_rows(
@@ -159,6 +186,10 @@ def _judged(
         is_topic = item.kind is AccountKind.TOPIC
         if item.reason is AccountReason.AFTER_FAILOVER and is_topic and item.name in back.topics:
             return False
+        if item.reason is AccountReason.HIDDEN and is_pattern(item.name) and patterns:
+            return may_match(item.name.removesuffix("*"), patterns)
+        if item.reason is AccountReason.UNREAD_DELETED:
+            return item.name in groups.compared
         if is_topic:
             return item.name not in compared and (not patterns or matches(item.name, patterns))
         if item.reason is AccountReason.TOPICS_LEFT_BEHIND:
@@ -181,6 +212,10 @@ def _notes(
     parts += [f"the target lacks offsets of {listed(unmoved, 10)}"] if unmoved else []
     if missing := verified.judged.missing():
         parts.append(f"left behind: {named_items(missing, 5)}")
+    if topics := [item for item in verified.account.with_deletions() if item.name in verified.rows]:
+        parts.append(deletion_sentence(topics))
+    if others := [item for item in verified.judged.items if item.reason is AccountReason.OTHER_MIRROR]:
+        parts.append(f"not compared, because another mirror copies them: {named_items(others, 5)}")
     hidden = [f"{kind}s" for kind in (AccountKind.TOPIC, AccountKind.GROUP) if kind in verified.judged.unlisted]
     parts += [f"the source may have further {' and '.join(hidden)}, which it did not list"] if hidden else []
     yield from account_lines(verified.account, f"`logctl mirror account {mirror.name}`")

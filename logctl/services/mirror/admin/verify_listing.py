@@ -37,8 +37,8 @@ class VerifiedCopy(TypedDict):
     verdict: Annotated[
         CopyVerdict,
         "result of comparing source and target: equal, differs, unknown (an error prevented the comparison), "
-        "incomplete (records or group offsets are not copied) or partly-compared (no difference, but some records "
-        "could not be compared)",
+        "incomplete (records or group offsets are not copied, or were deleted on the target) or partly-compared "
+        "(no difference, but some records could not be compared)",
     ]
     equal: Annotated[int, "number of records that are equal on source and target"]
     different: Annotated[

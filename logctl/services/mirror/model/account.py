@@ -29,11 +29,12 @@ class AccountClass(StrEnum):
 
 
 class AccountReason(StrEnum):
-    """Why an item is not copied. The first three are the operator's rules."""
+    """Why an item is not copied. The first four are the operator's choices."""
 
     RULE = "rule"
     TOPICS_EXCLUDED = "topics_excluded"
     LEFT_AT_FAILOVER = "left_at_failover"
+    OTHER_MIRROR = "other_mirror"
 
     INTERNAL = "internal"
     """Kafka's own topics, and the topics and groups of logctl's mirrors."""
@@ -50,15 +51,31 @@ class AccountReason(StrEnum):
     NOT_REQUESTED = "not_requested"
     NOT_SUPPORTED = "not_supported"
     AFTER_FAILOVER = "after_failover"
+    HIDDEN = "hidden"
+    """ACLs hide the name or the prefix from the user."""
+    UNREAD_DELETED = "unread_deleted"
+    """The group has yet to read records that were deleted on the target."""
 
     NOT_YET = "not_yet"
+    EARLIER_RELEASE = "earlier_release"
     STOPPED = "stopped"
     NOT_MOVED = "not_moved"
     UNREADABLE = "unreadable"
 
 
-_RULES: Final = (AccountReason.RULE, AccountReason.TOPICS_EXCLUDED, AccountReason.LEFT_AT_FAILOVER)
-_OUTSTANDING: Final = (AccountReason.NOT_YET, AccountReason.STOPPED, AccountReason.NOT_MOVED, AccountReason.UNREADABLE)
+_RULES: Final = (
+    AccountReason.RULE,
+    AccountReason.TOPICS_EXCLUDED,
+    AccountReason.LEFT_AT_FAILOVER,
+    AccountReason.OTHER_MIRROR,
+)
+_OUTSTANDING: Final = (
+    AccountReason.NOT_YET,
+    AccountReason.EARLIER_RELEASE,
+    AccountReason.STOPPED,
+    AccountReason.NOT_MOVED,
+    AccountReason.UNREADABLE,
+)
 
 ItemKey = tuple[AccountKind, str]
 
@@ -70,7 +87,11 @@ class AccountItem(NamedTuple):
 
     Of a group: `group_type` is classic, consumer, share, streams, or another protocol's name, such as connect. The
     group has offsets in the `uncopied_topics`, and in mirrored topics if it `reads_mirrored_topics`. `next_reason`
-    applies once the uncopied topics are decided."""
+    applies once the uncopied topics are decided.
+
+    `deleted_records`: an upper limit of the copied records that only the source still has; of a group, those that it
+    has yet to read. `is_by_retention`: the copy's retention explains their deletion. `other_mirror` copies the item
+    from the same source to the same name."""
 
     kind: AccountKind
     name: str
@@ -82,6 +103,9 @@ class AccountItem(NamedTuple):
     uncopied_topics: tuple[str, ...] = ()
     reads_mirrored_topics: bool = False
     next_reason: AccountReason | None = None
+    deleted_records: int = 0
+    is_by_retention: bool = False
+    other_mirror: str | None = None
 
     @property
     def key(self) -> ItemKey:
@@ -116,6 +140,8 @@ class AccountItem(NamedTuple):
     @property
     def is_named(self) -> bool:
         """Whether reports name the item, and do not only count it."""
+        if self.deleted_records or self.other_mirror:
+            return True
         if self.reason is AccountReason.RULE:
             return self.reads_mirrored_topics
         return bool(self.uncopied_topics) if self.reason is None else self.reason is not AccountReason.INTERNAL
@@ -131,7 +157,8 @@ class SourceAccount(NamedTuple):
 
     `stored_ms` is None if the source was read just now. A stored account has only the items that reports name;
     `omitted` counts the others, and `omitted_missing` those of them that are missing. `pattern_warnings` name the
-    patterns that match nothing, or that may be meant as regular expressions."""
+    patterns that match nothing, or that may be meant as regular expressions. `may_deny`: the source's ACLs cannot be
+    read, so a DENY may hide names although the user may otherwise describe all."""
 
     items: tuple[AccountItem, ...]
     unlisted: Mapping[AccountKind, str] = MappingProxyType({})
@@ -139,6 +166,7 @@ class SourceAccount(NamedTuple):
     omitted: Mapping[tuple[AccountKind, AccountClass], int] = MappingProxyType({})
     omitted_missing: int = 0
     pattern_warnings: tuple[str, ...] = ()
+    may_deny: bool = False
 
     def counts(self) -> Counter[tuple[AccountKind, AccountClass]]:
         return Counter((item.kind, item.account_class) for item in self.items) + Counter(self.omitted)
@@ -148,11 +176,21 @@ class SourceAccount(NamedTuple):
         return [item for item in self.items if item.is_missing]
 
     def by_importance(self) -> list[AccountItem]:
-        """The items that need a decision, the other missing items, the operator's decisions, and the rest."""
+        """The items that need a decision, the other missing data, the operator's decisions, and the rest."""
         left = AccountReason.LEFT_AT_FAILOVER
         return sorted(
-            self.items, key=lambda item: (not item.needs_decision, not item.is_missing, item.reason is not left)
+            self.items,
+            key=lambda item: (
+                not item.needs_decision,
+                not item.is_missing,
+                not item.deleted_records,
+                item.reason is not left,
+            ),
         )
+
+    def with_deletions(self) -> list[AccountItem]:
+        """The topics of which the target has deleted records that the source still has."""
+        return [item for item in self.items if item.kind is AccountKind.TOPIC and item.deleted_records]
 
     def mirrored_topics(self) -> set[str]:
         return {item.name for item in self.items if item.kind is AccountKind.TOPIC and item.is_mirrored}

@@ -5,17 +5,23 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from types import MappingProxyType
 
-from logctl.client.deadline import Deadline
+from logctl.client.deadline import Deadline, now_ms
+from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.client.service_topics import RecognisedTopic
+from logctl.common.errors import AccessDenied, OperationFailed
 from logctl.services.mirror.model.account import AccountReason, SourceAccount
+from logctl.services.mirror.model.account_records import left_items
 from logctl.services.mirror.model.account_rules import MirrorCoverage, classify
 from logctl.services.mirror.model.control import COMPLETE_KEY, MirrorControl
 from logctl.services.mirror.model.definition import MirrorDefinition
+from logctl.services.mirror.model.deleted_copies import DeletedSpan, deleted_copies
 from logctl.services.mirror.model.failback import OppositeMirror, opposite_mirrors
 from logctl.services.mirror.model.group_offsets import has_members, listed_groups
 from logctl.services.mirror.model.group_records import group_records
+from logctl.services.mirror.model.instance_status import earlier_release_problem
 from logctl.services.mirror.model.names import mirror_maker_topics
+from logctl.services.mirror.model.other_mirrors import copies_of_same_source
 from logctl.services.mirror.model.progress import StopCause
 from logctl.services.mirror.model.selection import is_requested, skip_reason
 from logctl.services.mirror.model.service_selection import withheld_reason, withheld_topics
@@ -45,6 +51,7 @@ def read_account(
     stops = {topic: (AccountReason.STOPPED, problem) for topic, problem in _stops(control, plan).items()}
     copied = stored_topics(control).keys() if plan is None else plan.topics.keys()
     withheld = withheld_topics(source, definition, inventory.topics, copied, deadline)
+    other_topics, other_offsets = copies_of_same_source(target, definition, deadline)
     coverage = MirrorCoverage(
         topics=copied,
         uncopied=stops | _skipped(definition, inventory.topics, opposite, withheld),
@@ -54,8 +61,25 @@ def read_account(
         group_obstacles=group_obstacles(target, kinds, on_target, deadline),
         moved_groups=control.phase.groups.keys(),
         is_failed_over=COMPLETE_KEY in control.records,
+        runs_earlier_release=earlier_release_problem(control.instances.values(), now_ms()) is not None,
+        returned={name for mirror in opposite if mirror.definition.has_prefix for name in mirror.copies},
+        deleted=_deleted(source, target, definition, control, deadline),
+        left=left_items(control),
+        other_topics=other_topics,
+        other_offsets=other_offsets,
     )
     return classify(definition, inventory, coverage)
+
+
+def _deleted(
+    source: Cluster, target: Cluster, definition: MirrorDefinition, control: MirrorControl, deadline: Deadline
+) -> dict[TopicPartition, DeletedSpan]:
+    stored = {topic: record for topic, record in stored_topics(control).items() if is_requested(definition, topic)}
+    try:
+        return deleted_copies(source, target, definition, stored, deadline)
+    except (AccessDenied, OperationFailed) as error:
+        target.warn_operator(f"whether copied records were deleted on the target cluster is unknown: {error.message}")
+        return {}
 
 
 def _stops(control: MirrorControl, plan: TopicsPlan | None) -> dict[str, str]:

@@ -36,7 +36,7 @@ def account_entries(control: MirrorControl, account: SourceAccount, time_ms: int
     size_bytes = 0
     omitted, omitted_missing = Counter(account.omitted), account.omitted_missing
     for item in account.by_importance():
-        is_stored = item.is_missing or item.reason is AccountReason.INTERNAL
+        is_stored = item.is_missing or item.deleted_records > 0 or item.reason is AccountReason.INTERNAL
         is_stored |= item.is_named and len(rows) < _MAX_OTHER_ITEMS
         size_bytes += len(json.dumps(item)) if is_stored else 0
         if is_stored and size_bytes <= _MAX_ITEM_BYTES:
@@ -50,6 +50,7 @@ def account_entries(control: MirrorControl, account: SourceAccount, time_ms: int
         "omitted": sorted((*key, count) for key, count in omitted.items()),
         "omitted_missing": omitted_missing,
         "pattern_warnings": account.pattern_warnings[:_MAX_PATTERN_WARNINGS],
+        "may_deny": account.may_deny,
     }
     if _KEY in control.records:
         with reading(control.name, _KEY):
@@ -74,6 +75,7 @@ def stored_account(control: MirrorControl) -> SourceAccount | None:
             {(AccountKind(kind), AccountClass(name)): int(count) for kind, name, count in fields["omitted"]},
             int(fields["omitted_missing"]),
             tuple(fields.get("pattern_warnings", ())),
+            bool(fields.get("may_deny")),
         )
 
 

@@ -6,7 +6,7 @@ when they change, so an idle mirror writes one small record. Positions are not h
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from itertools import count
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple
@@ -21,6 +21,10 @@ _MAX_TEXT: Final = 600
 """With these limits a record stays below 1 MB."""
 _RECENT_MS: Final = 10_000
 _MIN_SILENCE_MS: Final = 15_000
+EARLIER_RELEASE: Final = (
+    "an instance of the mirror runs an earlier release, which skips some topics by their names and stores no account",
+    "restart `logctl mirror run` with this release",
+)
 
 
 class PartitionStatus(NamedTuple):
@@ -43,7 +47,8 @@ class MirrorProblem(NamedTuple):
 
 class InstanceStatus(NamedTuple):
     """`state`: running or stopped. `interval_ms`: between two statuses. `away`: source or target, if that cluster does
-    not answer. `records` and `size_bytes` count from the start of the instance."""
+    not answer. `records` and `size_bytes` count from the start of the instance. `keeps_account` is false for an
+    instance of release f93c5efa."""
 
     instance: str
     updated_ms: int
@@ -58,10 +63,18 @@ class InstanceStatus(NamedTuple):
     away: str | None = None
     problems: tuple[MirrorProblem, ...] = ()
     partitions: Mapping[TopicPartition, PartitionStatus] = MappingProxyType({})
+    keeps_account: bool = True
 
     def is_running(self, now_ms: int) -> bool:
         """By the clock. `running_instances` in control.py asks the group instead."""
         return self.state == "running" and now_ms - self.updated_ms < max(_MIN_SILENCE_MS, 3 * self.interval_ms)
+
+
+def earlier_release_problem(instances: Iterable[InstanceStatus], now_ms: int) -> MirrorProblem | None:
+    """Return the problem of running instances that store no account."""
+    if not any(status.is_running(now_ms) and not status.keeps_account for status in instances):
+        return None
+    return MirrorProblem("instance", *EARLIER_RELEASE)
 
 
 def status_records(status: InstanceStatus) -> dict[str, bytes]:
@@ -107,4 +120,6 @@ def _parse_instance(head: dict[str, Any], records: Mapping[str, bytes]) -> Insta
             seen_ms = None if end is None else seen_ms or head["seen_ms"]
             partitions[topic, index] = PartitionStatus(end, seen_ms, oldest_ms, stop and stop_from_json(stop))
     problems = tuple(MirrorProblem(*problem[:3]) for problem in head["problems"])
-    return from_fields(InstanceStatus, head | {"problems": problems, "partitions": partitions})
+    return from_fields(
+        InstanceStatus, {"keeps_account": False} | head | {"problems": problems, "partitions": partitions}
+    )

@@ -20,6 +20,7 @@ from logctl.client.routing import Cluster, refusal
 from logctl.common.errors import Cancelled, LogctlError
 from logctl.security.quotas import QuotaEntity
 from logctl.services.mirror.model.account import AccountKind
+from logctl.services.mirror.model.group_offsets import has_members
 from logctl.services.mirror.model.share_groups import read_offsets, share_names
 from logctl.wire import errors
 
@@ -30,6 +31,7 @@ class InventoryGroup(NamedTuple):
     group_type: str
     offsets: Mapping[TopicPartition, int] | None
     problem: str = ""
+    has_members: bool = False
 
 
 @dataclass
@@ -90,7 +92,9 @@ def _read_groups(source: Cluster, inventory: SourceInventory, deadline: Deadline
         if (failure := failures.get(f"group {name}")) is not None:
             inventory.groups[name] = InventoryGroup(group_type, None, failure.message)
         else:
-            inventory.groups[name] = InventoryGroup(group_type, offsets.get(name, {}))
+            inventory.groups[name] = InventoryGroup(
+                group_type, offsets.get(name, {}), "", has_members(groups[name].state)
+            )
 
 
 def _list_groups(source: Cluster, inventory: SourceInventory, deadline: Deadline) -> dict[str, GroupOverview]:

@@ -28,9 +28,19 @@ LeaderRound = Callable[[MirrorDefinition, Deadline], Sequence[MirrorProblem]]
 
 
 class LeaderTask:
-    """`run` has a thread of its own; any thread may read `problems`, and call `run_round`."""
+    """`run` has a thread of its own; any thread may read `problems`, and call `run_round`. `has_run`: a round has
+    ended, perhaps with an error. A change in the result of `follows` makes a round due."""
 
-    def __init__(self, area: str, work: LeaderRound, interval_s: float, shared: SharedControl) -> None:
+    def __init__(
+        self,
+        area: str,
+        work: LeaderRound,
+        interval_s: float,
+        shared: SharedControl,
+        follows: Callable[[], object] = tuple,
+    ) -> None:
+        self.has_run = False
+        self._follows = follows
         self.problems: Sequence[MirrorProblem] = ()
         self._area = area
         self._work = work
@@ -51,6 +61,7 @@ class LeaderTask:
                     error = explained(error, self._shared.control.name)
                     message = f"cannot synchronize the source cluster's {self._area} to the target: {error.message}"
                     self.problems = [MirrorProblem(self._area, message, error.hint)]
+                self.has_run = True
                 self._due_s = time.monotonic() + min(self._interval_s, _MAX_RETRY_S)
             lifetime.pause(min(_CHECK_S, self._interval_s))
 
@@ -63,11 +74,12 @@ class LeaderTask:
                 problems = self._work(control.definition, deadline)
                 if not lifetime.cancelled:  # cancelled requests are no problems of the mirror
                     self.problems = problems
+            self.has_run = True
             self._due_s = time.monotonic() + self._interval_s
 
     def _read_inputs(self) -> object:
         control = self._shared.control
-        return control.definition, control.acceptances, control.decisions
+        return control.definition, control.acceptances, control.decisions, self._follows()
 
 
 class TopicPublisher:

@@ -129,7 +129,9 @@ class MirrorSupervisor:
         self._mover = GroupMover(source, target, self._may_move, trimmer)
         self._accounts = AccountKeeper(source, target, shared, settings, partial(service.log, "groups"))
         self._topics = LeaderTask("topics", publisher.publish, timing.topic_interval_s, shared)
-        self._groups = LeaderTask("groups", self._move_groups, timing.group_interval_s, shared)
+        self._groups = LeaderTask(
+            "groups", self._move_groups, timing.group_interval_s, shared, lambda: self._topics.has_run
+        )
         self._assignment: SlotAssignment | None = None
         """The last assignment, which the status describes also during a rebalance."""
         self._is_finishing = False
@@ -358,7 +360,8 @@ class MirrorSupervisor:
 
     def _move_groups(self, definition: MirrorDefinition, deadline: Deadline) -> Sequence[MirrorProblem]:
         problems = self._mover.move(definition, deadline)
-        self._accounts.store(definition, deadline, is_due=self._is_finishing)
+        if self._topics.has_run or self._is_finishing:
+            self._accounts.store(definition, self._mover.verdicts(), deadline, is_due=self._is_finishing)
         return problems
 
     def _may_move(self) -> bool:

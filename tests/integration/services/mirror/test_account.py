@@ -10,13 +10,18 @@ from random import Random
 from typing import Any
 
 import pytest
-from support.clusters.mirrors import PATIENCE_S, ClusterPair, MirrorSide, cluster_pair
+from support.clusters.mirrors import PATIENCE_S, ClusterPair, MirrorProcess, MirrorSide, cluster_pair
 from support.clusters.registry import avro_record, running_registry
 from support.command_runner import CommandResult, run_command
 from support.generators.mirror_sources import GROUPS, TOPICS, random_selection
+from support.waiting import wait_until
 
 from logctl.client.admin.offsets import OffsetAndMetadata, commit_offsets, fetch_offsets
-from logctl.client.deadline import Deadline
+from logctl.client.deadline import Deadline, now_ms
+from logctl.services.mirror.model.account_records import stored_account
+from logctl.services.mirror.model.control import ControlWriter
+from logctl.services.mirror.model.control_json import decode, encode
+from logctl.services.mirror.model.instance_status import InstanceStatus, status_records
 from logctl.wire.records import NewRecord
 
 pytestmark = pytest.mark.timeout(600)
@@ -74,7 +79,7 @@ def test_every_command_shows_the_account_and_a_failover_needs_a_decision(
         source.create(topic)
         source.fill(topic, 3)
     create_registry_topic(source)
-    for group, *topics in (("billing", "orders", "pii"), ("console-consumer-1", "orders"), ("test-1", "orders")):
+    for group, *topics in (("billing", "orders", "pii"), ("__probe-1", "orders"), ("test-1", "orders")):
         commit(source, group, *topics)
     source.logctl("quota", "set", "--user", "ann", "producer_byte_rate=1MiB", "-y")
     monkeypatch.setenv("PASSWORD", "a password")
@@ -97,7 +102,7 @@ def test_every_command_shows_the_account_and_a_failover_needs_a_decision(
             **dict.fromkeys(("user:ann", "quota:user=ann"), "not_supported"),
             "topic:__consumer_offsets": "internal",
             "topic:_schemas": "service_topic",
-            "group:console-consumer-1": "reserved_name",
+            "group:__probe-1": "reserved_name",
             "acl:allow User:ann write on topic orders": None,
             "acl:allow User:ann write on topic pii": "rule",
             "acl:allow User:ann write on transactional-id t": "not_supported",
@@ -119,12 +124,12 @@ def test_every_command_shows_the_account_and_a_failover_needs_a_decision(
         [_, leaving] = suggested(mirror("failover", *QUIET, code=1))
         plan = tmp_path / "plan.json"
         plan.write_text(run_command(*leaving, "--quiet-period", "1ms", "--dry-run", "-o", "json").out)
-        commit(source, "console-consumer-2", "orders")
-        assert "group console-consumer-2" in mirror("failover", "--plan", str(plan), "-y", code=1).err
+        commit(source, "__probe-2", "orders")
+        assert "group __probe-2" in mirror("failover", "--plan", str(plan), "-y", code=1).err
         assert not pair.target.control("old").phase.is_failed_over
-        done = mirror("failover", "--leave", "topic:_schemas", "--leave", "group:console-*", *QUIET)
+        done = mirror("failover", "--leave", "topic:_schemas", "--leave", "group:__*", *QUIET)
         assert "group test-1" in done.err
-        assert "topic _schemas and group console-consumer-2" in done.out + done.err
+        assert "topic _schemas and group __probe-2" in done.out + done.err
         assert reasons(mirror("account", "--source-lost", "-o", "json").json)["topic:_schemas"] == "left_at_failover"
         mirror("verify", "--strict")
         source.create("late")
@@ -184,3 +189,142 @@ def test_what_a_user_may_not_list_is_unknown(tmp_path: Path) -> None:
         warnings = pair.target.logctl("mirror", "failover", *QUIET).err
         assert "may have further topics" in warnings
         assert "may have further groups" in warnings
+
+
+def account_items(pair: ClusterPair, *words: str) -> dict[str, dict[str, Any]]:
+    items = pair.target.logctl("mirror", "account", *words, "-o", "json").json["items"]
+    return {f"{item['kind']}:{item['name']}": item for item in items}
+
+
+def undecided(pair: ClusterPair, *words: str) -> dict[str, str]:
+    return {label: item["reason"] for label, item in account_items(pair, *words).items() if item["needs_decision"]}
+
+
+def test_topics_that_acls_hide_are_named_and_need_a_decision(tmp_path: Path) -> None:
+    with cluster_pair(tmp_path, {**SETTINGS, "super.users": "", "allow.everyone.if.no.acl.found": "true"}) as pair:
+        source, target = pair
+        for topic in ("orders", "hidden", "pii.cards", "theirs", "test-1"):
+            source.create(topic)
+            source.fill(topic, 1)
+        commit(source, "secret", "orders")
+        grant = ("acl", "grant", "-y", "--force", "--operation", "all")
+        source.logctl(*grant, "--principal", "User:ANONYMOUS", "--topic", "orders")
+        source.logctl(*grant, "--principal", "User:ann", "--topic", "theirs")
+        source.logctl(*grant, "--deny-principal", "User:ann", "--topic", "orders")
+        source.logctl(*grant, "--deny-principal", "User:ANONYMOUS", "--deny-host", "127.0.0.2", "--topic", "orders")
+        source.logctl(*grant, "--deny-principal", "User:ANONYMOUS", "--topic", "hidden", "--topic", "test-1")
+        source.logctl(*grant, "--deny-principal", "User:*", "--topic", "pii.", "--pattern", "prefixed")
+        assert "deny User:ANONYMOUS all on topic hidden" in pair.run_once("--exclude", "test-*").out
+        hidden = dict.fromkeys(("topic:hidden", "topic:pii.*", "topic:theirs"), "hidden")
+        assert undecided(pair) == undecided(pair, "--source-lost") == hidden
+        assert "3 topics left behind" in target.logctl("mirror", "status").err
+        target.logctl("mirror", "verify", code=6)
+        [leaving] = suggested(target.logctl("mirror", "failover", *QUIET, code=1))
+        assert run_command(*leaving, *QUIET).code == 0
+        target.logctl("mirror", "verify", "--strict")
+        source.logctl(*grant, "--deny-principal", "User:*", "--group", "secret")
+        assert account_items(pair)["group:secret"]["reason"] == "unreadable"
+
+
+def test_describe_on_every_group_lists_every_group(tmp_path: Path) -> None:
+    with cluster_pair(tmp_path, {**SETTINGS, "super.users": "", "allow.everyone.if.no.acl.found": "true"}) as pair:
+        pair.source.create("orders")
+        pair.source.fill("orders", 1)
+        commit(pair.source, "billing", "orders")
+        grant = ("acl", "grant", "-y", "--force", "--operation")
+        pair.source.logctl(*grant, "describe", "--principal", "User:ANONYMOUS", "--group", "*")
+        run_command(*grant, "all", "--principal", "User:admin", "--cluster", "-b", pair.source.address)
+        pair.run_once()
+        assert "a DENY" in pair.target.logctl("mirror", "verify", "--strict").err
+        assert "a DENY" in pair.target.logctl("mirror", "failover", *QUIET).err
+
+
+def test_records_deleted_on_the_target_are_counted_and_their_readers_need_a_decision(pair: ClusterPair) -> None:
+    source, target = pair
+    for topic in ("orders", "both", "aged"):
+        source.create(topic)
+        source.fill(topic, 10)
+    commit(source, "billing", "orders")
+    commit(source, "audit", "both")
+    pair.run_once()
+    source.admin.delete_before("both", 0, 6)
+    for topic in ("both", "aged"):
+        target.admin.delete_before(topic, 0, 6)
+    assert "copy of mirror" in target.logctl("topic", "trim", "orders", "--before-offset", "6", "-y").err
+    pair.run_once()
+    for words in ((), ("--source-lost",)):
+        deleted = {label: item["deleted_records"] for label, item in account_items(pair, *words).items()}
+        assert {label: count for label, count in deleted.items() if count} == {
+            "topic:orders": 6,
+            "topic:aged": 6,
+            "group:billing": 5,
+        }
+        assert undecided(pair, *words) == {"group:billing": "unread_deleted"}
+        assert "up to 12 records deleted on the target" in target.logctl("mirror", "status", *words).err
+        assert "--leave group:billing" in target.logctl("mirror", "failover", *words, "-y", code=1).err
+    health = run_command("cluster", "health", "-b", target.address, "-o", "json").out
+    assert "up to 12 records" in health
+    claim = target.logctl("mirror", "status", "--topic", "aged").err.splitlines()[0]
+    assert "--topic aged" in claim
+    assert "up to 6 records" in claim
+    target.logctl("mirror", "verify", "--topic", "aged", code=6)
+    target.logctl("config", "set", "--topic", "aged", "retention.ms=7d", "-y", "--force")
+    target.logctl("mirror", "verify", "--topic", "aged", code=6)
+    target.logctl("config", "set", "--topic", "aged", "retention.ms=1", "-y", "--force")
+    assert target.logctl("mirror", "verify", "--topic", "aged", "-o", "json").json["verdict"] == "partly-compared"
+    done = target.logctl("mirror", "failover", "--leave", "group:billing", *QUIET)
+    assert "records of topics aged, orders" in done.err
+    assert "moved the offsets of group billing" in done.err
+    assert not undecided(pair)
+    target.logctl("mirror", "verify", code=6)
+
+
+def test_waves_account_for_each_other_and_each_cause_is_the_true_one(pair: ClusterPair) -> None:
+    source, target = pair
+    for topic in ("orders", "pay", "new.customers"):
+        source.create(topic)
+        source.fill(topic, 2)
+    commit(source, "console-consumer-123", "orders")
+    commit(source, "crm", "new.customers")
+    pair.run_once("--mirror", "first", "--prefix", "--target-alias", "new", "--exclude", "pay")
+    assert undecided(pair) == {"topic:new.customers": "prefixed_copy", "group:crm": "topics_left_behind"}
+    assert "console-consumer-123" in target.logctl("mirror", "status").err
+    target.logctl("mirror", "failover", "--leave", "topic:new.customers", *QUIET)
+    source.create("late")
+    source.fill("late", 2)
+    commit(source, "billing", "late")
+    assert "new on the source" not in target.logctl("mirror", "verify", code=6).err
+    pair.run_once("--mirror", "rest", "--prefix", "--target-alias", "new", "--topic", "late", "--topic", "pay")
+    others = {label: item["other_mirror"] for label, item in account_items(pair, "first").items()}
+    assert {label for label in others if others[label] == "rest"} == {"topic:late", "topic:pay", "group:billing"}
+    assert "mirror verify rest" in target.logctl("mirror", "verify", "first", "--strict").err
+    assert "cluster: 0 records" in target.logctl("mirror", "status", "first").err
+
+
+def test_an_instance_of_an_earlier_release_is_to_be_restarted(pair: ClusterPair) -> None:
+    pair.source.create("orders")
+    pair.run_once("--mirror", "old")
+    pair.source.create("device.heartbeats")
+    pair.source.fill("device.heartbeats", 1)
+    status = decode(status_records(InstanceStatus("earlier", now_ms(), interval_ms=600_000))["instance/earlier"])
+    status.pop("keeps_account", None)
+    with pair.target.cluster() as cluster:
+        ControlWriter(cluster, "old").write([("instance/earlier", encode(status))], Deadline(PATIENCE_S))
+    assert "restart" in account_items(pair)["topic:device.heartbeats"]["advice"]
+    assert pair.target.logctl("mirror", "list").out.split()[-1] == "unknown"
+    assert "restart" in pair.target.logctl("mirror", "failover", *QUIET, "--timeout", "4s", code=1).err
+
+
+def test_the_stored_account_follows_the_first_rounds_and_each_change(pair: ClusterPair, tmp_path: Path) -> None:
+    def is_stored(copied: int) -> bool:
+        account = stored_account(pair.target.control("old"))
+        return account is not None and not account.missing() and sum(account.omitted.values()) == copied
+
+    pair.source.create("orders")
+    pair.source.fill("orders", 2)
+    commit(pair.source, "billing", "orders")
+    options = ("--mirror", "old", "--topic-interval", "1h")
+    with MirrorProcess(tmp_path / "instance", pair.source.address, pair.target.address, *options):
+        wait_until(lambda: is_stored(2), "the first account", PATIENCE_S)
+        commit(pair.source, "audit", "orders")
+        wait_until(lambda: is_stored(3), "the account with the new group", PATIENCE_S)

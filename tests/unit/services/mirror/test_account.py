@@ -89,7 +89,9 @@ def world(seed: int) -> World:
                 is_carried = random.random() < 0.9 and name not in obstacles
                 records[name, (topic, 0)] = GroupRecord(7, carried=7 if is_carried else None)
                 moved |= {(name, topic)} if is_carried else set()
-    coverage = MirrorCoverage(found, uncopied, records, active_on_target=active, group_obstacles=obstacles)
+    coverage = MirrorCoverage(
+        found, uncopied, records, returned=returned, active_on_target=active, group_obstacles=obstacles
+    )
     return World(selection, inventory, classify(definition, inventory, coverage), copied, moved, returned)
 
 
@@ -238,3 +240,19 @@ def test_the_class_of_an_acl(resource: int, name: str, pattern: int, reason: Acc
     assert reason_with(definition, wanted) is reason
     assert reason_with(definition, set()) is (reason or AccountReason.NOT_YET)
     assert reason_with(definition._replace(copies_acls=False), set()) is AccountReason.NOT_REQUESTED
+
+
+@pytest.mark.parametrize(
+    ("name", "patterns", "has_members", "needs_decision"),
+    [
+        ("console-consumer-7", ("*",), False, False),
+        ("console-consumer-7", ("*",), True, True),
+        ("console-consumer-7", ("console-*",), False, True),
+        ("console-consumer-billing", ("*",), False, True),
+    ],
+)
+def test_only_an_exited_console_consumer_needs_no_decision(name, patterns, has_members, needs_decision) -> None:
+    inventory = SourceInventory({"a": True}, {name: InventoryGroup("classic", {("a", 0): 1}, "", has_members)})
+    account = classify(DEFINITION._replace(groups=patterns), inventory, MirrorCoverage({"a"}))
+    assert bool(account.undecided()) == needs_decision
+    assert name in "".join(account_lines(account, None))
