@@ -76,8 +76,8 @@ matches itself. Only options that show *REGEX*, and Apache's scripts, take regul
 | Pattern | Result |
 | --- | --- |
 | matches nothing | a warning |
-| ... and no topic is selected | exit code 1, except in `topic list`, `compact`, `state` and `mirror status` |
-| ... and a change selects no group | exit code 1; `--if-exists` makes it 0, also for topics |
+| ... and no topic is selected | exit code 1, except in `topic list`, `compact`, `state` and a running mirror |
+| ... and a change or `mirror groups` selects no group | exit code 1; with `--if-exists` 0, also for topics |
 | ... in `config`, `reassign --topic`, `stream reset`, `connector set` or `mirror verify` | exit code 1 |
 | `.*cards`, `^a`, or another regular expression; for topics also `a,b` | exit code 2, with the shell spelling |
 | `orders.*` | matches `orders.eu`, and warns if `orders` or `orders-v2` exists; `orders[.]*` does not warn |
