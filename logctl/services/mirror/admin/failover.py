@@ -109,7 +109,7 @@ class FailOverMirror(NamedTuple):
         if reading is not None and stage is FailoverStage.ACTIVE:
             refuse_groups(name, groups, is_copied=False)
             catch_up = CatchUp(reading, session, mirror)
-            warnings += [*catch_up.check(deadline).warnings, *mirror_problems(mirror.control)]
+            warnings += [*catch_up.check(deadline).warnings, *mirror_problems(mirror.control, with_groups=False)]
             if changed := wait_for_last_changes(session, reading.cluster, mirror.definition):
                 raise catch_up.refusal(changed, follow_hint(mirror.control))
             mirror = read_mirror(target, name, deadline)

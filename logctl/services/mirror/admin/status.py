@@ -250,13 +250,15 @@ def _reported_problems(control: MirrorControl) -> list[MirrorProblem]:
     return [] if control.phase.is_failed_over else [one for status in statuses for one in status.problems]
 
 
-def mirror_problems(control: MirrorControl) -> list[str]:
+def mirror_problems(control: MirrorControl, *, with_groups: bool = True) -> list[str]:
+    """The mirror's problems as sentences. A caller that has just read the groups leaves out the reports on them."""
     stage, running = failover_stage(control), running_statuses(control)
     if stage is not FailoverStage.ACTIVE:
         incomplete = f"the failover is incomplete: repeat `logctl mirror failover {control.name}`"
         return [] if stage is FailoverStage.COMPLETE else [incomplete]
     problems = [f"the {status.away} cluster does not answer" for status in running if status.away]
-    reported = filter(None, (*_reported_problems(control), earlier_release_problem(running, now_ms())))
+    reports = [report for report in _reported_problems(control) if with_groups or report.area != "groups"]
+    reported = filter(None, (*reports, earlier_release_problem(running, now_ms())))
     problems += ["; ".join(filter(None, (one.problem, one.advice))) for one in reported]
     return list(dict.fromkeys(problems))
 

@@ -193,6 +193,15 @@ def test_a_group_gets_its_settings_but_keeps_the_values_of_the_target(
     assert settings == {name: {timeout: "50000", interval: "7000"}, unjoined: {timeout: "55000"}}
 
 
+def test_a_failover_does_not_repeat_a_report_on_a_group_that_was_mended(pair: ClusterPair, name: str) -> None:
+    pair.source.logctl("group", "reset", name, "--topic", name, "--to-offset", "1", "-y")
+    copy(pair, name)
+    pair.target.logctl("group", "reset", name, "--topic", name, "--to-offset", "0", "-y")
+    pair.run_once("--mirror", name, "--topic", f"{name}*")
+    pair.target.logctl("group", "delete", name, "-y")
+    assert "is not moved" not in failover(pair, name).err
+
+
 def test_records_of_every_wave_and_of_the_failback_are_decoded(pair: ClusterPair, name: str) -> None:
     first, second, new_topic = f"{name}-first", f"{name}-second", f"{name}-new"
 
