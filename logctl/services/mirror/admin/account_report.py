@@ -212,6 +212,8 @@ def _count_lines(account: SourceAccount) -> Iterator[str]:
         }
         if text := ", ".join(f"{count:,} {label}" for label, count in figures.items() if count):
             yield f"{noun}: {text}" + (f"; there may be more: {unlisted}" if unlisted else "")
+            if counts["kind"] == AccountKind.SUBJECT.value and counts["excluded"]:
+                yield "the ids of excluded subjects stay behind: the target cannot decode copied records that have them"
         else:
             (unknown.setdefault(unlisted, []) if unlisted else absent).append(noun)
     if absent:

@@ -215,7 +215,7 @@ def schema_warnings(session: Session, reading: Session | None, mirror: FoundMirr
 
 
 def _last_check_sentence(mirror: FoundMirror) -> str:
-    checked_ms = 0  # not stored
+    checked_ms = max((status.schemas_checked_ms or 0 for status in mirror.control.instances.values()), default=0)
     when = f"{duration_text(max(0, now_ms() - checked_ms))} ago" if checked_ms else "at an unknown time"
     return f"the mirror last compared the schema registries {when}; schemas that are newer are not copied"
 

@@ -7,13 +7,14 @@ may run meanwhile. --timeout limits each wait without progress, and not the whol
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.listing import View
 from logctl.admin.wording import counted, listed
+from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic
-from logctl.common.errors import LogctlError
+from logctl.common.errors import Cancelled, LogctlError
 from logctl.common.patterns import is_pattern, matches, require_matches
 from logctl.services.mirror.admin.account import mirror_account
 from logctl.services.mirror.admin.account_report import (
@@ -37,6 +38,9 @@ from logctl.services.mirror.admin.verify_waiting import is_copying, wait_for_mir
 from logctl.services.mirror.model.account import AccountItem, AccountKind, AccountReason, SourceAccount
 from logctl.services.mirror.model.account_records import left_items
 from logctl.services.mirror.model.group_rules import original_topic
+
+if TYPE_CHECKING:
+    from logctl.services.mirror.admin.record_schemas import SchemaIdCheck
 
 
 class _Verification(NamedTuple):
@@ -107,7 +111,7 @@ def _verify(
     for offset in missing:
         offsets.setdefault(offset.partition, []).append(offset)
     bounds = with_purges(source, logs, maps.positions(), deadline).bounds
-    verified = VerifiedMirror(mirror, maps, bounds, back, offsets)
+    verified = VerifiedMirror(mirror, maps, bounds, back, offsets, _schema_id_check(session, opened, mirror))
     verifier = PartitionVerifier(source, session, verified, show, sum(map(len, topics.values())))
     rows = {topic: verifier.verify_topic(topic, numbers) for topic, numbers in topics.items()}
     account = _judge_deletions(session, opened, mirror, account, rows)
@@ -139,6 +143,23 @@ def _judge_deletions(
     for row in (row for row in deleted if row["topic"] not in explained):
         lower(row, "incomplete", f"{uncompared_reasons(row)}; the copy's retention settings do not explain that")
     return account
+
+
+def _schema_id_check(session: Session, opened: Session, mirror: FoundMirror) -> SchemaIdCheck | LogctlError | None:
+    """Return the comparison of both registries or its error; None for a mirror without --schemas."""
+    if not mirror.definition.copies_schemas:
+        return None
+    from logctl.services.mirror.admin.record_schemas import SchemaIdCheck
+    from logctl.services.mirror.admin.schemas import mirror_registries
+
+    try:
+        return SchemaIdCheck(*mirror_registries(opened, session, Deadline(session.timeout_s, whole=session.deadline)))
+    except Cancelled:
+        raise
+    except LogctlError as error:
+        return error
+    finally:
+        session.deadline.renew()
 
 
 def _uncompared_rows(

@@ -64,6 +64,8 @@ class InstanceStatus(NamedTuple):
     problems: tuple[MirrorProblem, ...] = ()
     partitions: Mapping[TopicPartition, PartitionStatus] = MappingProxyType({})
     keeps_account: bool = True
+    schemas_checked_ms: int | None = None
+    """When the instance began its last complete comparison of the schema registries."""
 
     def is_running(self, now_ms: int) -> bool:
         """By the clock. `running_instances` in control.py asks the group instead."""

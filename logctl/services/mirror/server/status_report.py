@@ -71,6 +71,7 @@ class StatusReporter:
         problems: Sequence[MirrorProblem],
         state: str,
         deadline: Deadline,
+        schemas_checked_ms: int | None = None,
     ) -> None:
         now_s, (last_s, records, size_bytes) = time.monotonic(), self._last
         self._last, span_s = (now_s, progress.records, progress.size_bytes), max(now_s - last_s, self._interval_s)
@@ -88,6 +89,7 @@ class StatusReporter:
             away="source" if progress.source_away else "target" if progress.target_away else None,
             problems=tuple(problems),
             partitions=partition_statuses(self._shared, assignment, progress),
+            schemas_checked_ms=schemas_checked_ms,
         )
         self._log_changes(status)
         control, wanted = self._shared.control, status_records(status)

@@ -123,6 +123,7 @@ class MirrorSupervisor:
         self._reporter = StatusReporter(self._target, shared, timing.status_interval_s, service.log)
         source, target = self._clusters()
         follower = TopicFollower(source, target, mirror, settings.schemas.copy, partial(service.log, "topics"))
+        self._follower = follower
         publisher = TopicPublisher(target, follower, shared)
         source, target = self._clusters()
         trimmer = RepartitionTrimmer(source, target, shared, partial(service.log, "groups"))
@@ -191,7 +192,8 @@ class MirrorSupervisor:
             read_acls(self._source, "source", deadline)
             read_acls(self._target, "target", deadline)
         if requested.copies_schemas:
-            self._settings.schemas.check(deadline)
+            is_new = control.definition is None or not control.definition.copies_schemas
+            self._settings.schemas.check(deadline, is_new=is_new)
         for sentence in pattern_warnings:
             self._service.log("warning", sentence)
         if self._settings.is_single_pass and control.definition is None and selects_nothing(requested, names):
@@ -375,7 +377,14 @@ class MirrorSupervisor:
     # -- the status --------------------------------------------------------------------------------------------------
 
     def _write_status(self, assignment: SlotAssignment, state: str, deadline: Deadline) -> None:
-        self._reporter.report(assignment, self._worker.progress(), self._problems(), state, deadline)
+        self._reporter.report(
+            assignment,
+            self._worker.progress(),
+            self._problems(),
+            state,
+            deadline,
+            schemas_checked_ms=self._follower.schemas_checked_ms,
+        )
 
     def _problems(self) -> list[MirrorProblem]:
         errors = [explained(error, self._mirror) for error in (self._membership.error, self._worker.error) if error]

@@ -1,0 +1,123 @@
+"""Copied records whose schema ids the target's registry cannot resolve."""
+
+from __future__ import annotations
+
+import itertools
+import re
+import shlex
+from collections.abc import Iterator
+from pathlib import Path
+from typing import NamedTuple
+
+import pytest
+from support.clusters.mirrors import ClusterPair, cluster_pair
+from support.clusters.registry import RegistryClient, avro_record, running_registry
+from support.command_runner import CommandResult, run_command
+from support.fakes.scripted_http import scripted_http
+
+from logctl.services.mirror.admin.schema_ids import PLACEHOLDER_SUBJECT
+from logctl.wire.records import NewRecord
+
+pytestmark = pytest.mark.timeout(600)
+_numbers = itertools.count()
+
+
+def logctl(*words: str, code: int = 0) -> CommandResult:
+    done = run_command(*words)
+    assert done.code == code, done.out + done.err
+    return done
+
+
+def encoded(schema_id: int) -> bytes:
+    """A record with one int field."""
+    return b"\0" + schema_id.to_bytes(4) + b"\2"
+
+
+class SchemaCase(NamedTuple):
+    """`name`: of the mirror and its topic."""
+
+    pair: ClusterPair
+    name: str
+    old: RegistryClient
+    new: RegistryClient
+
+    def write(self, key: bytes | None, value: bytes | None) -> None:
+        self.pair.source.produce(self.name, [NewRecord(key, value)])
+
+    def run(self, *options: str, code: int = 0) -> CommandResult:
+        words = ("--from", "old", "--to", "new", "--mirror", self.name, "--topic", self.name, "--schemas")
+        return logctl("mirror", "run", *words, *(options or ("--once",)), code=code)
+
+    def verify(self, code: int) -> tuple[str, str | None]:
+        result = logctl("mirror", "verify", self.name, "--to", "new", "-o", "json", code=code).json
+        return result["verdict"], result["topics"][0]["problem"]
+
+    def preview(self, *options: str) -> str:
+        done = logctl("mirror", "failover", self.name, "--to", "new", "--dry-run", *options)
+        return " ".join((done.out + done.err).split())
+
+
+@pytest.fixture(scope="module")
+def pair(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ClusterPair]:
+    with cluster_pair(tmp_path_factory.mktemp("pair")) as pair:
+        yield pair
+
+
+@pytest.fixture
+def case(pair: ClusterPair, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[SchemaCase]:
+    for kind in ("config", "state", "cache"):
+        monkeypatch.setenv(f"XDG_{kind.upper()}_HOME", str(tmp_path / kind))
+    name = f"t{next(_numbers)}"
+    pair.source.create(name)
+    with running_registry() as old, running_registry() as new:
+        for context, side, registry in (("old", pair.source, old), ("new", pair.target, new)):
+            logctl("context", "add", context, "-b", side.address, "-X", f"schema.registry.url={registry.url}")
+        yield SchemaCase(pair, name, old, new)
+
+
+def test_the_id_of_an_excluded_subject_is_named_with_a_remedy_that_works(case: SchemaCase, tmp_path: Path) -> None:
+    case.old.register("unused-value", avro_record("u"))
+    case.write(None, encoded(case.old.register("orders-value", avro_record("a"))))
+    case.write((1 << 24).to_bytes(8), encoded(77))  # a number that starts like id 1, and an id of neither registry
+    assert "the ids of excluded subjects stay behind" in case.run("--dry-run").out
+    case.run()
+    verdict, problem = case.verify(6)
+    assert (verdict, "lacks schema id 2;" in str(problem)) == ("incomplete", True)
+    assert "lacks schema id 2;" in case.preview()
+    for command, context in zip(re.findall("`logctl (.*?)`", str(problem)), ("old", "new"), strict=True):
+        words = shlex.split(command.replace("DIR", str(tmp_path / "export")))
+        logctl(*words, "-C", context)
+    assert case.verify(0) == ("equal", None)
+    assert "cannot be decoded" not in case.preview()
+
+
+def test_a_key_whose_id_is_another_schema_on_the_target_differs(case: SchemaCase) -> None:
+    schema_id = case.old.register("orders-key", avro_record("a", "b", "c"))
+    assert case.new.register("own-value", avro_record("x")) == schema_id
+    case.write(encoded(schema_id) + b"\2\2", None)  # as long as a 64-bit integer
+    case.run()
+    verdict, problem = case.verify(1)
+    assert (verdict, "another schema than the source's for schema id 1" in str(problem)) == ("differs", True)
+    assert "another schema" in case.preview()
+    unchecked = case.pair.target.logctl("mirror", "verify", case.name, "-o", "json").json  # knows no target registry
+    assert unchecked["verdict"] == "partly-compared"
+
+
+def test_a_failover_without_the_source_names_the_ids_that_the_target_lacks(case: SchemaCase) -> None:
+    case.write((1 << 30).to_bytes(8), encoded(case.old.register(f"{case.name}-value", avro_record("a"))))
+    case.run()
+    text = case.preview("--source-lost")
+    assert re.search(r"last compared the schema registries \S+ \w+ ago", text)
+    assert ("cannot be decoded" in text, "no reserved ids" in text) == (False, False)
+    case.write(None, encoded(2))  # as if its schema had been registered after the last check
+    case.run()
+    case.new.call("DELETE", f"/subjects/{PLACEHOLDER_SUBJECT}?permanent=true")
+    text = case.preview("--source-lost")
+    assert ("lacks schema id 2;" in text, "no reserved ids" in text) == (True, True)
+
+
+def test_a_registry_without_the_import_mode_is_refused_before_copying(case: SchemaCase) -> None:
+    responses = {"PUT": (405, {"detail": "Method Not Allowed"}), "GET": (404, {"error_code": 40401})}
+    with scripted_http(lambda request: responses[request.method]) as server:
+        assert "--topic _schemas" in case.run("--once", "--target-registry", server.url, code=2).err
+    assert not any(case.name in topic for topic in case.pair.target.topics())
