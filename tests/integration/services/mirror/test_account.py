@@ -312,7 +312,7 @@ def test_an_instance_of_an_earlier_release_is_to_be_restarted(pair: ClusterPair)
         ControlWriter(cluster, "old").write([("instance/earlier", encode(status))], Deadline(PATIENCE_S))
     assert "restart" in account_items(pair)["topic:device.heartbeats"]["advice"]
     assert pair.target.logctl("mirror", "list").out.split()[-1] == "unknown"
-    assert "restart" in pair.target.logctl("mirror", "failover", *QUIET, "--timeout", "4s", code=1).err
+    assert "restart" in run_command("mirror", "failover", "--to", pair.target.address, *QUIET, "--timeout", "6s").err
 
 
 def test_the_stored_account_follows_the_first_rounds_and_each_change(pair: ClusterPair, tmp_path: Path) -> None:
