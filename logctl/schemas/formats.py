@@ -25,8 +25,11 @@ PROTOBUF = "PROTOBUF"
 SCHEMA_TYPES = (AVRO, JSON, PROTOBUF)
 
 
-def parse(schema_type: str, text: str, references: Sequence[tuple[str, Schema]] = ()) -> Schema:
-    """`references` are the direct references by name, each parsed with its own references.
+def parse(
+    schema_type: str, text: str, references: Sequence[tuple[str, Schema]] = (), *, existing: bool = False
+) -> Schema:
+    """Returns the parsed schema. `references` are the direct references by name, each parsed with its own references.
+    `existing`: a registry has stored the schema or records were written with it, so its `faults` are tolerated.
 
     Raises InvalidSchema or MissingLibrary.
     """
@@ -36,6 +39,8 @@ def parse(schema_type: str, text: str, references: Sequence[tuple[str, Schema]] 
     _check_references(schema_type, references)
     schema: Schema = _schema_class(schema_type)(text.removeprefix("\ufeff"), tuple(references))
     check_size(schema.text, "the schema, formatted as a registry stores it,")
+    if not existing:
+        schema.require_valid()
     return schema
 
 

@@ -20,7 +20,10 @@ class SchemaLoader:
         self._parsed: dict[tuple[str, int], Schema] = {}
 
     def parse(self, source: SchemaSource) -> Schema:
-        """Raises InvalidSchema, MissingLibrary, MissingReference, and the errors of the client."""
+        """Parses `source` as an existing schema; for a new one, call `require_valid` on the result.
+
+        Raises InvalidSchema, MissingLibrary, MissingReference, and the errors of the client.
+        """
         fetched: dict[tuple[str, int], SchemaSource] = {}
         pending = list(source.references)
         while pending:
@@ -42,7 +45,7 @@ class SchemaLoader:
             references = [(name, self._parsed[subject, version]) for name, subject, version in source.references]
         except KeyError as error:
             raise InvalidSchema(f"the references of subject {error.args[0][0]} form a cycle") from None
-        return parse(source.schema_type, source.text, references)
+        return parse(source.schema_type, source.text, references, existing=True)
 
     def _fetch(self, reference: SchemaReference) -> SchemaSource:
         found = self._registry.version(reference.subject, reference.version, deleted=reference.version > 0)

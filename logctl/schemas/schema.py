@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import threading
 import warnings
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from importlib import import_module
+from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, ClassVar, Self
 
 from logctl.common.errors import UsageError
@@ -36,12 +37,26 @@ class MissingLibrary(UsageError):
 
 
 class Schema:
-    """A valid schema. Immutable, so threads may share it."""
+    """A parsed schema. Immutable, so threads may share it."""
 
     schema_type: ClassVar[str]
     text: str
     """The canonical text, which a registry stores and returns."""
     references: tuple[tuple[str, Self], ...]
+    warnings: Sequence[str] = ()
+    """What a registry accepts in this schema, and other tools may refuse."""
+    faults: Mapping[str, str] = MappingProxyType({})
+    """What a new schema may not have, and an existing one may. Each message has a key that stays the same in the
+    versions that keep the fault."""
+
+    def require_valid(self, earlier: Iterable[Schema] = ()) -> None:
+        """Raises InvalidSchema for a fault that none of the subject's `earlier` versions has."""
+        if not self.faults:
+            return
+        inherited = {key for schema in earlier for key in schema.faults}
+        for key, message in self.faults.items():
+            if key not in inherited:
+                raise InvalidSchema(message)
 
     @property
     def normalized_text(self) -> str:

@@ -41,6 +41,7 @@ class AvroSchema(Schema):
         self.root = parser.parse(read_json(text), "", "")
         self.defined: dict[str, AvroType] = parser.defined
         """The named types that this text defines."""
+        self.faults = parser.faults
         self.text = write_json(as_json(self.root, self.defined))
 
     @cached_property
@@ -75,6 +76,7 @@ class _Parser:
     def __init__(self, referenced: dict[str, AvroType]) -> None:
         self.referenced = referenced
         self.defined: dict[str, AvroType] = {}
+        self.faults: dict[str, str] = {}
 
     def parse(self, node: Any, namespace: str, path: str) -> AvroType:
         if isinstance(node, str):
@@ -114,7 +116,7 @@ class _Parser:
             namespace = _attribute(node, "namespace", str, path)
         name = _full_name(_attribute(node, "name", str, path), namespace)
         named = AvroType("record" if kind == "error" else kind, name, is_error=kind == "error")
-        _check_name(named.short_name, path)
+        self._check_name(named.short_name, path)
         if len(name) > MAX_NAME_LENGTH:
             raise _invalid(path, f"the Avro type name {quoted(name)} is longer than {MAX_NAME_LENGTH} characters")
         if name in PRIMITIVES or name in self.defined or name in self.referenced:
@@ -125,7 +127,7 @@ class _Parser:
         named.doc = _doc(node)
         named.properties = _others(node, _ATTRIBUTES[kind])
         if kind == "enum":
-            _read_symbols(named, node, path)
+            self._read_symbols(named, node, path)
         elif kind == "fixed":
             named.size = _size(node, path)
         else:
@@ -137,7 +139,7 @@ class _Parser:
         if not isinstance(node, dict):
             raise _invalid(path, f"an Avro field must be an object with a name and a type, not {quoted(node)}")
         name = _attribute(node, "name", str, path)
-        _check_name(name, path)
+        self._check_name(name, path)
         path = f"{path}.{name}"
         order = node.get("order", "ascending")
         if not isinstance(order, str) or order.lower() not in ("ascending", "descending", "ignore"):
@@ -148,15 +150,22 @@ class _Parser:
         default, others = node.get("default", NO_DEFAULT), _others(node, _FIELD_ATTRIBUTES)
         return AvroField(name, field_type, _doc(node), default, order.lower(), _aliases(node, path), others)
 
+    def _read_symbols(self, enum: AvroType, node: dict[str, Any], path: str) -> None:
+        enum.symbols = tuple(_attribute(node, "symbols", list, path))
+        for symbol in enum.symbols:
+            self._check_name(symbol, path)
+        _check_unique(enum.symbols, "enum symbol", path)
+        enum.default_symbol = node.get("default")
+        if enum.default_symbol is not None and enum.default_symbol not in enum.symbols:
+            raise _invalid(path, f"the default {quoted(enum.default_symbol)} is not a symbol of the enum")
 
-def _read_symbols(enum: AvroType, node: dict[str, Any], path: str) -> None:
-    enum.symbols = tuple(_attribute(node, "symbols", list, path))
-    for symbol in enum.symbols:
-        _check_name(symbol, path)
-    _check_unique(enum.symbols, "enum symbol", path)
-    enum.default_symbol = node.get("default")
-    if enum.default_symbol is not None and enum.default_symbol not in enum.symbols:
-        raise _invalid(path, f"the default {quoted(enum.default_symbol)} is not a symbol of the enum")
+    def _check_name(self, name: Any, path: str) -> None:
+        if isinstance(name, str) and _NAME.fullmatch(name):
+            return
+        error = _invalid(path, f"{quoted(name)} is not an Avro name: use letters, digits and _, and no leading digit")
+        if not isinstance(name, str):
+            raise error
+        self.faults.setdefault(f"name {name}", error.message)
 
 
 def _size(node: dict[str, Any], path: str) -> int:
@@ -196,11 +205,6 @@ def _full_name(name: str, namespace: str) -> str:
     if "." in name:
         namespace, _, name = name.rpartition(".")
     return f"{namespace}.{name}" if namespace else name
-
-
-def _check_name(name: Any, path: str) -> None:
-    if not isinstance(name, str) or not _NAME.fullmatch(name):
-        raise _invalid(path, f"{quoted(name)} is not an Avro name: use letters, digits and _, and no leading digit")
 
 
 def _check_unique(names: Iterable[str], noun: str, path: str) -> None:

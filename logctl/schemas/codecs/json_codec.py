@@ -140,7 +140,7 @@ def _main() -> None:
     schemas, text = json.load(sys.stdin)
     parsed: list[Schema] = []
     for source, references in schemas:
-        parsed.append(parse(JSON, source, [(name, parsed[position]) for name, position in references]))
+        parsed.append(parse(JSON, source, [(name, parsed[position]) for name, position in references], existing=True))
     try:
         _validate(parsed[-1], text.encode())
     except (ValueError, RecursionError) as error:

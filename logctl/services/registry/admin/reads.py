@@ -175,12 +175,14 @@ def files_check_view(
     format_name: str | None,
     references: Mapping[str, str],
 ) -> View:
-    problems = judge_files(file, earlier, format_name, references, level)
+    verdict = judge_files(file, earlier, format_name, references, level)
+    for warning in verdict.warnings:
+        session.front_end.warn(warning)
     compared = list(enumerate(earlier, 1))[0 if level.endswith("_TRANSITIVE") else -1 :]
     if len(compared) < len(earlier):
         session.front_end.warn(f"compatibility level {level} checks the schema only against the last --against file")
     target = ", ".join(f"{source_name(path)} (version {number})" for number, path in compared)
-    return _check_view(session, source_name(file), target, level, problems)
+    return _check_view(session, source_name(file), target, level, verdict.problems)
 
 
 def _check_view(session: Session, name: str, target: str, level: str, problems: Sequence[Incompatibility]) -> View:

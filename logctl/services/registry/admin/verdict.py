@@ -56,9 +56,10 @@ def judge(
     verdict = SchemaVerdict(source, level or registry.effective_level(subject), latest=latest)
     try:
         schema = loader.parse(source)
+        schema.require_valid(loader.parse(entry.source) for entry in [latest] if entry)
     except (InvalidSchema, MissingLibrary) as error:
         return _of_registry_alone(registry, subject, verdict, _in_file(origin, error), normalize, level)
-    verdict = verdict._replace(source=source._replace(text=schema.text))
+    verdict = verdict._replace(source=source._replace(text=schema.text), warnings=_warnings(origin, schema))
     if latest is None:
         return verdict
     verdict = verdict._replace(registered=registry.lookup(subject, source, normalize=normalize))
@@ -74,7 +75,7 @@ def judge(
     if objections:
         return verdict._replace(problems=problems or _as_problems(objections))
     lead = "the registry accepts the schema, but logctl's own compatibility check finds a problem"
-    return verdict._replace(warnings=[f"{lead}: {problem.message}" for problem in problems])
+    return verdict._replace(warnings=[*verdict.warnings, *(f"{lead}: {problem.message}" for problem in problems)])
 
 
 def _of_registry_alone(
@@ -122,7 +123,7 @@ def _as_problems(objections: Sequence[str]) -> list[Incompatibility]:
 
 def judge_files(
     path: str, earlier: Sequence[str], format_name: str | None, references: Mapping[str, str], level: str
-) -> list[Incompatibility]:
+) -> SchemaVerdict:
     """The earlier files count as versions 1, 2, ... `references`: name -> file, each after those that it needs.
     Raises UsageError."""
     if [path, *earlier, *references.values()].count("-") > 1:
@@ -134,12 +135,22 @@ def judge_files(
         imported.append((name, _parsed(file, read_schema(file, source.schema_type), imported)))
     fallback = {file: None if format_of(file) else source.schema_type for file in earlier}
     schemas = [_parsed(file, read_schema(file, format_name or fallback[file]), imported) for file in earlier]
-    return incompatibilities(level, _parsed(path, source, imported), list(enumerate(schemas, 1)))
+    schema, origin = _parsed(path, source, imported), source_name(path)
+    try:
+        schema.require_valid(schemas)
+    except InvalidSchema as error:
+        raise _in_file(origin, error) from None
+    problems = incompatibilities(level, schema, list(enumerate(schemas, 1)))
+    return SchemaVerdict(source, level, problems, warnings=_warnings(origin, schema))
+
+
+def _warnings(origin: str, schema: Schema) -> list[str]:
+    return [f"{origin}: {warning}" for warning in (*schema.faults.values(), *schema.warnings)]
 
 
 def _parsed(path: str, source: SchemaSource, references: Sequence[tuple[str, Schema]]) -> Schema:
     try:
-        return parse(source.schema_type, source.text, references)
+        return parse(source.schema_type, source.text, references, existing=True)
     except InvalidSchema as error:
         raise _in_file(source_name(path), error) from None
 
