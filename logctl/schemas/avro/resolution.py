@@ -11,7 +11,7 @@ from logctl.schemas.comparison import READER, WRITER, Mismatch, Steps, below, co
 from logctl.schemas.json_text import quoted
 from logctl.schemas.schema import shortened
 
-_PROMOTED_FROM = {
+PROMOTED_FROM = {
     "long": ("int",),
     "float": ("int", "long"),
     "double": ("int", "long", "float"),
@@ -31,7 +31,7 @@ def _resolve(reader: AvroType, writer: AvroType) -> Steps:
     if "union" in (reader.kind, writer.kind):
         return (yield from _unions(reader, writer))
     if reader.kind != writer.kind:
-        if writer.kind in _PROMOTED_FROM.get(reader.kind, ()):
+        if writer.kind in PROMOTED_FROM.get(reader.kind, ()):
             return []
         return [Mismatch("TYPE_MISMATCH", "", f"{_label(reader)} in {READER} cannot read {_written(writer)}")]
     if reader.members:
@@ -59,7 +59,7 @@ def _unions(reader: AvroType, writer: AvroType) -> Steps:
 def _branches_by_written_type(union: AvroType) -> defaultdict[tuple[str, str], list[AvroType]]:
     branches = defaultdict(list)
     for branch in union.members:
-        for kind in (branch.kind, *_PROMOTED_FROM.get(branch.kind, ())):
+        for kind in (branch.kind, *PROMOTED_FROM.get(branch.kind, ())):
             branches[kind, branch.short_name].append(branch)
         for alias in branch.aliases:
             branches[branch.kind, f"alias {alias}"].append(branch)

@@ -1,0 +1,74 @@
+"""What the formats share in the search for hazards: units of values, defaults, and the walk over pairs of types."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator
+from typing import Any, Final, TypeVar
+
+from logctl.schemas.comparison import MAX_STEPS, READER, TOO_COMPLEX, WRITER, Mismatch
+from logctl.schemas.json_text import quoted
+
+_Type = TypeVar("_Type")
+
+_MAX_PATH_LENGTH: Final = 1000
+_CONNECT, _DEBEZIUM = "org.apache.kafka.connect.data.", "io.debezium.time."
+_LOGICAL_TYPES: Final = {
+    f"{_CONNECT}Decimal": "decimal",
+    f"{_CONNECT}Date": "date",
+    f"{_CONNECT}Time": "time-millis",
+    f"{_CONNECT}Timestamp": "timestamp-millis",
+    f"{_DEBEZIUM}Date": "date",
+    f"{_DEBEZIUM}Time": "time-millis",
+    f"{_DEBEZIUM}MicroTime": "time-micros",
+    f"{_DEBEZIUM}NanoTime": "time-nanos",
+    f"{_DEBEZIUM}Timestamp": "timestamp-millis",
+    f"{_DEBEZIUM}MicroTimestamp": "timestamp-micros",
+    f"{_DEBEZIUM}NanoTimestamp": "timestamp-nanos",
+}
+
+
+def logical_type_of(connect_name: Any) -> str:
+    """Return Avro's name for a logical type of Connect or Debezium, or ''."""
+    return _LOGICAL_TYPES.get(str(connect_name), "")
+
+
+def logical_type_change(path: str, new: str, old: str) -> Iterator[Mismatch]:
+    """Yield a hazard if both versions say what a value means, and disagree."""
+    if new and old and new != old:
+        problem = f"the value is {old} in {WRITER} and {new} in {READER}; stored values are not converted"
+        yield Mismatch("LOGICAL_TYPE_CHANGED", path, problem)
+
+
+def default_change(path: str, new: Any, old: Any) -> Iterator[Mismatch]:
+    if new != old:
+        problem = (
+            f"the default is {quoted(old)} in {WRITER} and {quoted(new)} in {READER}, "
+            "so readers disagree about records without the field"
+        )
+        yield Mismatch("DEFAULT_CHANGED", path, problem)
+
+
+def bare_name(name: str) -> str:
+    """Return a text that is equal for `user_id` and `userId`."""
+    return name.replace("_", "").casefold()
+
+
+def value_changes(
+    new: _Type,
+    old: _Type,
+    inner: Callable[[_Type, _Type], Iterable[tuple[str, _Type, _Type]]],
+    rule: Callable[[str, _Type, _Type], Iterable[Mismatch]],
+) -> Iterator[Mismatch]:
+    """Apply the rule once to each pair of types, with the pair's shortest path. `inner` gives the pairs within a pair,
+    each with its part of the path."""
+    seen, pending = {(new, old)}, deque([("", new, old)])
+    while pending and len(seen) < MAX_STEPS:
+        path, new, old = pending.popleft()
+        yield from (change._replace(path=change.path.removeprefix(".")) for change in rule(path, new, old))
+        for step, new_inner, old_inner in inner(new, old):
+            if (new_inner, old_inner) not in seen:
+                seen.add((new_inner, old_inner))
+                pending.append((path[-_MAX_PATH_LENGTH:] + step, new_inner, old_inner))
+    if pending:
+        yield TOO_COMPLEX
