@@ -31,6 +31,7 @@ from logctl.services.registry.admin.settings import (
     effective_mode,
     import_mode,
     mode_refusal,
+    own_settings,
     refuse_mode,
     settings_resource,
 )
@@ -56,7 +57,7 @@ class DeleteArguments(VersionsArguments):
 
 
 class RestoreVersionsArguments(VersionsArguments):
-    """The subject's own settings before the deletion; a level is restored only with the last version."""
+    """The subject's own settings before the deletion. Some registries drop them with the last live version."""
 
     compatibility: Any
     mode: str | None
@@ -128,10 +129,9 @@ class DeleteSchemas(NamedTuple):
         state, settings = observed(snapshot, resource), snapshot.states.get(settings_resource(subject)) or {}
         is_last = all(int(version) in versions for version, kind in state["versions"].items() if kind == LIVE)
         other = settings.get(OTHER_CONFIG, {}) if is_last else {}
-        lost = [f"{name} {settings[name]}" for name in (COMPATIBILITY, MODE) if settings.get(name) and is_last]
-        lost += [f"setting {name}" for name in other]
+        own = [f"{name} {settings[name]}" for name in (COMPATIBILITY, MODE) if settings.get(name)]
+        own_text = " and ".join([*own, *(f"setting {name}" for name in settings.get(OTHER_CONFIG, ()))])
         named = self._named(subject) + (f" (versions {listed(versions, 10)})" if self.version is None else "")
-        named += f" together with its subject-level {' and '.join(lost)}" if lost else ""
         arguments: VersionsArguments = {
             "subject": subject,
             "ids": {str(version): ids.get(str(version)) for version in versions},
@@ -140,6 +140,7 @@ class DeleteSchemas(NamedTuple):
         stored = state["stored"]
         if self.permanent:
             left = [version for version in stored if version not in versions]
+            named += f" together with its subject-level {own_text}" if own_text and not left else ""
             sentence = f"permanently delete {named}; records written with these schemas may become unreadable"
             step = Step("subject.delete", sentence, deleting, Risk.DESTRUCTIVE, (resource,))
             return Change(resource, {"stored": stored}, {"stored": left, BY_STEP: True}), step
@@ -148,7 +149,8 @@ class DeleteSchemas(NamedTuple):
         level, mode = is_last and settings.get(COMPATIBILITY), settings.get(MODE)
         restoring: RestoreVersionsArguments = {**arguments, COMPATIBILITY: level, MODE: mode, OTHER_CONFIG: other}
         undo = Undo("subject.restore", f"restore {named}", restoring)
-        step = Step("subject.delete", f"soft-delete {named}", deleting, Risk.DISRUPTIVE, (resource,), undo)
+        kept = f"; its subject-level {own_text} will apply to new versions" if own_text and is_last else ""
+        step = Step("subject.delete", f"soft-delete {named}{kept}", deleting, Risk.DISRUPTIVE, (resource,), undo)
         return Change(resource, before, after), step
 
 
@@ -252,6 +254,7 @@ def _delete(session: Session, arguments: DeleteArguments, dry: bool) -> Outcomes
     if whole and (added := set(registry.versions(subject, deleted=permanent)) - ids.keys()):
         raise _stale(subject, f"version {min(added)} is new")
     refers_to_itself = any(reference.subject == subject for entry in entries for reference in entry.source.references)
+    settings = own_settings(registry, subject), registry.other_config(subject)
     for version in [None] if whole and not refers_to_itself else sorted(ids, reverse=True):
         registry.delete(subject, version)
         if permanent:
@@ -261,7 +264,10 @@ def _delete(session: Session, arguments: DeleteArguments, dry: bool) -> Outcomes
         session.deadline, lambda: ids.keys().isdisjoint(registry.versions(subject, deleted=permanent)), "the deletion"
     )
     verb = "permanently deleted" if permanent else "soft-deleted"
-    return verified(registry, subject, f"{verb} {_versions_text(ids)} of subject {subject}")
+    outcome = f"{verb} {_versions_text(ids)} of subject {subject}"
+    if not permanent and settings != (own_settings(registry, subject), registry.other_config(subject)):
+        outcome += "; this registry also deleted the subject-level settings, which `logctl audit undo` restores"
+    return verified(registry, subject, outcome)
 
 
 def _restore(session: Session, arguments: RestoreVersionsArguments, dry: bool) -> Outcomes:

@@ -10,11 +10,12 @@ import json
 from typing import Any, Final, NamedTuple
 
 from logctl.schemas.compatibility import LEVELS
+from logctl.services.registry.model.data_contracts import guid_input, sorted_json
 
 MAX_NUMBER: Final = 0x7FFFFFFF
 """The highest id and version: a record carries the id in four bytes."""
 _SCHEMA_FIELDS: Final = frozenset(
-    ("subject", "version", "id", "schemaType", "references", "metadata", "ruleSet", "schema", "deleted")
+    ("subject", "version", "id", "guid", "schemaType", "references", "metadata", "ruleSet", "schema", "deleted")
 )
 _compact: Final = json.JSONEncoder(separators=(",", ":"), ensure_ascii=False).encode
 
@@ -39,9 +40,17 @@ class Content(NamedTuple):
 
     @property
     def guid(self) -> str:
-        """A digest in the form of a UUID."""
-        digest = hashlib.sha256(repr(tuple(self)).encode()).hexdigest()
-        return f"{digest[:8]}-{digest[8:12]}-{digest[12:16]}-{digest[16:20]}-{digest[20:32]}"
+        """The guid that Confluent's registry computes. Different contents can have the same: the type is not hashed."""
+        parts = [_utf8(self.text)]
+        for name, subject, version in self.references:
+            parts += [_utf8(name + subject), (version & 0xFFFFFFFF).to_bytes(4)]
+        parts.append(_utf8(guid_input(self.metadata, self.rule_set)))
+        return _as_uuid(hashlib.md5(b"".join(parts), usedforsecurity=False).hexdigest())
+
+    @property
+    def fallback_guid(self) -> str:
+        """The guid of a record that stores none, and of a content whose `guid` is taken."""
+        return _as_uuid(hashlib.sha256(repr(tuple(self)).encode()).hexdigest())
 
     def as_json(self) -> dict[str, Any]:
         """The fields of a record or a response. Avro is the default type and is left out."""
@@ -108,8 +117,8 @@ def is_number(value: object) -> bool:
     return type(value) is int and 0 <= value <= MAX_NUMBER
 
 
-def sorted_json(value: object) -> str | None:
-    return None if value is None else json.dumps(value, sort_keys=True, separators=(",", ":"))
+def _as_uuid(digest: str) -> str:
+    return f"{digest[:8]}-{digest[8:12]}-{digest[12:16]}-{digest[16:20]}-{digest[20:32]}"
 
 
 def encode_json(value: object) -> bytes:
@@ -123,8 +132,8 @@ def _utf8(text: str) -> bytes:
 
 def encode_value(value: Version | dict[str, Any] | None) -> bytes | None:
     if isinstance(value, Version):
-        fields = {"subject": value.subject, "version": value.version, "id": value.id, **value.content.as_json()}
-        value = {**fields, "deleted": value.deleted, **(value.other_fields or {})}
+        fields = {"subject": value.subject, "version": value.version, "id": value.id, "guid": value.guid}
+        value = {**fields, **value.content.as_json(), "deleted": value.deleted, **(value.other_fields or {})}
     return None if value is None else encode_json(value)
 
 
@@ -194,7 +203,7 @@ def _version(key: Key, value: dict[str, Any]) -> Version:
     metadata, rule_set = sorted_json(value.get("metadata")), sorted_json(value.get("ruleSet"))
     content = Content(schema_type, text, references, metadata, rule_set)
     other = {name: value[name] for name in value if name not in _SCHEMA_FIELDS}
-    guid = other["guid"] if isinstance(other.get("guid"), str) else content.guid
+    guid = stored if isinstance(stored := value.get("guid"), str) and stored else content.fallback_guid
     return Version(key.subject, key.version, value["id"], content, guid, value.get("deleted") is True, other or None)
 
 

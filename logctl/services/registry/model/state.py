@@ -44,6 +44,8 @@ class RegistryState:
         self.by_id: dict[int, list[Version]] = {}
         self.by_guid: dict[str, list[Version]] = {}
         self.by_content: dict[Content, list[Version]] = {}
+        self._computed_guids: dict[str, Content] | None = None
+        """Both guids of each content. Built at the first unknown guid, so that the start does not pay for it."""
         self._referrers: dict[tuple[str, int], list[Version]] = {}
         self._other_spellings: dict[Key, set[bytes]] = {}
         """Keys that another registry wrote with other bytes. Compaction treats each spelling as a key of its own."""
@@ -122,6 +124,9 @@ class RegistryState:
         for reference in version.content.references:
             self._referrers.setdefault(reference[1:], []).append(version)
         self.highest_id = max(self.highest_id, version.id)
+        if self._computed_guids is not None:
+            for guid in _guids_of([version.content]):
+                self._computed_guids.setdefault(guid, version.content)
 
     def _remove(self, subject: str, number: int) -> None:
         version = self.subjects.get(subject, {}).pop(number, None)
@@ -149,13 +154,13 @@ class RegistryState:
         raise RegistryError(Code.SUBJECT_NOT_FOUND, f"Subject '{subject}' not found.")
 
     def version(self, subject: str, number: int, deleted: bool = False) -> Version:
-        """`number` may be LATEST."""
+        """`number` may be LATEST, which is never a soft-deleted version."""
         found = self.subjects.get(subject, {}).get(number)
         if found is not None and (deleted or not found.deleted):
             return found
-        versions = self.existing_versions(subject, deleted)
-        if number == LATEST:
-            return versions[-1]
+        live = [version for version in self.existing_versions(subject, deleted) if not version.deleted]
+        if number == LATEST and live:
+            return live[-1]
         raise RegistryError(Code.VERSION_NOT_FOUND, f"Version {number} not found in subject '{subject}'.")
 
     def with_id(self, schema_id: int) -> list[Version]:
@@ -164,13 +169,18 @@ class RegistryState:
         raise RegistryError(Code.SCHEMA_NOT_FOUND, f"Schema {schema_id} not found")
 
     def with_guid(self, guid: str) -> list[Version]:
-        if found := self.by_guid.get(guid.lower()):
-            return found
+        """Records may carry a guid that another registry, or an earlier release, gave to the same content."""
+        if versions := self.by_guid.get(guid.lower()):
+            return versions
+        if self._computed_guids is None:
+            self._computed_guids = _guids_of(reversed(self.by_content))
+        if (content := self._computed_guids.get(guid.lower())) is not None and content in self.by_content:
+            return self.by_content[content]
         raise RegistryError(Code.SCHEMA_NOT_FOUND, f"Schema {guid} not found")
 
-    def referrers(self, version: Version) -> list[Version]:
-        """The versions that refer to `version` and are not deleted."""
-        return [found for found in self._referrers.get((version.subject, version.version), ()) if not found.deleted]
+    def referrers(self, subject: str, number: int, deleted: bool = False) -> list[Version]:
+        """The versions that refer to a version, which need not exist. `deleted`: with the soft-deleted referrers."""
+        return [version for version in self._referrers.get((subject, number), ()) if deleted or not version.deleted]
 
     def config(self, subject: str | None) -> dict[str, Any]:
         """The config in force: each field from the subject, or else from the global config."""
@@ -180,6 +190,10 @@ class RegistryState:
         """The mode in force."""
         global_mode = self.modes.get(None, DEFAULT_MODE)
         return global_mode if global_mode == "READONLY_OVERRIDE" else self.modes.get(subject, global_mode)
+
+
+def _guids_of(contents: Iterable[Content]) -> dict[str, Content]:
+    return {guid: content for content in contents for guid in (content.guid, content.fallback_guid)}
 
 
 def _unindex(index: dict[IndexKey, list[Version]], key: IndexKey, version: Version) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import logging
 from collections.abc import Awaitable, Callable, Iterable
 from enum import Enum
@@ -12,8 +11,9 @@ from aiohttp import web
 
 from logctl import __version__
 from logctl.common.errors import LogctlError
-from logctl.schemas.formats import PROTOBUF, SCHEMA_TYPES
+from logctl.schemas.formats import SCHEMA_TYPES
 from logctl.services.registry.model import decisions
+from logctl.services.registry.model.data_contracts import properties_of, rules_of
 from logctl.services.registry.model.errors import Code, RegistryError
 from logctl.services.registry.model.records import Content, Version, encode_json
 from logctl.services.registry.model.state import LATEST
@@ -44,9 +44,16 @@ class RawText(str):
 
 
 async def schema_by_id(registry: Registry, request: web.Request) -> Any:
-    version = (await _with_id(registry, request))[-1]
-    fields = {"guid": version.guid, **await _formatted(registry, request, version.content)}
-    if request.query_string and flag(request, "fetchMaxId"):
+    """With `subject`, the response also names a version that has the id, if possible a version of that subject."""
+    versions = await _with_id(registry, request)
+    fields = {"guid": versions[-1].guid, **await _formatted(registry, request, versions[-1].content)}
+    if not request.query_string:
+        return fields
+    if "subject" in request.query:
+        subject = arguments.without_context(request.query["subject"])
+        named = max(versions, key=lambda version: (version.subject == subject, not version.deleted, version.version))
+        fields = {"subject": named.subject, "version": named.version, **fields}
+    if flag(request, "fetchMaxId"):
         fields["maxId"] = registry.state.highest_id
     return fields
 
@@ -78,12 +85,15 @@ async def versions_by_id(registry: Registry, request: web.Request) -> Any:
 
 
 async def schema_by_guid(registry: Registry, request: web.Request) -> Any:
-    version = registry.state.with_guid(request.match_info["guid"])[-1]
-    return {"guid": version.guid, **await _formatted(registry, request, version.content)}
+    guid = request.match_info["guid"].lower()
+    return {"guid": guid, **await _formatted(registry, request, registry.state.with_guid(guid)[-1].content)}
 
 
 async def ids_by_guid(registry: Registry, request: web.Request) -> Any:
-    ids = {version.id for version in registry.state.with_guid(request.match_info["guid"])}
+    try:
+        ids = {version.id for version in registry.state.with_guid(request.match_info["guid"])}
+    except RegistryError:
+        return []
     return [{"context": ".", "id": schema_id} for schema_id in sorted(ids)]
 
 
@@ -91,6 +101,10 @@ async def list_schemas(registry: Registry, request: web.Request) -> Any:
     deleted, first = flag(request, "deleted"), -1 if flag(request, "latestOnly") else 0
     subjects = _subjects_with_prefix(registry, request)
     versions = [version for subject in subjects for version in registry.state.versions(subject, deleted)[first:]]
+    if rule_type := request.query.get("ruleType"):
+        versions = [v for v in versions if any(rule.get("type") == rule_type for rule in rules_of(v.content.rule_set))]
+    if flag(request, "aliases") and any(config.get("alias") for config in registry.state.configs.values()):
+        raise RegistryError(Code.BAD_REQUEST, "The query parameter 'aliases' is not supported by this registry")
     return [await _described(registry, request, version) for version in page(request, versions)]
 
 
@@ -104,7 +118,7 @@ def _visible(request: web.Request, versions: Iterable[Version]) -> list[Version]
 async def _formatted(registry: Registry, request: web.Request, content: Content) -> dict[str, Any]:
     """Only Protobuf has a serialized form that differs from its text."""
     fields = content.as_json()
-    if request.query_string and arguments.wants_serialized(request) and content.schema_type == PROTOBUF:
+    if request.query_string and arguments.wants_serialized(request, content):
         fields["schema"] = await registry.serialized(content)
     return fields
 
@@ -134,8 +148,11 @@ def _subjects_with_prefix(registry: Registry, request: web.Request) -> list[str]
 
 async def list_versions(registry: Registry, request: web.Request) -> Any:
     deleted = flag(request, "deleted", "deletedOnly", "deleted_only")
-    versions = _visible(request, registry.state.existing_versions(subject_of(request), deleted))
-    return page(request, [version.version for version in versions])
+    versions = registry.state.existing_versions(subject_of(request), deleted)
+    if flag(request, "deletedAsNegative"):
+        versions = registry.state.versions(subject_of(request), deleted=True)
+        return page(request, [-version.version if version.deleted else version.version for version in versions])
+    return page(request, [version.version for version in _visible(request, versions)])
 
 
 async def get_version(registry: Registry, request: web.Request) -> Any:
@@ -148,9 +165,9 @@ async def get_version_text(registry: Registry, request: web.Request) -> Any:
 
 
 async def referenced_by(registry: Registry, request: web.Request) -> Any:
-    number = version_of(request)
-    version = registry.state.version(subject_of(request), number, deleted=number != LATEST)
-    return page(request, sorted({referrer.id for referrer in registry.state.referrers(version)}))
+    version = registry.state.version(subject_of(request), version_of(request), deleted=True)
+    referrers = registry.state.referrers(version.subject, version.version, flag(request, "deleted"))
+    return page(request, sorted({referrer.id for referrer in referrers}))
 
 
 async def latest_with_metadata(registry: Registry, request: web.Request) -> Any:
@@ -158,9 +175,8 @@ async def latest_with_metadata(registry: Registry, request: web.Request) -> Any:
     if len(keys) != len(values):
         raise RegistryError(Code.BAD_REQUEST, "Each query parameter 'key' needs one query parameter 'value'")
     for version in reversed(registry.state.existing_versions(subject_of(request), flag(request, "deleted"))):
-        metadata = json.loads(version.content.metadata or "{}")
-        properties = metadata.get("properties") if isinstance(metadata, dict) else None
-        if isinstance(properties, dict) and [properties.get(key) for key in keys] == values:
+        properties = properties_of(version.content.metadata)
+        if version.content.metadata is not None and [properties.get(key) for key in keys] == values:
             return await _described(registry, request, version)
     raise RegistryError(Code.SCHEMA_NOT_FOUND, "Schema not found")
 
@@ -168,7 +184,8 @@ async def latest_with_metadata(registry: Registry, request: web.Request) -> Any:
 async def look_up(registry: Registry, request: web.Request) -> Any:
     wanted, deleted = await arguments.registration_of(request), flag(request, "deleted")
     registry.state.existing_versions(wanted.subject, deleted)
-    version = await registry.find(wanted._replace(id=None, version=None), flag(request, "normalize"), deleted)
+    wanted = wanted._replace(id=None, version=None)
+    version = await registry.find(wanted, flag(request, "normalize"), deleted) if wanted.content.text else None
     if version is None:
         raise RegistryError(Code.SCHEMA_NOT_FOUND, "Schema not found")
     return await _described(registry, request, version)
@@ -177,8 +194,9 @@ async def look_up(registry: Registry, request: web.Request) -> Any:
 async def find_registered(registry: Registry, request: web.Request) -> Any:
     """Serializers register their schema at each start. That needs no writer, and no cluster."""
     wanted = await arguments.registration_of(request)
-    arguments.wants_serialized(request)
     await registry.store.refresh()
+    wanted = decisions.with_schema(registry.state, wanted)
+    arguments.wants_serialized(request, wanted.content)  # refuses a format before the write
     version = await registry.find(wanted, flag(request, "normalize"))
     return None if version is None else await _registered(registry, request, version)
 
@@ -210,15 +228,22 @@ async def delete_version(registry: Registry, request: web.Request) -> Any:
 
 
 async def check_compatibility(registry: Registry, request: web.Request) -> Any:
-    """A subject without versions accepts any valid schema. Normalising does not change the result."""
+    """A subject without versions accepts any valid schema. Normalising does not change the result. With `verbose`, an
+    invalid schema is incompatible."""
     wanted, verbose = await arguments.registration_of(request), flag(request, "verbose")
+    earlier = registry.state.versions(wanted.subject)
     if "version" not in request.match_info:
         earlier = decisions.versions_to_check(registry.state, wanted.subject)
     elif (number := version_of(request)) == LATEST:
-        earlier = registry.state.versions(wanted.subject)[-1:]
-    else:
-        earlier = [registry.state.version(wanted.subject, number)]
-    messages = await registry.problems(wanted, earlier)
+        earlier = earlier[-1:]
+    elif not (earlier := [version for version in earlier if version.version == number]):
+        raise RegistryError(Code.VERSION_NOT_FOUND, f"Version {number} not found in subject '{wanted.subject}'.")
+    try:
+        messages = await registry.problems(wanted, earlier)
+    except RegistryError as error:
+        if error.code != Code.INVALID_SCHEMA or not verbose:
+            raise
+        messages = [error.message]
     return {"is_compatible": not messages, **({"messages": messages} if verbose else {})}
 
 
@@ -295,7 +320,8 @@ class Needs(Enum):
 
 
 class ApiRoute(NamedTuple):
-    """`shortcut` is tried first, by the instance that the client has asked; it returns None to pass the request on."""
+    """`shortcut` is tried first, by the instance that the client has asked; it returns None to pass the request on.
+    `parameters`: the query parameters that are served. `refused`: those that only Confluent's registry serves."""
 
     method: str
     path: str
@@ -303,6 +329,7 @@ class ApiRoute(NamedTuple):
     parameters: str = ""
     needs: Needs = Needs.NEWEST
     shortcut: Operation | None = None
+    refused: str = ""
 
 
 _SUBJECT: Final = "/subjects/{subject:[^/]+}"
@@ -311,24 +338,30 @@ _PAGE: Final = "offset limit"
 _LISTING: Final = f"deleted deletedOnly deleted_only {_PAGE}"
 
 ROUTES: Final = (
-    ApiRoute("GET", "/schemas/ids/{id}", schema_by_id, "subject format fetchMaxId", Needs.MEMORY),
+    ApiRoute("GET", "/schemas/ids/{id}", schema_by_id, "subject format fetchMaxId", Needs.MEMORY, refused="findTags"),
     ApiRoute("GET", "/schemas/ids/{id}/schema", text_by_id, "subject format", Needs.MEMORY),
     ApiRoute("GET", "/schemas/ids/{id}/subjects", subjects_by_id, f"subject deleted {_PAGE}"),
     ApiRoute("GET", "/schemas/ids/{id}/versions", versions_by_id, f"subject deleted {_PAGE}"),
     ApiRoute("GET", "/schemas/guids/{guid}", schema_by_guid, "format"),
     ApiRoute("GET", "/schemas/guids/{guid}/ids", ids_by_guid),
     ApiRoute("GET", "/schemas/types", _constant(SCHEMA_TYPES), "", Needs.MEMORY),
-    ApiRoute("GET", "/schemas", list_schemas, f"subjectPrefix deleted latestOnly format {_PAGE}"),
+    ApiRoute(
+        "GET",
+        "/schemas",
+        list_schemas,
+        f"subjectPrefix deleted latestOnly format ruleType aliases {_PAGE}",
+        refused="resourceType associationType lifecycle",
+    ),
     ApiRoute("GET", "/subjects", list_subjects, f"subjectPrefix {_LISTING}"),
     ApiRoute("POST", _SUBJECT, look_up, "normalize deleted format"),
     ApiRoute("DELETE", _SUBJECT, delete_subject, "permanent", Needs.WRITER),
     ApiRoute("GET", _SUBJECT + "/metadata", latest_with_metadata, "key value deleted format"),
-    ApiRoute("GET", _SUBJECT + "/versions", list_versions, _LISTING),
+    ApiRoute("GET", _SUBJECT + "/versions", list_versions, f"deletedAsNegative {_LISTING}"),
     ApiRoute("POST", _SUBJECT + "/versions", register, "normalize format", Needs.WRITER, find_registered),
-    ApiRoute("GET", _VERSION, get_version, "deleted format"),
+    ApiRoute("GET", _VERSION, get_version, "deleted format", refused="findTags"),
     ApiRoute("DELETE", _VERSION, delete_version, "permanent", Needs.WRITER),
     ApiRoute("GET", _VERSION + "/schema", get_version_text, "deleted format"),
-    ApiRoute("GET", _VERSION + "/referencedby", referenced_by, _PAGE),
+    ApiRoute("GET", _VERSION + "/referencedby", referenced_by, f"deleted {_PAGE}"),
     ApiRoute("POST", f"/compatibility{_SUBJECT}/versions", check_compatibility, "verbose normalize"),
     ApiRoute("POST", f"/compatibility{_VERSION}", check_compatibility, "verbose normalize"),
     *(
@@ -365,7 +398,7 @@ def application(
 
 
 def _handler(registry: Registry, route: ApiRoute, forward: Forward | None) -> Handler:
-    parameters = frozenset(route.parameters.split())
+    served, refused = frozenset(route.parameters.split()), frozenset(route.refused.split())
 
     async def locally(request: web.Request) -> web.Response:
         return _response(await route.operation(registry, request))
@@ -373,7 +406,7 @@ def _handler(registry: Registry, route: ApiRoute, forward: Forward | None) -> Ha
     async def handle(request: web.Request) -> web.Response:
         try:
             if request.query_string:
-                arguments.check_query(request.query, parameters)
+                request = arguments.with_known_query(request, served, refused)
             if route.needs is Needs.NEWEST:
                 await registry.store.refresh()
             shortcut = None if route.shortcut is None or FORWARDED_BY in request.headers else route.shortcut

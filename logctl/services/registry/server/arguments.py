@@ -1,4 +1,8 @@
-"""Reads and checks the path, query and body of a request. What the registry cannot carry out is refused."""
+"""Reads and checks the path, query and body of a request.
+
+As in Confluent's registry, unknown query parameters and fields are ignored. Those that Confluent's registry carries out
+and this registry does not are refused.
+"""
 
 from __future__ import annotations
 
@@ -11,9 +15,10 @@ from aiohttp import web
 
 from logctl.schemas.compatibility import LEVELS
 from logctl.schemas.schema import MAX_TEXT_BYTES
+from logctl.services.registry.model.data_contracts import sorted_json
 from logctl.services.registry.model.decisions import MODES, UNSUPPORTED_CONFIG, Registration
 from logctl.services.registry.model.errors import Code, RegistryError
-from logctl.services.registry.model.records import MAX_NUMBER, Content, decode_references, is_number, sorted_json
+from logctl.services.registry.model.records import MAX_NUMBER, Content, decode_references, is_number
 from logctl.services.registry.model.state import LATEST
 
 MAX_BODY_BYTES: Final = 4 * 1024 * 1024
@@ -24,9 +29,8 @@ _MEDIA_TYPES: Final = (
     "application/vnd.schemaregistry.v1+json", "application/vnd.schemaregistry+json", "application/json",
     "application/octet-stream",
 )  # fmt: skip
-_SCHEMA_FIELDS: Final = ("schema", "schemaType", "references", "metadata", "ruleSet", "id", "version")
-_RESPONSE_FIELDS: Final = ("subject", "guid", "ts", "deleted")
-"""A client may send back a version as it received it."""
+_TAG_FIELDS: Final = ("schemaTagsToAdd", "schemaTagsToRemove", "propagateSchemaTags")
+_CONFIG_FIELDS: Final = (*UNSUPPORTED_CONFIG, "aliasForDeks")
 _INTEGER: Final = re.compile(r"-?[0-9]{1,10}")
 _ILLEGAL_IN_SUBJECT: Final = re.compile("[\x00-\x1f\x7f-\x9f\ud800-\udfff]")
 
@@ -81,10 +85,16 @@ def id_of(request: web.Request) -> int:
 # -- the query -------------------------------------------------------------------------------------------------------
 
 
-def check_query(query: Mapping[str, str], allowed: Collection[str]) -> None:
-    for name, value in query.items():
-        if name not in allowed and value.lower() not in ("", "false"):
-            raise RegistryError(Code.BAD_REQUEST, f"The query parameter {name[:100]!r} is not supported on this path")
+def with_known_query(request: web.Request, served: Collection[str], refused: Collection[str]) -> web.Request:
+    """Returns the request without the query parameters that its route does not serve."""
+    if all(name in served for name in request.query):
+        return request
+    for name, value in request.query.items():
+        if name in refused and value:
+            raise RegistryError(Code.BAD_REQUEST, f"The query parameter {name!r} is not supported by this registry")
+    return request.clone(
+        rel_url=request.rel_url.with_query([pair for pair in request.query.items() if pair[0] in served])
+    )
 
 
 def flag(request: web.Request, *names: str) -> bool:
@@ -96,37 +106,38 @@ def flag(request: web.Request, *names: str) -> bool:
     return "true" in values.values()
 
 
-def wants_serialized(request: web.Request) -> bool:
-    name = request.query.get("format", "")
-    if name.lower() not in ("", "default", "serialized"):
+def wants_serialized(request: web.Request, content: Content) -> bool:
+    """Each format belongs to one schema type, and leaves the other types as they are."""
+    asked = content.schema_type, request.query.get("format", "").lower()
+    if asked == ("PROTOBUF", "ignore_extensions") or (asked == ("AVRO", "resolved") and content.references):
         raise RegistryError(
-            Code.BAD_REQUEST, f"The schema output format {name[:100]!r} is not supported; use format=serialized"
+            Code.BAD_REQUEST, f"The schema output format {asked[1]!r} is not supported by this registry"
         )
-    return name.lower() == "serialized"
+    return asked == ("PROTOBUF", "serialized")
 
 
 def page(request: web.Request, items: list[Item]) -> list[Item]:
-    """A negative limit means no limit."""
+    """A limit below 1 means no limit."""
     offset, limit = request.query.get("offset", "0"), request.query.get("limit", "-1")
     if not (_INTEGER.fullmatch(offset) and _INTEGER.fullmatch(limit)) or int(offset) < 0:
         message = "The query parameters 'offset' and 'limit' must be whole numbers, and 'offset' must be at least 0"
         raise RegistryError(Code.BAD_REQUEST, message)
-    return items[int(offset) :] if int(limit) < 0 else items[int(offset) : int(offset) + int(limit)]
+    return items[int(offset) :] if int(limit) < 1 else items[int(offset) : int(offset) + int(limit)]
 
 
 # -- bodies ----------------------------------------------------------------------------------------------------------
 
 
 async def registration_of(request: web.Request) -> Registration:
-    subject, body = subject_of(request), await _body(request, (*_SCHEMA_FIELDS, *_RESPONSE_FIELDS))
-    text, schema_type = body.get("schema"), body.get("schemaType") or "AVRO"
-    if not isinstance(text, str) or not text or not isinstance(schema_type, str):
-        message = "Invalid schema: the fields 'schema' and 'schemaType' must be non-empty strings"
-        raise RegistryError(Code.INVALID_SCHEMA, message)
+    """The text is empty if the request has no schema."""
+    subject, body = subject_of(request), await _body(request, _TAG_FIELDS)
+    body = {name: value for name, value in body.items() if value is not None}
+    text, schema_type = body.get("schema", ""), body.get("schemaType") or "AVRO"
+    if not isinstance(text, str) or not isinstance(schema_type, str):
+        raise RegistryError(Code.INVALID_SCHEMA, "Invalid schema: the fields 'schema' and 'schemaType' must be strings")
     if len(text) > MAX_TEXT_BYTES:
         raise RegistryError(Code.SCHEMA_TOO_LARGE, f"The schema is larger than the limit of {MAX_TEXT_BYTES:,} bytes")
-    if body.get("deleted"):
-        raise RegistryError(Code.UNPROCESSABLE, "A schema cannot be registered as deleted; register it, then delete it")
+    text = "" if text.isspace() else text
     try:
         references = decode_references(body.get("references"))
     except ValueError as error:
@@ -134,33 +145,37 @@ async def registration_of(request: web.Request) -> Registration:
     references = tuple(reference._replace(subject=subject_name(reference.subject)) for reference in references)
     content = Content(schema_type, text, references, _object_field(body, "metadata"), _object_field(body, "ruleSet"))
     schema_id, version = _number(body, "id", Code.UNPROCESSABLE), _number(body, "version", Code.INVALID_VERSION)
-    return Registration(subject, content, (), schema_id, version)
+    return Registration(subject, content, (), schema_id, LATEST if body.get("version") == LATEST else version)
 
 
 async def config_of(request: web.Request) -> dict[str, Any]:
-    """The fields to store."""
-    body = await _body(request, ("compatibility", "compatibilityLevel", "normalize"))
-    level, fields = body.get("compatibility", body.get("compatibilityLevel")), dict[str, Any]()
+    """The fields to store; None removes a field. A body that sets nothing is refused, since it is likely misspelt."""
+    body, fields = await _body(request, _CONFIG_FIELDS), dict[str, Any]()
+    if body.get("validateNewSchemas") is False:
+        raise RegistryError(Code.UNPROCESSABLE, "The field 'validateNewSchemas' is not supported by this registry")
     if "normalize" in body:
-        if not isinstance(body["normalize"], bool):
+        if not isinstance(body["normalize"], bool | None):
             raise RegistryError(Code.UNPROCESSABLE, "The field 'normalize' must be true or false")
         fields["normalize"] = body["normalize"]
-    if level is not None or not fields:
-        if not isinstance(level, str) or level.upper() not in LEVELS:
+    is_empty = body.keys().isdisjoint(("normalize", "validateNewSchemas", *_CONFIG_FIELDS))
+    if is_empty or "compatibility" in body or "compatibilityLevel" in body:
+        level = body.get("compatibility", body.get("compatibilityLevel", ""))
+        if level is not None and (not isinstance(level, str) or level.upper() not in LEVELS):
             raise RegistryError(Code.INVALID_LEVEL, f"Invalid compatibility level. Valid values: {', '.join(LEVELS)}")
-        fields["compatibilityLevel"] = level.upper()
+        fields["compatibilityLevel"] = level and level.upper()
     return fields
 
 
-async def mode_of(request: web.Request) -> str:
-    mode = (await _body(request, ("mode",))).get("mode")
-    if not isinstance(mode, str) or mode.upper() not in MODES:
+async def mode_of(request: web.Request) -> str | None:
+    """None removes the mode."""
+    mode = (await _body(request)).get("mode", "")
+    if mode is not None and (not isinstance(mode, str) or mode.upper() not in MODES):
         raise RegistryError(Code.INVALID_MODE, f"Invalid schema registry mode. Valid values: {', '.join(MODES)}")
-    return mode.upper()
+    return None if mode is None else mode.upper()
 
 
-async def _body(request: web.Request, allowed: Collection[str]) -> dict[str, Any]:
-    """The fields that are not null. The media type is checked because any web page can post a form to a local port."""
+async def _body(request: web.Request, refused: Collection[str] = ()) -> dict[str, Any]:
+    """The media type is checked because any web page can post a form to a local port."""
     if "Content-Type" not in request.headers or request.content_type not in _MEDIA_TYPES:
         raise RegistryError(Code.UNSUPPORTED_MEDIA_TYPE, f"Send the header Content-Type: {_MEDIA_TYPES[0]}")
     try:
@@ -169,11 +184,9 @@ async def _body(request: web.Request, allowed: Collection[str]) -> dict[str, Any
         raise RegistryError(Code.BAD_REQUEST, f"The request body is not valid JSON: {error}") from None
     if not isinstance(body, dict):
         raise RegistryError(Code.UNPROCESSABLE, "The request body must be a JSON object")
-    for name, value in body.items():
-        if name not in allowed and value:
-            problem = "is not supported by this registry" if name in UNSUPPORTED_CONFIG else "is unknown"
-            raise RegistryError(Code.UNPROCESSABLE, f"The field {name[:100]!r} {problem}")
-    return {name: value for name, value in body.items() if value is not None}
+    for name in filter(body.get, refused):
+        raise RegistryError(Code.UNPROCESSABLE, f"The field {name!r} is not supported by this registry")
+    return body
 
 
 def _refuse_constant(name: str) -> None:
@@ -181,7 +194,7 @@ def _refuse_constant(name: str) -> None:
 
 
 def _number(body: Mapping[str, Any], name: str, code: Code) -> int | None:
-    """Java clients send 0 or -1 for none."""
+    """Returns None for 0 and -1."""
     value = body.get(name, 0)
     if value != -1 and not is_number(value):
         raise RegistryError(code, f"The field {name!r} must be a whole number from 1 to {MAX_NUMBER}")

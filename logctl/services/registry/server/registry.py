@@ -46,7 +46,7 @@ class Registry:
     async def register(self, request: Registration, normalize: bool) -> Version:
         async with self._write_lock:
             await self.store.begin()
-            request = await self._parsed(request, normalize)
+            request = await self._parsed(decisions.with_schema(self.state, request), normalize)
             decision = decisions.register(self.state, request)
             if decision.changes:
                 self._require_live_references(request)

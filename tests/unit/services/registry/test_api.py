@@ -107,12 +107,12 @@ def test_a_version_is_deleted_softly_and_then_permanently(registry: RegistryClie
     assert registry.register("s", ABC) == 3
 
 
-def test_a_deleted_subject_keeps_its_ids_and_version_numbers(registry: RegistryClient) -> None:
+def test_a_deleted_subject_keeps_its_ids_version_numbers_and_config(registry: RegistryClient) -> None:
     registry.register("s", A)
     registry.call("PUT", "/config/s", {"compatibility": "FULL"})
     assert registry.send("DELETE", "/subjects/s?permanent=true").code == 40405
     assert registry.call("DELETE", "/subjects/s") == [1]
-    assert [registry.send("DELETE", "/subjects/s").code, registry.send("GET", "/config/s").code] == [40404, 40408]
+    assert [registry.send("DELETE", "/subjects/s").code, registry.send("GET", "/config/s").code] == [40404, 200]
     assert [registry.get("/subjects"), registry.get("/subjects?deleted=true")] == [[], ["s"]]
     assert (registry.register("s", A), registry.get("/subjects/s/versions")) == (1, [2])
 
@@ -124,6 +124,7 @@ def test_a_referenced_version_cannot_be_deleted(registry: RegistryClient) -> Non
     assert registry.get(f"/schemas/ids/{customer}")["references"] == [reference]
     assert registry.get("/subjects/address/versions/1/referencedby") == [customer]
     assert [registry.send("DELETE", f"/subjects/address{tail}").code for tail in ("", "/versions/1")] == [42206, 42206]
+    assert registry.send("GET", f"/schemas/ids/{customer}?format=resolved").code == 400
     registry.call("DELETE", "/subjects/customer")
     registry.call("DELETE", "/subjects/address")
     assert register(registry, "other", schema=CUSTOMER, references=[reference]) == 42201
@@ -164,6 +165,23 @@ def test_metadata_and_rules_are_stored_and_inherited(registry: RegistryClient) -
     assert registry.get("/subjects/s/versions/3")["id"] == 3
 
 
+def test_rules_in_another_spelling_add_no_version_and_are_found_by_their_type(registry: RegistryClient) -> None:
+    rule = {"name": "check", "type": "CEL", "tags": ["a", "b"]}
+    spelled_out = {**rule, "tags": ["b", "a"], "kind": "TRANSFORM", "mode": "WRITEREAD", "disabled": False, "doc": None}
+    register(registry, "s", schema=A, ruleSet={"domainRules": [rule]})
+    register(registry, "s", schema=A, ruleSet={"domainRules": [spelled_out], "migrationRules": []})
+    register(registry, "s", ruleSet={"domainRules": [{**rule, "type": "ENCRYPT"}]})
+    assert [entry["version"] for entry in registry.get("/schemas?ruleType=ENCRYPT")] == [2]
+
+
+def test_schemas_with_the_same_digest_have_different_guids(registry: RegistryClient) -> None:
+    for properties in ({"ab": "c"}, {"a": "bc"}):
+        guid = registry.call("POST", "/subjects/s/versions", {"schema": A, "metadata": {"properties": properties}})[
+            "guid"
+        ]
+        assert len(registry.get(f"/schemas/guids/{guid}/ids")) == 1
+
+
 def test_references_have_a_limited_depth(registry: RegistryClient) -> None:
     registry.register("s0", A)
     for depth in range(1, 101):
@@ -181,7 +199,7 @@ REFUSALS = [
     ("GET /schemas/ids/2", None, 40403),
     ("GET /schemas/ids/x", None, 40403),
     ("GET /schemas/guids/x", None, 40403),
-    ("GET /schemas/ids/1?format=resolved", None, 400),
+    ("GET /schemas?lifecycle=STRONG", None, 400),
     ("GET /schemas/ids/1?findTags=PII", None, 400),
     ("GET /schemas/ids/1?subject=:.other:s", None, 42208),
     ("GET /subjects?deleted=yes", None, 400),
@@ -193,6 +211,9 @@ REFUSALS = [
     ("PUT /config", {"compatibility": "SOME"}, 42203),
     ("PUT /config", {"compatibility": "FULL", "defaultRuleSet": {"domainRules": []}}, 422),
     ("PUT /config/s", {"alias": "t"}, 422),
+    ("PUT /config/s", {"validateNewSchemas": False}, 422),
+    ("PUT /config/s", {"level": "FULL"}, 42203),
+    ("POST /subjects/x/versions", {}, 42201),
     ("PUT /mode", {"mode": 1}, 42204),
     ("PUT /mode/s", {"mode": "READONLY_OVERRIDE"}, 42204),
     ("POST /subjects/x", {"schema": A}, 40401),
@@ -207,7 +228,6 @@ REFUSALS = [
             (b"\xff", 400),
             (b" " * (5 << 20), 413),
             ([], 422),
-            ({}, 42201),
             ({"schema": "{"}, 42201),
             ({"schema": "\ud800"}, 42201),
             ({"schema": "[" * 10_000}, 42201),

@@ -12,7 +12,7 @@ from logctl.client.topic_table import UnsuitableTopic
 from logctl.services.registry.model import decisions
 from logctl.services.registry.model.decisions import Registration, WriteDecision
 from logctl.services.registry.model.errors import RegistryError
-from logctl.services.registry.model.records import Content, Entry, Key, Reference, UnusableRecord, Version
+from logctl.services.registry.model.records import Content, Entry, Key, Reference, UnusableRecord
 from logctl.services.registry.model.state import LATEST, RegistryState
 from logctl.services.registry.server.topic_problems import check_content
 
@@ -40,7 +40,9 @@ def observable(state: RegistryState) -> tuple:
         for index in (state.by_id, state.by_guid, state.by_content)
     ]
     versions = [version for subject in state.subjects for version in state.versions(subject, deleted=True)]
-    referrers = {version[:2]: sorted(other[:2] for other in state.referrers(version)) for version in versions}
+    referrers = {
+        version[:2]: sorted(other[:2] for other in state.referrers(*version[:2], True)) for version in versions
+    }
     return state.subjects, state.configs, state.modes, state.highest_id, indexes, referrers
 
 
@@ -70,16 +72,22 @@ def random_decision(state: RegistryState, chance: random.Random) -> WriteDecisio
     return chance.choices([decide for _, decide in choices], [weight for weight, _ in choices])[0]()
 
 
+def meaning(state: RegistryState, content: Content) -> tuple:
+    """The content together with the contents that it refers to."""
+    targets = [state.subjects[reference.subject][reference.version].content for reference in content.references]
+    return content, [meaning(state, target) for target in targets]
+
+
 @pytest.mark.parametrize("seed", range(20))
-def test_replay_after_any_compaction_gives_the_same_state_and_no_id_twice(seed: int) -> None:
+def test_replay_after_any_compaction_gives_the_same_state_and_each_id_one_meaning(seed: int) -> None:
     chance, state, log = random.Random(seed), RegistryState(), []
-    given: dict[int, Content] = {}
+    given: dict[int, tuple] = {}
     for step in range(400):
         with suppress(RegistryError):
-            decision = random_decision(state, chance)
-            commit(state, log, decision)
-            if isinstance(version := decision.result, Version):
-                assert given.setdefault(version.id, version.content) == version.content
+            commit(state, log, random_decision(state, chance))
+        for schema_id, versions in state.by_id.items():
+            current = meaning(state, versions[-1].content), versions[-1].guid
+            assert given.setdefault(schema_id, current) == current
         if step % 10 == 0:
             log = compacted(log, chance.choice((None, chance.randint(0, len(log)))))
             restarted = replayed(log)
@@ -107,7 +115,8 @@ def test_keys_and_values_have_the_usual_bytes() -> None:
     assert log == [
         (
             b'{"keytype":"SCHEMA","subject":"s","version":1,"magic":1}',
-            b'{"subject":"s","version":1,"id":1,"schemaType":"JSON","schema":"{}","deleted":false}',
+            b'{"subject":"s","version":1,"id":1,"guid":"99914b93-2bd3-7a50-b983-c5e7c90ae93b",'
+            b'"schemaType":"JSON","schema":"{}","deleted":false}',
         ),
         (b'{"keytype":"CONFIG","subject":null,"magic":0}', b'{"compatibilityLevel":"FULL"}'),
         (b'{"keytype":"MODE","subject":"s","magic":0}', b'{"mode":"READONLY"}'),
@@ -126,10 +135,49 @@ def test_a_key_in_another_spelling_does_not_return_after_compaction() -> None:
     log = [schema_record(1, 5, guid="their-guid", ts=17)]
     state = replayed(log)
     commit(state, log, decisions.delete_subject(state, "s", permanent=False))
-    assert replayed(compacted(log)).with_guid("their-guid")[0].other_fields == {"guid": "their-guid", "ts": 17}
+    assert replayed(compacted(log)).with_guid("their-guid")[0].other_fields == {"ts": 17}
     commit(state, log, decisions.delete_subject(state, "s", permanent=True))
     restarted = replayed(compacted(log))
     assert (restarted.subjects, restarted.highest_id) == ({}, 5)
+
+
+def test_a_record_without_a_guid_keeps_its_released_guid_and_is_found_by_confluents() -> None:
+    released, confluents = "e06095db-f5b8-a98b-5e22-1c180c1d19e8", "99914b93-2bd3-7a50-b983-c5e7c90ae93b"
+    log = [schema_record(1, 1, schema="{}", schemaType="JSON")]
+    state = replayed(log)
+    commit(state, log, decisions.register(state, Registration("t", Content("JSON", "{}"))))
+    assert [version.guid for version in replayed(log).with_guid(confluents)] == [released, released]
+
+    imported = RegistryState()
+    with pytest.raises(RegistryError):
+        imported.with_guid(released)
+    commit(imported, [], decisions.register(imported, Registration("s", Content("JSON", "{}"))))
+    assert imported.with_guid(released)[0].guid == confluents
+
+
+def test_a_new_version_does_not_take_a_deleted_number_that_is_still_referred_to() -> None:
+    state = replayed([schema_record(1, 2, references=[{"name": "n", "subject": "gone", "version": 1}])])
+    assert decisions.register(state, Registration("gone", Content("AVRO", "other"))).result.version == 2
+
+
+def test_a_stored_reference_to_the_latest_version_prevents_its_deletion() -> None:
+    state, log = replayed([schema_record(1, 2, references=[{"name": "n", "subject": "t", "version": -1}])]), []
+    commit(state, log, decisions.register(state, Registration("t", Content("AVRO", "type"))))
+    with pytest.raises(RegistryError) as refusal:
+        decisions.delete_subject(state, "t", permanent=False)
+    assert refusal.value.code == 42206
+
+
+def test_an_id_that_another_registry_gave_twice_keeps_its_last_schema() -> None:
+    log = [schema_record(1, 5, schema="first"), schema_record(2, 5, schema="last")]
+    state = replayed(log)
+    commit(state, log, decisions.delete_version(state, "s", 1, permanent=False))
+    commit(state, log, decisions.register(state, Registration("t", Content("AVRO", "first"))))
+    assert replayed(compacted(log)).with_id(5)[-1].content.text == "last"
+    commit(state, log, decisions.delete_version(state, "s", 2, permanent=False))
+    with pytest.raises(RegistryError) as refusal:
+        decisions.delete_version(state, "s", 2, permanent=True)
+    assert refusal.value.code == 42205
 
 
 def test_a_new_writer_keeps_an_id_that_another_registry_has_deleted() -> None:

@@ -125,6 +125,29 @@ def test_undoing_a_soft_deletion_restores_versions_ids_and_settings(orders, flag
     assert contents(orders) == before
 
 
+def test_a_subjects_level_stays_until_the_permanent_deletion(orders):
+    orders.call("PUT", "/config/orders", {"compatibility": "FULL"})
+    assert "FULL will apply" in logctl("schema", "delete", "orders", "--dry-run").out
+    logctl("schema", "delete", "orders", "-y")
+    assert orders.get("/config/orders") == {"compatibilityLevel": "FULL"}
+    assert "compatibility FULL" in logctl("schema", "delete", "orders", "--permanent", "--dry-run").out
+    logctl("schema", "delete", "orders", "--permanent", "-y")
+    assert orders.send("GET", "/config/orders").code == 40408
+
+
+def test_a_level_that_a_registry_drops_with_a_soft_deletion_is_reported_and_restored(orders):
+    def drop_level(method: str, path: str) -> None:
+        if (method, path) == ("DELETE", "/subjects/orders"):
+            orders.call("DELETE", "/config/orders")
+
+    orders.call("PUT", "/config/orders", {"compatibility": "FULL"})
+    with proxy(orders, drop_level) as url:
+        done = logctl("schema", "delete", "orders", "-y", "--registry", url)
+        assert "also deleted the subject-level settings" in done.out + done.err
+        logctl("audit", "undo", "last", "-y", "--registry", url)
+    assert orders.get("/config/orders") == {"compatibilityLevel": "FULL"}
+
+
 def test_permanent_deletion_is_destructive_and_cannot_be_undone(orders):
     arguments = "schema", "delete", "orders", "--permanent"
     assert "destructive, cannot be undone" in logctl(*arguments, "--dry-run").out
