@@ -248,6 +248,10 @@ def _run(arguments: list[str]) -> int:
         if isinstance(error, OSError) and error.strerror:
             where = f"{error.filename}: " if error.filename is not None else ""
             return _failed(OperationFailed(f"{where}{error.strerror}"))
+        if isinstance(error, MemoryError):
+            error.__traceback__ = None  # its frames hold the memory
+            hint = "give the command more memory (see `ulimit -v`), or a smaller input"
+            return _failed(OperationFailed("logctl ran out of memory", hint))
         kind = type(error).__name__
         return _failed(
             OperationFailed(

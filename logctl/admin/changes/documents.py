@@ -9,14 +9,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from pathlib import Path
-from typing import Any, Final
 
 from logctl.client.names import near_names
 from logctl.common.errors import UsageError
 from logctl.common.files.text import read_text, source_name
-from logctl.common.files.yaml_text import compose
-
-_NULL: Final = "tag:yaml.org,2002:null"
+from logctl.common.files.yaml_text import YamlNode, compose
 
 
 class Value:
@@ -24,7 +21,7 @@ class Value:
 
     __slots__ = ("_node", "file", "path")
 
-    def __init__(self, node: Any, file: str, path: str = "") -> None:
+    def __init__(self, node: YamlNode, file: str, path: str = "") -> None:
         self._node = node
         self.file = file
         self.path = path
@@ -32,7 +29,7 @@ class Value:
     @property
     def where(self) -> str:
         """'topics.yaml:7'."""
-        return f"{self.file}:{self._node.start_mark.line + 1}"
+        return f"{self.file}:{self._node.line}"
 
     def wrong(self, sentence: str, hint: str = "") -> UsageError:
         """The error with this sentence and the position."""
@@ -40,15 +37,20 @@ class Value:
 
     @property
     def is_null(self) -> bool:
-        return bool(self._node.tag == _NULL)
+        return self._node.is_null
+
+    @property
+    def is_left_empty(self) -> bool:
+        """Whether nothing is written here, not even `null`."""
+        return self.is_null and not self._node.value
 
     @property
     def is_list(self) -> bool:
-        return bool(self._node.id == "sequence")
+        return self._node.kind == "sequence"
 
     @property
     def is_mapping(self) -> bool:
-        return bool(self._node.id == "mapping")
+        return self._node.kind == "mapping"
 
     def pairs(self) -> dict[str, Value]:
         """Names that are the document's own, each with its value."""
@@ -89,13 +91,13 @@ class Value:
 
     def text(self) -> str:
         """A scalar as it is written; not null, not empty."""
-        if self._node.id != "scalar" or self.is_null or not self._node.value:
+        if self._node.kind != "scalar" or self.is_null or not self._node.value:
             raise self.wrong(f"a string was expected, not {self._shown}")
         return str(self._node.value)
 
     def value_text(self) -> str:
         """The value of a setting: a scalar as it is written. An empty one is written ''."""
-        if self._node.id == "scalar" and not self.is_null:
+        if self._node.kind == "scalar" and not self.is_null:
             return str(self._node.value)
         if self.is_null:
             raise self.wrong("a value is missing", "give the setting a value, or '' for an empty value")
@@ -110,13 +112,13 @@ class Value:
     def whole(self, least: int) -> int:
         """A whole number from `least` up. It may stand in quotes, as tools that rewrite YAML put it."""
         text = self.text()
-        if not text.isascii() or not text.isdigit() or int(text) < least:
+        if not text.isascii() or not text.isdigit() or len(text) > 100 or int(text) < least:
             raise self.wrong(f"{self._shown} must be a whole number, {least} or more")
         return int(text)
 
     @property
     def _shown(self) -> str:
-        if self._node.id != "scalar":
+        if self._node.kind != "scalar":
             return "a list" if self.is_list else "a mapping"
         said = "nothing" if self.is_null else repr(str(self._node.value))
         return said if len(said) <= 40 else f"{said[:37]}..."
@@ -129,7 +131,7 @@ def read_documents(path: str) -> list[Value]:
 
 def documents_in(text: str, file: str) -> list[Value]:
     """The documents of a text; empty ones are left out. Raises UsageError."""
-    return [Value(node, file) for node in compose(text, file) if node.tag != _NULL]
+    return [Value(node, file) for node in compose(text, file) if not node.is_null]
 
 
 def files_of(paths: Iterable[str]) -> list[str]:

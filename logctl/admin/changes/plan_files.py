@@ -16,6 +16,7 @@ from logctl.client.admin.configs import Entity
 from logctl.common.errors import UsageError
 from logctl.common.files import json_text, yaml_text
 from logctl.common.files.json_text import as_written
+from logctl.common.files.sizes import OUTPUT_VALUES_MAX
 from logctl.security.secrets import HIDDEN
 
 _HINT: Final = "to write a plan file, run the command that makes the change with --dry-run -o json"
@@ -24,7 +25,7 @@ _HINT: Final = "to write a plan file, run the command that makes the change with
 def read_plan(text: str, where: str) -> Plan:
     """The plan in the text of the file `where`. Raises UsageError."""
     if text.lstrip().startswith("{") or where.lower().endswith(".json"):
-        return plan_from(json_text.parse(text, where, _HINT), where)
+        return plan_from(json_text.parse(text, where, _HINT, OUTPUT_VALUES_MAX), where)
     return plan_from(yaml_text.load(text, where, _HINT), where)
 
 

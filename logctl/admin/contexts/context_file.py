@@ -9,11 +9,9 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-import yaml
-
 from logctl.admin.contexts import inventory_fields
 from logctl.common.errors import UsageError
-from logctl.common.files.yaml_text import compose
+from logctl.common.files.yaml_text import YamlNode, compose
 
 Fields = dict[str, Any]
 """Of one context: text, a dict of text for `properties`, and a dict of such dicts for `nodes`."""
@@ -25,7 +23,7 @@ def parse(text: str, source: str, known: Mapping[str, Sequence[str]]) -> tuple[s
     roots = [root for root in compose(text, source) if not _is_empty(root)]
     if len(roots) > 1:
         raise UsageError(
-            f"{source}, line {roots[1].start_mark.line + 1}: a second YAML document begins here",
+            f"{source}, line {roots[1].line}: a second YAML document begins here",
             "in the contexts file, put all contexts under one `contexts` key, and remove the YAML separator line ---",
         )
     return _Reader(source, known).contexts(roots[0]) if roots else (None, {})
@@ -36,7 +34,7 @@ class _Reader:
         self._source = source
         self._fields = known
 
-    def contexts(self, root: yaml.Node) -> tuple[str | None, dict[str, Fields]]:
+    def contexts(self, root: YamlNode) -> tuple[str | None, dict[str, Fields]]:
         fields = self._mapping(root, "the file")
         self._known(fields, ("current", "contexts"), "the file")
         by_name = {}
@@ -48,7 +46,7 @@ class _Reader:
             raise self._wrong(fields["current"][1], f"current: there is no context {current} in this file")
         return current or None, by_name
 
-    def _context(self, name: str, node: yaml.Node) -> Fields:
+    def _context(self, name: str, node: YamlNode) -> Fields:
         fields = self._mapping(node, f"context {name}")
         self._known(fields, tuple(self._fields), f"context {name}")
         values: Fields = {}
@@ -60,13 +58,13 @@ class _Reader:
                 values[field] = self._machine(value, f"{name}.{field}")
             elif field == "nodes":
                 values[field] = self._machines(value, f"{name}.{field}")
-            elif field == "bootstrap_servers" and isinstance(value, yaml.SequenceNode):
+            elif field == "bootstrap_servers" and value.kind == "sequence":
                 values[field] = ",".join(self._text(one, f"{name}.{field}") for one in value.value)
             else:
                 values[field] = self._chosen(value, field, name)
         return {field: value for field, value in values.items() if value}
 
-    def _machines(self, node: yaml.Node, what: str) -> dict[str, Fields]:
+    def _machines(self, node: YamlNode, what: str) -> dict[str, Fields]:
         found = {}
         for name, (key, value) in self._mapping(node, what).items():
             expected = inventory_fields.check_node_name(name)
@@ -75,7 +73,7 @@ class _Reader:
             found[name] = {} if _is_empty(value) else self._machine(value, f"{what}.{name}")
         return found
 
-    def _machine(self, node: yaml.Node, what: str) -> Fields:
+    def _machine(self, node: YamlNode, what: str) -> Fields:
         """The fields of one machine of the inventory, checked and still as text."""
         fields = self._mapping(node, what)
         self._known(fields, (*inventory_fields.FIELDS, "settings"), what)
@@ -89,20 +87,20 @@ class _Reader:
                 values[field] = self._field(value, field, f"{what}.{field}")
         return values
 
-    def _field(self, node: yaml.Node, field: str, what: str) -> str:
+    def _field(self, node: YamlNode, field: str, what: str) -> str:
         text = self._text(node, what).lower() if field == "sudo" else self._text(node, what)
         if expected := inventory_fields.FIELDS[field](text):
             raise self._wrong(node, f"{what} must be {expected}, not {text!r}")
         return text
 
-    def _list(self, node: yaml.Node, field: str, what: str) -> list[str]:
-        items = node.value if isinstance(node, yaml.SequenceNode) else [node]
+    def _list(self, node: YamlNode, field: str, what: str) -> list[str]:
+        items = node.value if node.kind == "sequence" else [node]
         texts = [self._field(item, field, what) for item in items]
         if fault := inventory_fields.check_list(field, texts):
             raise self._wrong(node, f"{what} {fault}")
         return texts
 
-    def _settings(self, node: yaml.Node, what: str) -> dict[str, str]:
+    def _settings(self, node: YamlNode, what: str) -> dict[str, str]:
         settings = {}
         for name, (key, value) in self._mapping(node, what).items():
             settings[name] = self._text(value, f"{what}.{name}")
@@ -112,18 +110,18 @@ class _Reader:
                 raise self._wrong(key, f"{what}: {error.message}", error.hint) from None
         return settings
 
-    def _chosen(self, node: yaml.Node, field: str, name: str) -> str:
+    def _chosen(self, node: YamlNode, field: str, name: str) -> str:
         text = self._text(node, f"{name}.{field}")
         choices = self._fields[field]
         if choices and text and text not in choices:
             raise self._wrong(node, f"{name}.{field} must be one of {', '.join(choices)}, not {text}")
         return text
 
-    def _mapping(self, node: yaml.Node, what: str) -> dict[str, tuple[yaml.Node, yaml.Node]]:
+    def _mapping(self, node: YamlNode, what: str) -> dict[str, tuple[YamlNode, YamlNode]]:
         """Key -> its node and its value's."""
-        if not isinstance(node, yaml.MappingNode):
+        if node.kind != "mapping":
             raise self._wrong(node, f"{what} must be a mapping of fields to values")
-        found: dict[str, tuple[yaml.Node, yaml.Node]] = {}
+        found: dict[str, tuple[YamlNode, YamlNode]] = {}
         for key, value in node.value:
             name = self._text(key, what)
             if name in found:
@@ -131,12 +129,12 @@ class _Reader:
             found[name] = (key, value)
         return found
 
-    def _text(self, node: yaml.Node, what: str) -> str:
-        if not isinstance(node, yaml.ScalarNode):
+    def _text(self, node: YamlNode, what: str) -> str:
+        if node.kind != "scalar":
             raise self._wrong(node, f"{what} must be a single value")
         return str(node.value)
 
-    def _known(self, fields: dict[str, tuple[yaml.Node, yaml.Node]], known: tuple[str, ...], what: str) -> None:
+    def _known(self, fields: dict[str, tuple[YamlNode, YamlNode]], known: tuple[str, ...], what: str) -> None:
         from difflib import get_close_matches
 
         for name, (key, _) in fields.items():
@@ -145,10 +143,10 @@ class _Reader:
                 hint = f"did you mean the field {near[0]}?" if near else f"choose from: {', '.join(known)}"
                 raise self._wrong(key, f"{what} has no field {name}", hint)
 
-    def _wrong(self, node: yaml.Node, sentence: str, hint: str = "") -> UsageError:
-        return UsageError(f"{self._source}, line {node.start_mark.line + 1}: {sentence}", hint)
+    def _wrong(self, node: YamlNode, sentence: str, hint: str = "") -> UsageError:
+        return UsageError(f"{self._source}, line {node.line}: {sentence}", hint)
 
 
-def _is_empty(node: yaml.Node) -> bool:
+def _is_empty(node: YamlNode) -> bool:
     """A name with nothing behind it."""
-    return isinstance(node, yaml.ScalarNode) and not node.value
+    return node.kind == "scalar" and not node.value

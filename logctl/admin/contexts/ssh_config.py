@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.common.errors import UsageError
-from logctl.common.files.sizes import DOCUMENT_MAX_BYTES, read_file
+from logctl.common.files.sizes import SCRIPT_MAX_BYTES, read_file
 
 if TYPE_CHECKING:
     import paramiko
@@ -152,7 +152,7 @@ def _unknown_criterion(text: str) -> str:
 
 def _lines(path: Path, section: str, depth: int) -> Iterator[str]:
     """Of the file and those that it includes. `section`: the line `Host` or `Match` that it begins in."""
-    for line in read_file(path, DOCUMENT_MAX_BYTES).decode().splitlines():
+    for line in read_file(path, SCRIPT_MAX_BYTES).decode().splitlines():
         word, *patterns = line.replace("=", " ", 1).split() or [""]
         if word.lower() in ("host", "match"):
             section = line

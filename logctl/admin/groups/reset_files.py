@@ -15,6 +15,7 @@ from typing import Final
 from logctl.admin.wording import counted
 from logctl.client.positions import TopicPartition
 from logctl.common.errors import UsageError
+from logctl.common.files.sizes import VALUES_MAX, too_many_values
 from logctl.common.files.spreadsheets import unmarked
 
 _UNQUOTED_LENGTH: Final = 24
@@ -69,7 +70,13 @@ def _rows(text: str, source: str) -> Iterator[tuple[int, list[str]]]:
     """The rows with the numbers of their lines, as a spreadsheet means them: between commas, semicolons or tabs, texts
     that look like formulas marked, perhaps with empty cells at the end. With titles, the cells are found by these."""
     columns: list[int] | None = None
-    reader = csv.reader(text.split("\n"), delimiter=_delimiter(text))
+    if text.count("\n") > VALUES_MAX:
+        raise too_many_values(source)
+    lines = text.split("\n")
+    delimiter = _delimiter(lines)
+    if len(lines) - 1 + text.count(delimiter) > VALUES_MAX:
+        raise too_many_values(source)
+    reader = csv.reader(lines, delimiter=delimiter)
     try:
         for index, cells in enumerate(reader):
             row = [unmarked(cell.strip()) for cell in cells]
@@ -89,9 +96,9 @@ def _rows(text: str, source: str) -> Iterator[tuple[int, list[str]]]:
         raise UsageError(f"{source}, line {reader.line_num}: invalid CSV: {error}") from None
 
 
-def _delimiter(text: str) -> str:
+def _delimiter(lines: list[str]) -> str:
     """What stands between the cells: spreadsheets write semicolons where a comma is the decimal sign."""
-    first = next((line for line in text.split("\n") if line.strip()), "")[: csv.field_size_limit()]
+    first = next((line for line in lines if line.strip()), "")[: csv.field_size_limit()]
     if first.startswith("sep="):
         return first[4:5].strip('"') or ","
     return next((one for one in ",;\t" if len(next(csv.reader([first], delimiter=one))) >= 3), ",")

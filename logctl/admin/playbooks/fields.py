@@ -22,7 +22,6 @@ _LARGEST: Final = 1_000_000
 _DEEPEST: Final = 40
 _WHOLE: Final = re.compile(r"[-+]?(0|[1-9][0-9]{0,17})")
 _NUMBER: Final = re.compile(r"[-+]?[0-9]+\.[0-9]+([eE][-+]?[0-9]+)?")
-_QUOTED: Final = ("'", '"', "|", ">")
 _WORDS: Final = {"true": True, "false": False, "null": None, "~": None, "": None}
 
 
@@ -62,14 +61,13 @@ class PlaybookField:
 
     __slots__ = ("node", "source")
 
-    def __init__(self, node: Any, source: str) -> None:
+    def __init__(self, node: yaml_text.YamlNode, source: str) -> None:
         self.node = node
         self.source = source
 
     @property
     def where(self) -> str:
-        mark = self.node.start_mark
-        return f"{self.source}:{mark.line + 1}:{mark.column + 1}"
+        return f"{self.source}:{self.node.line}:{self.node.column}"
 
     def refuse(self, sentence: str, hint: str = MANUAL) -> NoReturn:
         raise UsageError(f"{self.where}: {sentence}", hint)
@@ -85,7 +83,7 @@ class PlaybookField:
     def table(self, known: Sequence[str] = (), what: str = "it") -> dict[str, PlaybookField]:
         """Its fields by name. `known`: those that there are, where that is fixed. Raises UsageError for another one,
         and for one that is given twice."""
-        if self.node.id != "mapping":
+        if self.node.kind != "mapping":
             self.refuse(f"a mapping of names to values was expected, not {self._shown}")
         found: dict[str, PlaybookField] = {}
         for key, value in self.node.value:
@@ -100,19 +98,19 @@ class PlaybookField:
         return found
 
     def each(self) -> list[PlaybookField]:
-        if self.node.id != "sequence":
+        if self.node.kind != "sequence":
             self.refuse(f"a list was expected, not {self._shown}", "begin each item of a YAML list with '- '")
         return [PlaybookField(one, self.source) for one in self.node.value]
 
     def text(self) -> str:
         """Any scalar as it is written, but not nothing."""
-        if self.node.id != "scalar" or not self.node.value.strip():
+        if self.node.kind != "scalar" or not self.node.value.strip():
             self.refuse(f"a string was expected, not {self._shown}")
         return str(self.node.value)
 
     def texts(self) -> tuple[str, ...]:
         """A list of texts; one by itself will do."""
-        return (self.text(),) if self.node.id == "scalar" else tuple(one.text() for one in self.each())
+        return (self.text(),) if self.node.kind == "scalar" else tuple(one.text() for one in self.each())
 
     def one_of(self, names: Sequence[str]) -> str:
         if self.text() not in names:
@@ -126,12 +124,12 @@ class PlaybookField:
 
     def value(self) -> Any:
         """Text, number, truth, null, or lists and tables of these."""
-        if self.node.id == "mapping":
+        if self.node.kind == "mapping":
             return {name: field.value() for name, field in self.table().items()}
-        if self.node.id == "sequence":
+        if self.node.kind == "sequence":
             return [field.value() for field in self.each()]
         text = self.node.value
-        if self.node.style in _QUOTED:
+        if self.node.is_text:
             return text
         if text.lower() in _WORDS:
             return _WORDS[text.lower()]
@@ -141,8 +139,8 @@ class PlaybookField:
 
     @property
     def _shown(self) -> str:
-        if self.node.id != "scalar":
-            return "a mapping" if self.node.id == "mapping" else "a list"
+        if self.node.kind != "scalar":
+            return "a mapping" if self.node.kind == "mapping" else "a list"
         text = self.node.value
         return "nothing" if not text else repr(text if len(text) <= 40 else f"{text[:37]}...")
 
@@ -168,7 +166,7 @@ def _refuse_aliases(field: PlaybookField, seen: set[int], depth: int) -> None:
     if depth > _DEEPEST:
         field.refuse(f"the YAML is nested more than {_DEEPEST} levels deep")
     seen.add(id(field.node))
-    if field.node.id == "scalar":
+    if field.node.kind == "scalar":
         return
     for one in field.node.value:
         for node in one if isinstance(one, tuple) else (one,):

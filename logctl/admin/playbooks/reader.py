@@ -55,6 +55,7 @@ from logctl.admin.playbooks.parameters import TYPES, converted
 from logctl.admin.playbooks.retries import read_retries
 from logctl.admin.plugins import load
 from logctl.common.errors import UsageError
+from logctl.common.files.sizes import SCRIPT_MAX_BYTES
 from logctl.common.files.text import read_text
 from logctl.common.patterns import refuse_regexes
 
@@ -95,7 +96,7 @@ def read_playbook(text: str, source: str, *, checks_fields: bool = True) -> Play
 
 def source_lines(path: str) -> list[str]:
     """The lines of a playbook's file. Raises UsageError."""
-    return read_text(path).splitlines()
+    return read_text(path, max_bytes=SCRIPT_MAX_BYTES).splitlines()
 
 
 def read_file(path: Path) -> Playbook:
@@ -192,7 +193,7 @@ class _Reader:
         )
 
     def _undo(self, given: PlaybookField, scope: _Scope) -> tuple[PlaybookStep, ...]:
-        if given.node.id == "scalar":
+        if given.node.kind == "scalar":
             given.one_of(("none",))
             return ()
         return self._steps(given, scope)
@@ -246,8 +247,8 @@ class _Reader:
         return TellStep(_text(given, scope))
 
     def run(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> StepKind:
-        whole = given.node.id == "scalar" and re.fullmatch(r"\$\{[^{}]+\}", given.node.value)
-        if given.node.id != "sequence" and not whole:
+        whole = given.node.kind == "scalar" and re.fullmatch(r"\$\{[^{}]+\}", given.node.value)
+        if given.node.kind != "sequence" and not whole:
             given.refuse(
                 "a playbook step's command must be a list of the program and its arguments",
                 "write the playbook step's command as a list, such as run: [systemctl, status, kafka]",
@@ -359,9 +360,9 @@ def _argument_value(argument: ChangeArgument, field: PlaybookField, scope: _Scop
 
 def _value(field: PlaybookField, scope: _Scope) -> Any:
     """A plain value, in which texts with expressions have become templates."""
-    if field.node.id == "mapping":
+    if field.node.kind == "mapping":
         return {name: _value(one, scope) for name, one in field.table().items()}
-    if field.node.id == "sequence":
+    if field.node.kind == "sequence":
         return [_value(one, scope) for one in field.each()]
     return _text(field, scope) if "${" in field.node.value else field.value()
 
@@ -417,7 +418,7 @@ def _check_names(found: Expression, field: PlaybookField, scope: _Scope) -> None
 
 def _foreign_templates(field: PlaybookField) -> Iterator[str]:
     """Yield a warning for each `{{ name }}`, which Ansible and Helm replace, and which is plain text here."""
-    if field.node.id == "scalar":
+    if field.node.kind == "scalar":
         for match in _FOREIGN_TEMPLATE.finditer(field.node.value):
             yield f"{field.where}: `{match[0]}` is used as it is written; for an expression write ${{{match[1]}}}"
         return

@@ -8,6 +8,8 @@ from typing import NamedTuple
 from logctl.admin.records.schemas import RecordSchemas, UnusableSchema
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files import exact_json
+from logctl.common.files.json_text import has_too_many_values
+from logctl.common.files.sizes import ENCODED_VALUES_MAX
 from logctl.schemas.codecs.codec import RegisteredCodec
 
 
@@ -36,6 +38,8 @@ class PayloadEncoder:
 
     def encode(self, text: bytes, message: str = "") -> bytes:
         """`message` counts unless the choice named one. Raises ValueError that names the field."""
+        if len(text) > ENCODED_VALUES_MAX and has_too_many_values(text.decode("latin-1"), ENCODED_VALUES_MAX):
+            raise ValueError(f"the JSON has more than {ENCODED_VALUES_MAX:,} values, which is logctl's limit")
         try:
             document = exact_json.loads(text.decode())
         except UnicodeDecodeError as error:

@@ -98,7 +98,8 @@ def read_batches(path: Path, limit: int | None = None) -> Iterator[StoredBatch]:
                 if size > end - position:
                     return
                 check_size(size, f"the batch at position {position} of {path}", ARTIFACT_MAX_BYTES)
-                data = head + file.read(size - HEADER_BYTES)
+                file.seek(position)
+                data = file.read(size)
                 header = read_header(data)
                 yield StoredBatch(path, position, header, crc32c(memoryview(data)[CRC_START:]) == header.crc, data)
                 position += size
@@ -166,7 +167,7 @@ def base_offset(path: Path) -> int:
 def _entries(path: Path, entry: struct.Struct) -> Iterator[tuple[int, ...]]:
     """The complete ones."""
     data = _read(path)
-    return entry.iter_unpack(data[: len(data) // entry.size * entry.size])
+    return entry.iter_unpack(memoryview(data)[: len(data) // entry.size * entry.size])
 
 
 def _read(path: Path) -> bytes:

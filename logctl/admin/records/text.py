@@ -178,10 +178,12 @@ def parse_json_as_new(line: bytes, number: int, encoded: Collection[str] = ()) -
 
 
 def _loaded(line: bytes, number: int) -> Any:
-    from logctl.common.files import exact_json
+    from logctl.common.files import exact_json, json_text, sizes
 
     try:
-        return exact_json.loads(line.decode())
+        if json_text.has_too_many_values(text := line.decode()):
+            raise sizes.too_many_values(f"line {number}")
+        return exact_json.loads(text)
     except UnicodeDecodeError as error:
         raise UsageError(f"line {number} is not UTF-8 text: byte {error.start + 1} is invalid") from None
     except RecursionError:

@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from logctl.common.errors import AccessDenied, OperationFailed, UsageError
-from logctl.common.files.sizes import DOCUMENT_MAX_BYTES, read_file
+from logctl.common.files.sizes import KEYS_MAX_BYTES, read_file
 from logctl.common.patterns import matches
 
 _SSH_PORT: Final = 22
@@ -129,7 +129,7 @@ def _name(host: str, port: int) -> str:
 
 def _entries(path: Path, name: str) -> Iterator[KnownHostKey]:
     try:
-        lines = read_file(path, DOCUMENT_MAX_BYTES).decode("utf-8", "replace").splitlines()
+        lines = read_file(path, KEYS_MAX_BYTES).decode("utf-8", "replace").splitlines()
     except FileNotFoundError:
         return
     except OSError as error:

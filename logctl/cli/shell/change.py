@@ -21,13 +21,14 @@ from logctl.admin.runner import Answer, ChangeRun, Origin, plan_change, resumed_
 from logctl.cli.shell import output
 from logctl.cli.shell.change_flags import ChangeFlags
 from logctl.cli.shell.confirm import confirm, confirm_plan, warn_of
+from logctl.cli.shell.documents import write_document
 from logctl.cli.shell.exits import Exit
 from logctl.cli.shell.output import Format
 from logctl.cli.shell.plan_commands import refuse_other_plan
 from logctl.cli.shell.progress import Account
 from logctl.cli.shell.signals import termination_as_interrupt
 from logctl.common.errors import DeadlineExceeded, LogctlError, OperationFailed, StalePlan, Unreachable, UsageError
-from logctl.common.files.sizes import ARTIFACT_MAX_BYTES
+from logctl.common.files.sizes import OUTPUT_MAX_BYTES, OUTPUT_VALUES_MAX, VALUES_MAX
 
 
 @runtime_checkable
@@ -103,7 +104,7 @@ def carry_out_file(session: Session, path: str, flags: ChangeFlags) -> int:
     """
     from logctl.common.files.text import read_text, source_name
 
-    plan = read_plan(read_text(path, "--plan", max_bytes=ARTIFACT_MAX_BYTES), source_name(path))
+    plan = read_plan(read_text(path, "--plan", max_bytes=OUTPUT_MAX_BYTES), source_name(path))
     refuse_other_plan(plan, flags.command, path)
     run = take_up(session, plan, path, Origin(flags.command))
     if not run.plan.steps and plan.steps:
@@ -178,7 +179,8 @@ def _preview(run: ChangeRun, flags: ChangeFlags) -> int:
     if is_document or not _shares_destination():
         warn_of(run.plan)
     if is_document:
-        output.write_document(run.plan.without_implied_changes().document(), flags.form)
+        max_values = OUTPUT_VALUES_MAX if flags.form is Format.JSON else VALUES_MAX
+        write_document(run.plan.without_implied_changes().document(), flags.form, max_values)
     else:
         output.write(preview(run.plan, verbose=flags.verbose).text(output.as_table, output.terminal_width()))
         output.flush()

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 from logctl.common.errors import LogctlError, UsageError
+from logctl.common.files.sizes import SCRIPT_MAX_BYTES
 from logctl.common.files.text import STDIN, read_text, source_name
 from logctl.services.sql.model.ksql.script import split_statements
-
-SCRIPT_MAX_BYTES: Final = 4 << 20
 
 
 class ScriptStatement(NamedTuple):

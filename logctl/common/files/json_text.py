@@ -8,18 +8,31 @@ from __future__ import annotations
 
 import json
 import math
-from typing import Any, NoReturn
+import re
+from collections import Counter
+from itertools import islice
+from typing import Any, Final, NoReturn
 
 from logctl.common.errors import UsageError
+from logctl.common.files.sizes import VALUES_MAX, too_many_values
+
+_STRING: Final = r'"(?:[^"\\]++|\\.)*+"?'
+_VALUE: Final = re.compile(rf'{_STRING}|[\[{{]|[^\s,:"\[\]{{}}]++', re.DOTALL)
+_STRING_OR_BRACE: Final = re.compile(rf"({_STRING})(\s*+:)?|[{{}}]", re.DOTALL)
 
 
 class Unfit(ValueError):
     """Well-formed, but not to be taken."""
 
 
+class _RepeatedName(Unfit):
+    """An object has two fields of one name."""
+
+
 class GivenFloat(float):
     """A number with the digits it was given."""
 
+    __slots__ = ("written",)
     written: str
 
     def __new__(cls, written: str) -> GivenFloat:
@@ -38,10 +51,19 @@ def as_written(value: object) -> object:
     return getattr(value, "written", str(value)) if isinstance(value, int | float) else value
 
 
-def parse(text: str, source: str, hint: str = "") -> Any:
+def has_too_many_values(text: str, max_values: int = VALUES_MAX) -> bool:
+    """Return whether a JSON text has more names, scalars, lists and objects than that, without parsing the text."""
+    if len(text) <= max_values or sum(map(text.count, ",:[{")) < max_values:
+        return False
+    return next(islice(_VALUE.finditer(text), max_values, None), None) is not None
+
+
+def parse(text: str, source: str, hint: str = "", max_values: int = VALUES_MAX) -> Any:
     """The document in a text that came from `source`. Raises UsageError that names the line and the cause."""
-    if not text.strip():
+    if not text or text.isspace():
         raise UsageError(f"{source}: the file is empty", hint)
+    if has_too_many_values(text, max_values):
+        raise too_many_values(source, max_values)
     try:
         return json.loads(
             text,
@@ -52,18 +74,35 @@ def parse(text: str, source: str, hint: str = "") -> Any:
         )
     except json.JSONDecodeError as error:
         raise UsageError(f"{source}:{error.lineno}: the text is not JSON: {error.msg.lower()}", hint) from None
+    except _RepeatedName:
+        raise _repeated_name(text, source, hint) from None
     except Unfit as error:
         raise UsageError(f"{source}: {error}", hint) from None
     except RecursionError:
         raise UsageError(f"{source}: the JSON document is nested too deeply", hint) from None
 
 
+def _repeated_name(text: str, source: str, hint: str) -> UsageError:
+    """Return the error for the first name that its object has already, with both lines."""
+    open_objects: list[dict[str, int]] = []
+    for token in _STRING_OR_BRACE.finditer(text):
+        if token[0] == "{":
+            open_objects.append({})
+        elif token[0] == "}":
+            open_objects.pop()
+        elif token[2] and (first := open_objects[-1].setdefault(json.loads(token[1]), token.start())) < token.start():
+            line, first_line = (text.count("\n", 0, start) + 1 for start in (token.start(), first))
+            name = json.loads(token[1])
+            return UsageError(f"{source}:{line}: the field {name!r} is given twice; first in line {first_line}", hint)
+    raise AssertionError("the parser has seen a repeated name")
+
+
 def without_doubles(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     """The fields of an object. Raises Unfit for a name that is given twice."""
     found = dict(pairs)
     if len(found) < len(pairs):
-        names = [name for name, _ in pairs]
-        raise Unfit(f"the field {next(name for name in names if names.count(name) > 1)!r} is given twice")
+        [(name, _)] = Counter(name for name, _ in pairs).most_common(1)
+        raise _RepeatedName(f"the field {name!r} is given twice")
     return found
 
 

@@ -1,7 +1,12 @@
-"""The largest files that are read into memory, and the reading that enforces the limits of the manual."""
+"""The largest files that are read into memory, and the reading that enforces the limits of the manual.
+
+A reader must hold the worst content within its limits in 1 GiB of memory. A value of two bytes in a file takes about
+200 bytes once it is parsed, so documents are bounded in values as well as in bytes.
+"""
 
 from __future__ import annotations
 
+import io
 import os
 from contextlib import suppress
 from typing import IO, Final
@@ -11,12 +16,22 @@ from logctl.common.files.input_clock import waiting_for_input
 
 SETTINGS_MAX_BYTES: Final = 1 << 20
 """Properties, server files, JAAS files, secrets and tokens."""
+SCRIPT_MAX_BYTES: Final = 4 << 20
+"""SQL scripts and the SSH configuration."""
 KEYS_MAX_BYTES: Final = 16 << 20
-"""Keys, certificates and their stores."""
+"""Keys, certificates and their stores, and SSH's known hosts."""
 DOCUMENT_MAX_BYTES: Final = 64 << 20
 """Text that grows with the cluster, such as state, reassignment and offsets files."""
+OUTPUT_MAX_BYTES: Final = 128 << 20
+"""A saved plan, a line of a dashboard recording, or a file that becomes one record."""
 ARTIFACT_MAX_BYTES: Final = 512 << 20
-"""Files that programs have written: saved plans, indexes, executables and other files that are copied to machines."""
+"""Files that are not parsed into values: indexes, executables and other files that are copied to machines."""
+VALUES_MAX: Final = 3_000_000
+"""Names, scalars, lists and mappings in YAML or JSON, and cells in CSV. An exported ACL has 15."""
+OUTPUT_VALUES_MAX: Final = 5_000_000
+"""The same for a plan in JSON, or a line of a recording."""
+ENCODED_VALUES_MAX: Final = 1_000_000
+"""The same for a key or value that a schema encodes, which holds several copies."""
 
 _CHUNK_BYTES: Final = 1 << 20
 
@@ -31,15 +46,22 @@ def read_stream(file: IO[bytes], source: str, max_bytes: int) -> bytes:
     """The same for an open file. A regular file is refused unread; a pipe or a device once it has passed the limit."""
     with suppress(OSError):  # a stream without a descriptor
         check_size(os.fstat(file.fileno()).st_size, source, max_bytes)
-    chunks, size_bytes = [], 0
+    content = io.BytesIO()  # hands out its buffer without a copy
     with waiting_for_input():
         while chunk := file.read(_CHUNK_BYTES):
-            size_bytes += len(chunk)
-            check_size(size_bytes, source, max_bytes)
-            chunks.append(chunk)
+            check_size(content.tell() + len(chunk), source, max_bytes)
+            content.write(chunk)
             if len(chunk) < _CHUNK_BYTES:  # the end; a terminal would wait for a second Ctrl-D
                 break
-    return b"".join(chunks)
+    return content.getvalue()
+
+
+def too_many_values(source: str, max_values: int = VALUES_MAX) -> UsageError:
+    """Return the refusal of an input with more values than its reader may hold."""
+    return UsageError(
+        f"{source} has more than {max_values:,} values, which is logctl's limit for this kind of input",
+        "split the input into smaller parts",
+    )
 
 
 def check_size(size_bytes: int, source: str, max_bytes: int) -> None:

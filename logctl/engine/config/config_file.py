@@ -19,7 +19,7 @@ from logctl.common.errors import UsageError
 from logctl.common.files.sizes import SETTINGS_MAX_BYTES
 
 if TYPE_CHECKING:
-    import yaml
+    from logctl.common.files.yaml_text import YamlNode
 
 _YAML_NAMES: Final = (".yaml", ".yml", ".json")
 _FIRST_SETTING: Final = re.compile(r"^[ \t]*[\w.-]+[ \t]*([=:])", re.MULTILINE)
@@ -63,35 +63,29 @@ def _properties(text: str, path: str) -> Iterator[ConfigFileEntry]:
 
 
 def _yaml(text: str, path: str) -> Iterator[ConfigFileEntry]:
-    import yaml
-
     from logctl.common.files.yaml_text import compose
 
     for root in compose(text, path, "write the config file in YAML, or give it a name that ends in .properties"):
-        if not isinstance(root, yaml.MappingNode):
-            raise UsageError(f"{path}:{root.start_mark.line + 1}: settings must be lines of `name: value`")
+        if root.kind != "mapping":
+            raise UsageError(f"{path}:{root.line}: settings must be lines of `name: value`")
         yield from _flatten(root, "", path)
 
 
-def _flatten(node: yaml.MappingNode, prefix: str, path: str) -> Iterator[ConfigFileEntry]:
-    import yaml
-
+def _flatten(node: YamlNode, prefix: str, path: str) -> Iterator[ConfigFileEntry]:
     for key, value in node.value:
-        place = f"{path}:{key.start_mark.line + 1}"
-        if not isinstance(key, yaml.ScalarNode):
+        place = f"{path}:{key.line}"
+        if key.kind != "scalar":
             raise UsageError(f"{place}: a setting's name must be a string")
         name = f"{prefix}{key.value}"
-        if isinstance(value, yaml.MappingNode):
+        if value.kind == "mapping":
             yield from _flatten(value, f"{name}.", path)
-        elif isinstance(value, yaml.SequenceNode):
+        elif value.kind == "sequence":
             yield ConfigFileEntry(name, _joined(value, name, place), place)
         else:
             yield ConfigFileEntry(name, value.value, place)
 
 
-def _joined(node: yaml.SequenceNode, name: str, place: str) -> str:
-    import yaml
-
-    if not all(isinstance(item, yaml.ScalarNode) for item in node.value):
+def _joined(node: YamlNode, name: str, place: str) -> str:
+    if not all(item.kind == "scalar" for item in node.value):
         raise UsageError(f"{place}: {name} must be a list of strings")
     return ",".join(item.value for item in node.value)

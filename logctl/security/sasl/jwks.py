@@ -16,6 +16,7 @@ from joserfc import jwk
 from joserfc.errors import JoseError
 
 from logctl.common.errors import UsageError
+from logctl.common.files.sizes import KEYS_MAX_BYTES
 from logctl.common.files.text import read_text
 from logctl.security.sasl.identity_provider import provider_location
 
@@ -60,7 +61,10 @@ class ProviderKeys:
     def _read(self) -> None:
         location = self._location
         try:
-            document = json.loads(read_text(location)) if isinstance(location, str) else location.request({})
+            if isinstance(location, str):
+                document = json.loads(read_text(location, max_bytes=KEYS_MAX_BYTES))
+            else:
+                document = location.request({})
             self._keys, self.failure = _signing_keys(document), ""
         except (UsageError, ValueError) as error:
             self.failure = f"the identity provider's signing keys at {self._url} cannot be read: {error}"

@@ -25,13 +25,14 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.listings.units import time_text
 from logctl.common.errors import OperationFailed, UsageError
+from logctl.common.files.json_text import has_too_many_values
+from logctl.common.files.sizes import OUTPUT_MAX_BYTES, OUTPUT_VALUES_MAX, too_many_values
 from logctl.tui.data.collect import Item, Reading, ReadItems
 
 FORMAT: Final = "logctl recording"
 VERSION: Final = 1
 GZIP: Final = 16 + zlib.MAX_WBITS
 _CHUNK_BYTES: Final = 1 << 20
-_LINE_BYTES_MAX: Final = 256 << 20
 _WHOLE_EVERY: Final = 64
 """Of so many values of a source one is kept whole."""
 _EMPTY: Final = ReadItems(())
@@ -175,7 +176,7 @@ def load(path: Path) -> ClusterRecording:
     damage = ""
     for line in lines:
         try:
-            entry = json.loads(line)
+            entry = _parsed(line)
             name, at_s = str(entry["source"]), max(last_s, float(entry["at_s"]))  # the clock may have been set back
             readings.setdefault(name, RecordedSource(name)).add(at_s, entry)
         except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
@@ -191,9 +192,17 @@ def load(path: Path) -> ClusterRecording:
     return ClusterRecording(cluster, began_s, last_s, readings, damage)
 
 
+def _parsed(line: bytes) -> Any:
+    """Return the JSON document of a line. Raises ValueError, RecursionError, and UsageError for too many values."""
+    text = line.decode()
+    if has_too_many_values(text, OUTPUT_VALUES_MAX):
+        raise too_many_values("a line of the dashboard recording", OUTPUT_VALUES_MAX)
+    return json.loads(text)
+
+
 def _checked_header(path: Path, line: bytes) -> str:
     try:
-        found = json.loads(line)
+        found = _parsed(line)
         is_ours = found["format"] == FORMAT
         version, cluster = int(found["version"]), str(found["cluster"])
     except (ValueError, KeyError, TypeError, RecursionError):
@@ -250,8 +259,8 @@ class _Lines:
         for piece in self._pieces():
             *lines, rest = (rest + piece).split(b"\n") if b"\n" in piece else (rest + piece,)
             yield from lines
-            if len(rest) > _LINE_BYTES_MAX:
-                self.damage = f"the dashboard recording has a line of more than {_LINE_BYTES_MAX >> 20} MiB"
+            if len(rest) > OUTPUT_MAX_BYTES:
+                self.damage = f"the dashboard recording has a line of more than {OUTPUT_MAX_BYTES >> 20} MiB"
                 return
 
     def _pieces(self) -> Iterator[bytes]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from logctl.common.errors import UsageError
+from logctl.common.files.sizes import SCRIPT_MAX_BYTES
 from logctl.common.files.text import read_text, source_name
 from logctl.services.sql.admin.answer import SqlOptions
 from logctl.services.sql.model.ksql.script import split_statements
@@ -33,7 +34,8 @@ class ApplyStatements(NamedTuple):
         from logctl.services.sql.model.ksql.parsing import parse_statement
         from logctl.services.sql.model.ksql.statements import DropStatement, SetOffsetReset
 
-        texts = split_statements(self.text or "" if self.file is None else read_text(self.file, "--file"))
+        script = self.text if self.file is None else read_text(self.file, "--file", max_bytes=SCRIPT_MAX_BYTES)
+        texts = split_statements(script or "")
         options, creations = SqlOptions(engine=self.engine), []
         for text, line in texts:
             place = self._place(line, len(texts))

@@ -9,9 +9,13 @@ from types import SimpleNamespace
 import pytest
 
 from logctl.admin.contexts.session import ClusterTarget, open_session
+from logctl.admin.groups.reset_files import read_positions
 from logctl.cli.record import input as record_input
+from logctl.cli.shell.documents import write_document
+from logctl.cli.shell.output import Format
 from logctl.common.errors import UsageError
-from logctl.common.files.sizes import SETTINGS_MAX_BYTES, read_file, read_stream
+from logctl.common.files import json_text
+from logctl.common.files.sizes import SETTINGS_MAX_BYTES, VALUES_MAX, read_file, read_stream
 
 
 def test_a_file_at_the_limit_is_read_and_an_endless_device_is_not(tmp_path: Path) -> None:
@@ -48,3 +52,21 @@ def test_a_slow_pipe_does_not_use_up_the_timeout(monkeypatch) -> None:
         read_stream(SlowPipe(), "stdin", SETTINGS_MAX_BYTES)
         clock.monotonic = lambda: 1110.0
         assert [deadline.left_s for deadline in deadlines] == [20, 20]
+
+
+@pytest.mark.parametrize(("max_values", "fits"), [(8, True), (7, False)])
+def test_writer_and_reader_count_the_same_values(capsys, max_values: int, fits: bool) -> None:
+    write_document({"a": [1.5, None, '",[{:,,,,\\'], "b": {}}, Format.JSON, max_values)
+    text, warning = capsys.readouterr()
+    assert (not json_text.has_too_many_values(text, max_values), not warning) == (fits, fits)
+
+
+def test_json_with_too_many_values_is_refused_before_it_is_parsed() -> None:
+    with pytest.raises(UsageError, match="more than 3 values"):
+        json_text.parse("[no, json, at, all", "f.json", max_values=3)
+
+
+@pytest.mark.parametrize("filler", ["\n", ","])
+def test_csv_with_too_many_cells_is_refused(filler: str) -> None:
+    with pytest.raises(UsageError, match=f"more than {VALUES_MAX:,} values"):
+        read_positions("t,0,1\n" + filler * VALUES_MAX, "f.csv", ["g"])
