@@ -13,7 +13,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings import shell_words
 from logctl.client.deadline import Backoff
 from logctl.common.errors import DeadlineExceeded, OperationFailed
-from logctl.security.secrets import HIDDEN
+from logctl.security.secrets import HIDDEN, Secret
 from logctl.services.connect.admin import loggers, offsets
 from logctl.services.connect.admin.observers import CONNECTOR, ObservedConnector
 from logctl.services.connect.admin.operations import (
@@ -34,6 +34,7 @@ from logctl.services.connect.admin.status import (
     Instance,
     read_connector,
     unknown_connector,
+    without_nulls,
 )
 from logctl.services.connect.model.masking import revealed, secrets_in
 
@@ -45,17 +46,22 @@ Result = tuple[str, State]
 def check_settings(api: ConnectApi, action: str, arguments: Any) -> None:
     """Have the worker validate the settings that a step would store. Raises OperationFailed."""
     if action in ("connector.create", "connector.update"):
-        present = _existing(api, arguments["name"]).config if action == "connector.update" else {}
+        present = _existing(api, arguments["name"]).stored if action == "connector.update" else {}
         api.find(connector_path(arguments["name"]))  # the worker must accept the name in a path
-        validate(api, _config(present, arguments))
+        validate(api, without_nulls(_config(present, arguments)))
 
 
-def _config(present: Mapping[str, str], arguments: SettingsArguments) -> dict[str, str]:
-    changed = {key: revealed(value) for key, value in arguments["set"].items()}
+def _config(present: Mapping[str, str | None], arguments: SettingsArguments) -> dict[str, str | None]:
+    changed = {key: None if value is None else revealed(value) for key, value in arguments["set"].items()}
     for key, value in changed.items():
-        if HIDDEN in value:
+        if value and HIDDEN in value:
             raise masked_setting(arguments["name"], key)
     return {key: value for key, value in present.items() if key not in arguments["unset"]} | changed
+
+
+def _secrets(api: ConnectApi, stored: Mapping[str, str | None]) -> frozenset[Secret]:
+    config = without_nulls(stored)
+    return secrets_in(config, masking_rules(api, config))
 
 
 def _existing(api: ConnectApi, name: str) -> Connector:
@@ -73,17 +79,17 @@ def _create(api: ConnectApi, arguments: CreateArguments) -> Result:
     name, state, config = arguments["name"], arguments["state"], _config({}, arguments)
     body = {"name": name, "config": config, **({} if state == RUNNING else {"initial_state": state.upper()})}
     with suppress(DeadlineExceeded):  # the response was lost: the connector's state decides
-        api.send("POST", "/connectors", body, secrets_in(config, masking_rules(api, config)))
-    return _result("created", settled(api, Expectation(name, state, None, lambda seen: seen.config == config)))
+        api.send("POST", "/connectors", body, _secrets(api, config))
+    return _result("created", settled(api, Expectation(name, state, None, lambda seen: seen.stored == config)))
 
 
 def _update(api: ConnectApi, arguments: SettingsArguments) -> Result:
     before = _existing(api, arguments["name"])
-    config = _config(before.config, arguments)
-    secrets = before.secrets | secrets_in(config, masking_rules(api, config))
+    config = _config(before.stored, arguments)
+    secrets = before.secrets | _secrets(api, config)
     with suppress(DeadlineExceeded):
         api.send("PUT", connector_path(before.name, "/config"), config, secrets)
-    expected = Expectation(before.name, None, before, lambda seen: seen.config == config)
+    expected = Expectation(before.name, None, before, lambda seen: seen.stored == config)
     return _result("changed", settled(api, expected._replace(secrets=secrets)))
 
 

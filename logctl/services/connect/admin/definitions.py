@@ -18,22 +18,32 @@ from logctl.common.files import json_text
 from logctl.common.files.properties import parse_settings
 from logctl.common.files.text import decoded, read_bytes, source_name
 from logctl.services.connect.admin.plugins import CLASS
-from logctl.services.connect.admin.status import TARGET_STATES
+from logctl.services.connect.admin.status import PAUSED, RUNNING, TARGET_STATES
 
 _DOCUMENT_SUFFIXES: Final = (".json", ".yaml", ".yml")
 _PROPERTY_LINE: Final = re.compile(r"^connector\.class[ \t]*=", re.MULTILINE)
 _FIELDS: Final = ("name", "config", "state", "initial_state", "tasks", "type")
+_SPEC_FIELDS: Final = ("class", "tasksMax", "version", "config", "state", "pause")
+_OPERATOR_FIELDS: Final = {
+    "autoRestart": "restart --failed --watch",
+    "listOffsets": "offsets",
+    "alterOffsets": "set-offsets",
+}
+"""What Strimzi's operator carries out itself, and the `connector` command that does the same."""
 
 
 class ConnectorDefinition(NamedTuple):
     """`state`: the wanted one of TARGET_STATES, None to leave it. `initial_state`: the same for a new connector only.
-    `where`: file and line, for messages."""
+    `where`: file and line, for messages. `nulls`: the settings whose value is null, unless `config` has them.
+    `warnings`: about fields of the file that have no effect."""
 
     name: str
     config: Mapping[str, str]
     state: str | None = None
     initial_state: str | None = None
     where: str = ""
+    nulls: tuple[str, ...] = ()
+    warnings: tuple[str, ...] = ()
 
     def __repr__(self) -> str:
         return f"ConnectorDefinition({self.name!r})"
@@ -74,13 +84,13 @@ def definition_from(document: Value) -> ConnectorDefinition:
     if "kind" in fields and "spec" in fields:
         return _from_resource(document, fields)
     if "config" not in fields or CLASS in fields:
-        config = _settings(document)
-        return ConnectorDefinition(config.get("name", ""), config, where=document.where)
+        config, nulls = _settings(document)
+        return ConnectorDefinition(config.get("name", ""), config, where=document.where, nulls=nulls)
     fields = document.fields(_FIELDS, ("config",))
-    config = _settings(fields["config"])
+    config, nulls = _settings(fields["config"])
     name = fields["name"].text() if "name" in fields else config.get("name", "")
     states = _state(fields.get("state")), _state(fields.get("initial_state"))
-    return ConnectorDefinition(name, config, *states, document.where)
+    return ConnectorDefinition(name, config, *states, document.where, nulls)
 
 
 def _files_of(paths: Iterable[str]) -> list[str]:
@@ -132,8 +142,15 @@ def _pairs(value: Value) -> dict[str, Value]:
     return value.pairs()
 
 
-def _settings(value: Value) -> dict[str, str]:
-    return {name: setting.value_text() for name, setting in _pairs(value).items()}
+def _settings(value: Value) -> tuple[dict[str, str], tuple[str, ...]]:
+    """Return the settings that have a value, and the names of those that are written as `null`."""
+    config, nulls = {}, []
+    for name, setting in _pairs(value).items():
+        if setting.is_null and not setting.is_left_empty:
+            nulls.append(name)
+        else:
+            config[name] = setting.value_text()
+    return config, tuple(nulls)
 
 
 def _state(value: Value | None) -> str | None:
@@ -145,10 +162,28 @@ def _state(value: Value | None) -> str | None:
 def _from_resource(document: Value, fields: Mapping[str, Value]) -> ConnectorDefinition:
     if fields["kind"].text() != "KafkaConnector":
         raise fields["kind"].wrong("only Kubernetes resources of the kind KafkaConnector define a connector")
-    spec = fields["spec"].fields(("class", "tasksMax", "config", "state"), ("class",))
+    spec = fields["spec"].fields((*_SPEC_FIELDS, *_OPERATOR_FIELDS), ("class",))
     metadata = _pairs(fields["metadata"]) if "metadata" in fields else {}
-    config = {CLASS: spec["class"].text(), **(_settings(spec["config"]) if "config" in spec else {})}
+    config, nulls = _settings(spec["config"]) if "config" in spec else ({}, ())
+    config = {CLASS: spec["class"].text(), **config}
+    if "version" in spec:
+        config["connector.plugin.version"] = spec["version"].text()
     if "tasksMax" in spec:
         config["tasks.max"] = str(spec["tasksMax"].whole(1))
     name = metadata["name"].text() if "name" in metadata else ""
-    return ConnectorDefinition(name, config, _state(spec.get("state")), where=document.where)
+    warnings = tuple(
+        f"{spec[field].where}: spec.{field} has no effect without Strimzi's operator; use `logctl connector {command}`"
+        for field, command in _OPERATOR_FIELDS.items()
+        if field in spec
+    )
+    state = _state(spec.get("state")) or _state_from_pause(spec.get("pause"))
+    return ConnectorDefinition(name, config, state, None, document.where, nulls, warnings)
+
+
+def _state_from_pause(pause: Value | None) -> str | None:
+    """Return the state that Strimzi's older field `pause` stands for."""
+    if pause is None:
+        return None
+    if pause.text().lower() not in ("true", "false"):
+        raise pause.wrong("true or false was expected")
+    return PAUSED if pause.text().lower() == "true" else RUNNING

@@ -18,11 +18,13 @@ from logctl.security.secrets import HIDDEN, Secret, fits_mask
 from logctl.services.connect.admin.definitions import ConnectorDefinition
 from logctl.services.connect.admin.observers import CONNECTOR, NAMES, PLUGIN, connector_in, existing_in
 from logctl.services.connect.admin.plugins import CLASS, plugins_in, rules_from
-from logctl.services.connect.admin.status import PAUSED, RUNNING, STOPPED, Connector
+from logctl.services.connect.admin.status import PAUSED, RUNNING, STOPPED, Connector, with_nulls, without_nulls
 from logctl.services.connect.model.masking import DEFAULT_RULES, MaskingRules, guarded, masked_config, masked_value
 
 VERBS: Final = {RUNNING: "resume", PAUSED: "pause", STOPPED: "stop"}
 _NAMED_MAX: Final = 4
+_Stored = Mapping[str, str | None]
+"""Settings as the worker stores them, where null is a value."""
 
 
 class ConnectorArguments(TypedDict):
@@ -30,7 +32,7 @@ class ConnectorArguments(TypedDict):
 
 
 class SettingsArguments(ConnectorArguments):
-    set: dict[str, str | Secret]
+    set: dict[str, str | Secret | None]
     unset: list[str]
     diff: list[str]  # for the preview
 
@@ -217,13 +219,14 @@ def _applied(definition: ConnectorDefinition, snapshot: Snapshot) -> Plan:
     plugin = plugins.get(definition.config[CLASS].strip(), {})
     of_context = MaskingRules(masked=tuple(plugin.get("masked", ())), shown=tuple(plugin.get("shown", ())))
     rules = rules_from(definition.config, by_plugin, of_context).joined(present.rules if present else DEFAULT_RULES)
-    config = _unmasked(definition, present)
+    config = with_nulls(_unmasked(definition, present), definition.nulls)
     if present is None:
         part = _created(name, config, rules, definition.state or definition.initial_state or RUNNING)
     else:
         part = _updated(present, config, rules, definition.state)
     added = [key for key in config if present is None or key not in present.settings]
-    return part._replace(warnings=(*part.warnings, *_misspelt(name, added, plugin.get("settings", ()))))
+    misspelt = _misspelt(name, added, plugin.get("settings", ()))
+    return part._replace(warnings=(*definition.warnings, *part.warnings, *misspelt))
 
 
 def _unmasked(definition: ConnectorDefinition, present: Connector | None) -> dict[str, str]:
@@ -260,7 +263,7 @@ def _misspelt(name: str, keys: Iterable[str], known: Sequence[str]) -> list[str]
     ]
 
 
-def _creation(name: str, config: Mapping[str, str], rules: MaskingRules, state: str) -> Undo:
+def _creation(name: str, config: _Stored, rules: MaskingRules, state: str) -> Undo:
     arguments: CreateArguments = {"name": name, "state": state, **_differences(name, {}, config, rules)}
     return Undo("connector.create", f"create connector {name}{'' if state == RUNNING else f', {state}'}", arguments)
 
@@ -270,26 +273,27 @@ def _deletion(name: str) -> Undo:
     return Undo("connector.delete", sentence, ConnectorArguments(name=name), Risk.DESTRUCTIVE)
 
 
-def _created(name: str, config: Mapping[str, str], rules: MaskingRules, state: str) -> Plan:
-    change = Change(Resource(CONNECTOR, name), None, {"config": masked_config(config, rules)})
+def _created(name: str, config: _Stored, rules: MaskingRules, state: str) -> Plan:
+    change = Change(Resource(CONNECTOR, name), None, {"config": masked_config(without_nulls(config), rules)})
     return Plan("", (change,), (_step(name, _creation(name, config, rules, state), _deletion(name)),))
 
 
 def _deleted(connector: Connector) -> Plan:
     name = connector.name
-    creation = _creation(name, connector.config, connector.rules, connector.target_state)
+    creation = _creation(name, connector.stored, connector.rules, connector.target_state)
     change = Change(Resource(CONNECTOR, name), {"config": connector.masked}, None)
     return Plan("", (change,), (_step(name, _deletion(name), creation),))
 
 
-def _updated(present: Connector, config: Mapping[str, str], rules: MaskingRules, state: str | None) -> Plan:
-    name, old = present.name, present.config
+def _updated(present: Connector, config: _Stored, rules: MaskingRules, state: str | None) -> Plan:
+    name, old = present.name, present.stored
     keys = _changed_keys(old, config)
     before: dict[str, Any] = {}
     after: dict[str, Any] = {}
     steps = []
     if keys:
-        for side, masked in ((before, masked_config(old, rules)), (after, masked_config(config, rules))):
+        for side, stored in ((before, old), (after, config)):
+            masked = masked_config(without_nulls(stored), rules)
             side["config"] = {key: masked.get(key) for key in keys}
         risk = Risk.SAFE if present.target_state == STOPPED else Risk.DISRUPTIVE
         named = ", ".join(keys) if len(keys) <= _NAMED_MAX else counted(len(keys), "setting")
@@ -310,22 +314,22 @@ def _updated(present: Connector, config: Mapping[str, str], rules: MaskingRules,
     return Plan("", (Change(Resource(CONNECTOR, name), before, after),), tuple(steps))
 
 
-def _changed_keys(old: Mapping[str, str], new: Mapping[str, str]) -> list[str]:
-    return sorted(key for key in {*old, *new} if old.get(key) != new.get(key))
+def _changed_keys(old: _Stored, new: _Stored) -> list[str]:
+    return sorted({key for key, _ in old.items() ^ new.items()})
 
 
-def _differences(name: str, old: Mapping[str, str], new: Mapping[str, str], rules: MaskingRules) -> SettingsArguments:
+def _differences(name: str, old: _Stored, new: _Stored, rules: MaskingRules) -> SettingsArguments:
     keys = _changed_keys(old, new)
     return {
         "name": name,
-        "set": {key: guarded(key, new[key], rules) for key in keys if key in new},
+        "set": {key: None if (value := new[key]) is None else guarded(key, value, rules) for key in keys if key in new},
         "unset": [key for key in keys if key not in new],
-        "diff": [_diff_line(key, old.get(key), new.get(key), rules) for key in keys],
+        "diff": [_diff_line(key, old, new, rules) for key in keys],
     }
 
 
-def _diff_line(key: str, old: str | None, new: str | None, rules: MaskingRules) -> str:
-    was, now = masked_value(key, old or "", rules), masked_value(key, new or "", rules)
-    if old is None or new is None:
-        return f"+ {key}: {now}" if old is None else f"- {key}: {was}"
+def _diff_line(key: str, old: _Stored, new: _Stored, rules: MaskingRules) -> str:
+    was, now = ("null" if value is None else masked_value(key, value, rules) for value in (old.get(key), new.get(key)))
+    if key not in old or key not in new:
+        return f"+ {key}: {now}" if key in new else f"- {key}: {was}"
     return f"~ {key}: {was} -> {now}" if was != now else f"~ {key}: {now} (the secret in this setting changes)"

@@ -18,7 +18,7 @@ from logctl.services.connect.admin.listing import (
 from logctl.services.connect.admin.plugins import definitions_of, unknown_plugin
 from logctl.services.connect.admin.rest import ConnectApi, connector_path
 from logctl.services.connect.admin.sink_lag import group_of, sink_lags
-from logctl.services.connect.admin.status import RUNNING, Connector, read_connectors
+from logctl.services.connect.admin.status import RUNNING, Connector, read_connectors, with_nulls, without_nulls
 from logctl.services.connect.model.masked_texts import masked_text
 from logctl.services.connect.model.masking import masked_config
 
@@ -54,7 +54,7 @@ def _task_settings(api: ConnectApi, connector: Connector) -> list[ConnectorSetti
     rows: list[ConnectorSetting] = []
     secrets = connector.secrets
     for task in api.find(connector_path(connector.name, "/tasks"), list) or ():
-        config = {name: str(value) for name, value in task["config"].items() if value is not None}
+        config = without_nulls(task["config"])
         masked = {name: masked_text(value, secrets) for name, value in masked_config(config, connector.rules).items()}
         rows += _settings(masked, task["id"]["task"])
     return rows
@@ -68,7 +68,7 @@ def _topics(api: ConnectApi, name: str) -> list[str] | None:
 
 def exported(connector: Connector) -> dict[str, Any]:
     """The connector as `connector apply` reads it, with masked secrets."""
-    config = {name: value for name, value in connector.masked.items() if name != "name"}
+    config = {name: value for name, value in with_nulls(connector.masked, connector.nulls).items() if name != "name"}
     state = {} if connector.target_state == RUNNING else {"state": connector.target_state}
     return {"name": connector.name, **state, "config": config}
 

@@ -127,7 +127,8 @@ class PatchSettings(NamedTuple):
             for key in settings_to_read(session, name, given, rules):
                 given[key] = resolve_nonempty(revealed(given[key]), key, session.ask)
                 session.deadline.renew()
-            definitions.append(ConnectorDefinition(name, kept | _revealed(given)))
+            nulls = tuple(key for key in present.nulls if key not in self.unset)
+            definitions.append(ConnectorDefinition(name, kept | _revealed(given), nulls=nulls))
         return validated(session, ApplyConnectors(tuple(definitions)))
 
 

@@ -22,7 +22,13 @@ from logctl.services.connect.admin.operations import ApplyConnectors, DeleteConn
 from logctl.services.connect.admin.requests import validated
 from logctl.services.connect.admin.rest import ConnectApi
 from logctl.services.connect.admin.secret_settings import with_secrets
-from logctl.services.connect.admin.status import connector_names, read_connectors, unknown_connector
+from logctl.services.connect.admin.status import (
+    connector_names,
+    read_connectors,
+    unknown_connector,
+    with_nulls,
+    without_nulls,
+)
 
 
 class DeclaredConnector(NamedTuple):
@@ -51,11 +57,13 @@ def add_operations(
         connector = present.get(definition.name)
         warnings = None if needs_secrets else operations.report.warnings
         config = with_secrets(session, definition, warnings, connector.config if connector else None)
+        nulls = definition.nulls
         if connector is not None and not delete:
-            kept = {key: value for key, value in connector.config.items() if key not in config and key != "name"}
+            named = {*config, *nulls, "name"}
+            kept = {key: value for key, value in connector.stored.items() if key not in named}
             operations.report.undeclared.extend(f"setting {key} of connector {connector.name}" for key in kept)
-            config |= kept
-        definitions.append(definition._replace(config=config))
+            config, nulls = config | without_nulls(kept), (*nulls, *connector.nulls)
+        definitions.append(definition._replace(config=config, nulls=nulls))
     if definitions:
         operations.given.append(validated(session, ApplyConnectors(tuple(definitions))))
     existing = connector_names(api) if declared.scoped("connectors") else ()
@@ -79,5 +87,5 @@ def export_connectors(session: Session, scope: OwnerScope, exported: Exported) -
                 f"the secrets of connector {name} are not exported: {listed(masked, 10)}; applying the file keeps the "
                 "connector's current secrets; to create the connector from the file, add references such as env:NAME"
             )
-        documents.append({"name": name, "state": connector.target_state, "config": config})
+        documents.append({"name": name, "state": connector.target_state, "config": with_nulls(config, connector.nulls)})
     return {"connectors": documents}

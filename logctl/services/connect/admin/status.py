@@ -52,7 +52,8 @@ class Instance(NamedTuple):
 
 
 class Connector(NamedTuple):
-    """`settings` that are masked are a Secret. `task_count`: the tasks that are configured."""
+    """`settings` that are masked are a Secret. `task_count`: the tasks that are configured. `nulls`: the names of
+    the settings whose value is null, which `settings` lacks."""
 
     name: str
     type: str
@@ -61,11 +62,17 @@ class Connector(NamedTuple):
     instance: Instance = Instance(None, UNASSIGNED)
     tasks: tuple[Instance, ...] = ()
     task_count: int = 0
+    nulls: tuple[str, ...] = ()
 
     @property
     def config(self) -> dict[str, str]:
         """The settings in clear, for the worker alone."""
         return {name: revealed(value) for name, value in self.settings.items()}
+
+    @property
+    def stored(self) -> dict[str, str | None]:
+        """`config` with the null settings."""
+        return with_nulls(self.config, self.nulls)
 
     @property
     def masked(self) -> dict[str, str]:
@@ -97,6 +104,15 @@ class Connector(NamedTuple):
         tasks = ("task" if first.task is None else "other task") + "s" * (len(others) > 1)
         more = f" and {len(others)} {tasks}" if others else ""
         return f"{first.label}{more} failed: {first.cause}"
+
+
+def with_nulls(config: Mapping[str, str], nulls: Iterable[str]) -> dict[str, str | None]:
+    """Return the settings, and None for each of `nulls` that has no value among them."""
+    return dict(sorted({**dict.fromkeys(nulls), **config}.items()))
+
+
+def without_nulls(stored: Mapping[str, object]) -> dict[str, str]:
+    return {name: str(value) for name, value in stored.items() if value is not None}
 
 
 def root_cause(trace: str) -> str:
@@ -169,7 +185,8 @@ def unknown_connector(name: str, existing: Iterable[str] = ()) -> NotFound:
 def _connector(
     api: ConnectApi, info: Mapping[str, Any], status: Mapping[str, Any], more_secrets: Iterable[Secret] = ()
 ) -> Connector:
-    config = {name: str(value) for name, value in (info.get("config") or {}).items() if value is not None}
+    stored = info.get("config") or {}
+    config = without_nulls(stored)
     rules = masking_rules(api, config)
     secrets = secrets_in(config, rules).union(more_secrets)
 
@@ -186,4 +203,5 @@ def _connector(
         instance(status.get("connector") or {}),
         tuple(map(instance, sorted(status.get("tasks") or (), key=lambda entry: entry["id"]))),
         len(info.get("tasks") or ()),
+        tuple(name for name in stored if name not in config),
     )

@@ -179,3 +179,20 @@ def test_a_remedy_has_the_flags_that_its_command_takes(words, command):
     target = ClusterTarget(context="pl", properties=["a=b"], services={"registry": "http://r", "connect": "http://c"})
     found = cause("service-down", "warning", "", "", "", remedies=[read_remedy("", words.split())])
     assert with_target_flags([found], target)[0]["remedies"][0]["command"] == f"logctl {command}"
+
+
+def test_a_null_setting_stays_until_it_is_unset_and_comes_back_with_undo(worker):
+    worker.config["topics.regex"] = None
+    assert worker.logctl("connector set out batch.size=7").code == 0
+    assert (worker.config["topics.regex"], worker.config["batch.size"]) == (None, "7")
+    exported = worker.logctl("connector export").data
+    assert worker.logctl("connector apply - --dry-run -o json", exported).json["steps"] == []
+    assert "- topics.regex: null" in worker.logctl("connector set out --unset topics.regex --dry-run").out
+    assert (worker.logctl("connector set out --unset topics.regex").code, "topics.regex" in worker.config) == (0, False)
+    assert (worker.logctl("audit undo last -y").code, worker.config["topics.regex"]) == (0, None)
+
+
+def test_a_field_for_strimzis_operator_is_named_in_a_warning(worker):
+    resource = b"kind: KafkaConnector\nmetadata: {name: out}\nspec:\n  class: Sink\n  autoRestart: {enabled: true}\n"
+    result = worker.logctl("connector apply - -y", resource)
+    assert (result.code, "stdin:5: spec.autoRestart has no effect" in result.err) == (0, True)

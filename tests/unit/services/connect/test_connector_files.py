@@ -38,6 +38,8 @@ def test_every_form_gives_the_same_connector(tmp_path, file, encoding):
         ("connector.class: Sink", "has no name"),
         ("name: a\npassword: hunter2", "has no connector.class"),
         ("name: a\nconfig: {name: b, connector.class: Sink}", "its setting `name` differs"),
+        ("name: a\npassword: !hunter2", "a.yaml:2: .* YAML tag"),
+        ("name: a\npassword:", "a.yaml:2: password: a value is missing"),
         ("name: a\nstate: on\nconfig: {connector.class: Sink}", "must be one of running, paused, stopped"),
         ("name: a\nconnector.class: Sink\ntopics: [a, b]", "a.yaml:3: topics: a setting must have a single value"),
         ("name: a\nconnector.class: Sink\n---\nname: a\nconnector.class: Sink", "defined twice: .*:1, .*:4"),
@@ -60,3 +62,15 @@ def test_broken_json_is_not_read_as_yaml(tmp_path):
     (tmp_path / "a.json").write_text('{"name": "a",\n"connector.class": "Sink"\n// "topics": "b"\n}')
     with pytest.raises(UsageError, match=r"a\.json:3: the text is not JSON"):
         read_definitions([str(tmp_path / "a.json")])
+
+
+def test_a_repeated_json_field_is_named_with_both_lines(tmp_path):
+    (tmp_path / "a.json").write_text('{"config": {"_comment": "}"},\n"_comment": "x\\": {",\n\n"_comment" : "y"}')
+    with pytest.raises(UsageError, match=r"a\.json:4: the field '_comment' .* line 2"):
+        read_definitions([str(tmp_path / "a.json")])
+
+
+def test_strimzis_version_and_pause_are_carried_out(tmp_path):
+    (tmp_path / "a.yaml").write_text("kind: KafkaConnector\nspec: {class: Sink, version: 1.10, pause: true}")
+    [definition] = read_definitions([str(tmp_path / "a.yaml")])
+    assert (definition.config["connector.plugin.version"], definition.state) == ("1.10", "paused")
