@@ -55,7 +55,6 @@ def _schema_class(schema_type: str) -> Any:
 
         return JsonSchema
     require_library("google.protobuf", "protobuf")
-    require_library("grpc_tools", "grpcio-tools")
     from logctl.schemas.protobuf.parser import ProtobufSchema
 
     return ProtobufSchema

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from importlib import import_module
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, ClassVar, Self
+from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple, Self
 
 from logctl.common.errors import UsageError
 from logctl.common.extras import install_command
@@ -34,6 +34,14 @@ class InvalidSchema(UsageError):
 
 class MissingLibrary(UsageError):
     """The library for a format is not installed. The message has the command that installs it."""
+
+
+class RequestedSchema(NamedTuple):
+    """`text`: what a registry stores for a request. `identities`: those of the stored schemas that answer the request,
+    the closest first."""
+
+    text: str
+    identities: Sequence[str]
 
 
 class Schema:
@@ -62,6 +70,16 @@ class Schema:
     def normalized_text(self) -> str:
         """A text that is equal for schemas that differ only in spelling and in an order without meaning."""
         raise NotImplementedError
+
+    def identities(self, normalize: bool) -> list[str]:
+        """Returns the texts by which a request finds this schema when it is stored."""
+        return [self.normalized_text if normalize else self.text]
+
+    def as_request(self, normalize: bool, client_normalizes: bool) -> RequestedSchema:
+        """Returns what to store and what to look for. `client_normalizes`: the request asks for `normalize`, and not
+        only the subject's config."""
+        identities = self.identities(normalize)
+        return RequestedSchema(identities[0], identities)
 
     def differences(self, writer: Self) -> Sequence[Mismatch]:
         """The reasons why a reader with this schema cannot read all data written with `writer`."""

@@ -2,23 +2,25 @@
 
 from __future__ import annotations
 
-from importlib.resources import files
+from importlib import import_module
+
+from google.protobuf.descriptor_pb2 import FileDescriptorProto
 
 from logctl.schemas.schema import require_library
 
 OPTIONS_FILE = "google/protobuf/descriptor.proto"
-"""It must be the version that protoc was built with, so a reference does not replace it."""
+"""It must be the version of the Protobuf library, so a reference does not replace it."""
 
 _PROTOBUF = "any api descriptor duration empty field_mask source_context struct timestamp type wrappers"
 _TYPES = (
     "calendar_period color date datetime dayofweek decimal expr fraction interval latlng localized_text money month "
     "phone_number postal_address quaternion timeofday"
 )
-_IN_GRPC_TOOLS = {f"google/protobuf/{name}.proto" for name in _PROTOBUF.split()}
+_IN_PROTOBUF = {f"google/protobuf/{name}.proto" for name in _PROTOBUF.split()}
 _IN_GOOGLE_TYPE = {f"google/type/{name}.proto" for name in _TYPES.split()}
 
 # Names and numbers are those of the descriptors that the confluent-kafka client ships.
-_CONFLUENT = {
+CONFLUENT_SOURCES = {
     "confluent/meta.proto": """
         syntax = "proto3";
         package confluent;
@@ -46,13 +48,12 @@ _CONFLUENT = {
     "confluent/types/decimal.proto": 'syntax = "proto3"; import public "confluent/type/decimal.proto";',
 }
 
-BUILT_IN_FILES = frozenset({*_IN_GRPC_TOOLS, *_IN_GOOGLE_TYPE, *_CONFLUENT})
+BUILT_IN_FILES = frozenset({*_IN_PROTOBUF, *_IN_GOOGLE_TYPE, *CONFLUENT_SOURCES})
 
 
-def built_in_source(name: str) -> str:
-    if name in _IN_GRPC_TOOLS:
-        return files("grpc_tools").joinpath(f"_proto/{name}").read_text(encoding="utf-8")
+def google_file(name: str) -> FileDescriptorProto:
+    """Returns the descriptor of a built-in file that is not among CONFLUENT_SOURCES."""
     if name in _IN_GOOGLE_TYPE:
         require_library("google.type", "googleapis-common-protos")
-        return files("google.type").joinpath(name.rpartition("/")[2]).read_text(encoding="utf-8")
-    return _CONFLUENT[name]
+    module = import_module(name.removesuffix(".proto").replace("/", ".") + "_pb2")
+    return FileDescriptorProto.FromString(module.DESCRIPTOR.serialized_pb)

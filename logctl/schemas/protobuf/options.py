@@ -10,11 +10,9 @@ from google.protobuf.descriptor_pb2 import FileDescriptorProto
 from google.protobuf.message import DecodeError, Message
 from google.protobuf.message_factory import GetMessageClass
 
-from logctl.schemas.protobuf.built_in import OPTIONS_FILE
-from logctl.schemas.protobuf.descriptors import pool_of
+from logctl.schemas.protobuf.loading import options_pool
 from logctl.schemas.schema import InvalidSchema
 
-_NOT_WRITTEN = ("map_entry", "uninterpreted_option")
 _ESCAPES = {'"': '\\"', "\\": "\\\\", "\n": "\\n", "\r": "\\r", "\t": "\\t"}
 
 
@@ -22,16 +20,14 @@ class OptionReader:
     """A custom option is an extension, which only a pool with the schema's imports can decode."""
 
     def __init__(self, files: Sequence[FileDescriptorProto]) -> None:
-        self.pool = None
-        if any(file.name == OPTIONS_FILE for file in files):
-            self.pool = pool_of(files)
+        self.pool = options_pool(files)
 
     def read(self, options: Message) -> Iterator[tuple[Any, str]]:
         """Each option's field and its value as text, sorted by name; a repeated option occurs once per value."""
-        if not options.ByteSize():
+        if not options.SerializePartialToString():
             return
         for field, value in sorted(self._decoded(options).ListFields(), key=_by_name):
-            if field.is_extension or field.name not in _NOT_WRITTEN:
+            if field.is_extension or field.name != "uninterpreted_option":
                 yield from ((field, text) for text in _values(field, value))
 
     def _decoded(self, options: Message) -> Message:
@@ -39,12 +35,9 @@ class OptionReader:
             return options
         name = options.DESCRIPTOR.full_name
         try:
-            decoded = GetMessageClass(self.pool.FindMessageTypeByName(name)).FromString(options.SerializeToString())
+            return GetMessageClass(self.pool.FindMessageTypeByName(name)).FromString(options.SerializePartialToString())
         except (DecodeError, KeyError):
             raise InvalidSchema(f"a custom option in {name} has a value that cannot be decoded") from None
-        if not decoded.IsInitialized():
-            raise InvalidSchema(f"a custom option in {name} lacks a required field")
-        return decoded
 
 
 def string_literal(value: str | bytes) -> str:

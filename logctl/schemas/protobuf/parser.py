@@ -1,14 +1,19 @@
 """Parses a Protobuf schema from .proto text or from a FileDescriptorProto in base64.
 
-Both forms take one path: a descriptor is printed as text, the text is compiled, and the canonical text is printed from
-the result. So both forms of a schema have the same text, and protoc has accepted each stored schema.
+A record names its message by position. Writers that send a descriptor count the types that map fields and groups
+imply; Java counts the messages that the text declares. So a descriptor is stored as a text that declares these types,
+and the indexes of a stored text are those of its declared messages.
+
+The exception is a text of release f93c5efa, which wrote `map<>` for both forms and counted the implied types. Where
+that changes an index, such a text is recognised by its layout: it has no blank line between an implied type and a later
+message. Confluent, Karapace and later releases write one.
 """
 
 from __future__ import annotations
 
 import base64
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from functools import cached_property
 from typing import Self
 
@@ -17,15 +22,35 @@ from google.protobuf.descriptor_pb2 import FileDescriptorProto
 from google.protobuf.message import DecodeError
 
 from logctl.schemas.comparison import Mismatch
-from logctl.schemas.protobuf.compiler import compile_source
-from logctl.schemas.protobuf.descriptors import messages_of, pool_of
-from logctl.schemas.protobuf.options import OptionReader, string_literal
+from logctl.schemas.protobuf.built_in import BUILT_IN_FILES
+from logctl.schemas.protobuf.descriptors import (
+    copy_of,
+    displaced,
+    impliable,
+    messages_of,
+    nested_in,
+    oneof_index,
+    pool_of,
+    scopes_of,
+)
+from logctl.schemas.protobuf.linker import link, own_name, with_imports
+from logctl.schemas.protobuf.loading import in_index_order, loadable
+from logctl.schemas.protobuf.options import OptionReader
 from logctl.schemas.protobuf.printer import ProtoPrinter
 from logctl.schemas.protobuf.rules import file_differences
-from logctl.schemas.protobuf.scanner import scan
-from logctl.schemas.schema import MAX_NAME_LENGTH, InvalidSchema, Schema, check_size, references_by_name, shortened
+from logctl.schemas.schema import (
+    MAX_NAME_LENGTH,
+    InvalidSchema,
+    RequestedSchema,
+    Schema,
+    all_references,
+    check_size,
+    references_by_name,
+    shortened,
+)
 
 _BASE64 = re.compile(r"[A-Za-z0-9+/][A-Za-z0-9+/\r\n]*+={0,2}")
+_OPTIONS = re.compile(r"^ *option .*\n| \[.*", re.MULTILINE)
 
 
 class ProtobufSchema(Schema):
@@ -33,50 +58,169 @@ class ProtobufSchema(Schema):
 
     def __init__(self, text: str, references: tuple[tuple[str, Self], ...]) -> None:
         self.references = references
-        by_name = references_by_name(references)
-        is_descriptor = _BASE64.fullmatch(text.strip())
-        self.files = _compile_descriptor(text, by_name) if is_descriptor else compile_source(text, by_name)
+        imports = _referenced_files(references)
+        self._is_descriptor = bool(_BASE64.fullmatch(text.strip()))
+        try:
+            linked = link(_descriptor_text(text, imports) if self._is_descriptor else text, imports)
+        except InvalidSchema as error:
+            if not (self._is_descriptor and error.where):
+                raise
+            # The line is one of a text that the sender has never seen.
+            raise InvalidSchema(error.reason, where="in the Protobuf descriptor") from None
+        self.files = linked.files
         """The imported files, each after its own imports, and last this schema's file. Not to be modified."""
         self.file = self.files[-1]
-        options = OptionReader(self.files)
-        self.text = ProtoPrinter(self.files, options, normalize=False).text()
-        self._normalized_text = ProtoPrinter(self.files, options, normalize=True).text()
+        self._linked = linked
+        self._options = OptionReader(self.files)
+        self._displaced = displaced(self.file, linked.implied)
+        is_ambiguous = bool(self._displaced) and impliable(self.file) <= linked.implied
+        self._counts_implied = is_ambiguous and _has_layout(text, self._print(linked.implied, gap=False))
+        self.text = self._print(linked.implied, gap=not self._counts_implied)
+        self._normalized_text = self._print(linked.implied, normalize=True, gap=not self._counts_implied)
         # A registry may store this text, which is longer than the given one, and must be able to parse it again.
         check_size(self._normalized_text, "the normalized text of the schema")
-        scan(self._normalized_text)
 
     @property
     def normalized_text(self) -> str:
+        """Keeps the index of each message."""
         return self._normalized_text
+
+    def identities(self, normalize: bool) -> list[str]:
+        """A text of f93c5efa has no other form: Java's deserializer would misread a writer that counts as it does."""
+        own = super().identities(normalize)
+        return own if self._counts_implied else [*own, self._shape(normalize)]
+
+    def as_request(self, normalize: bool, client_normalizes: bool) -> RequestedSchema:
+        possible = impliable(self.file)
+        declares_entries = not self._is_descriptor and bool(possible - self._linked.implied)
+        if client_normalizes and declares_entries:
+            # With normalize.schemas, Java's serializer does not count the entry types that its text declares.
+            identities = type(self)(self._print(possible), self.references).identities(normalize)
+            return RequestedSchema(identities[0], identities)
+        text = self._normalized_text if normalize else self.text
+        # The clients of f93c5efa, which stored this text, sent no text that declares entry types.
+        earlier = [] if declares_entries else [self._print(possible, normalize, gap=False)]
+        if self._counts_implied:
+            text = self._print(_implied_by_descriptor(self.file), normalize)
+        return RequestedSchema(text, [text, *earlier, self._shape(normalize)])
+
+    @cached_property
+    def warnings(self) -> list[str]:  # type: ignore[override]
+        warnings = [*self._linked.warnings, *self._loadable[1]]
+        try:
+            self.descriptor  # noqa: B018
+        except InvalidSchema as error:
+            warnings.append(f"{error.reason}; clients may be unable to read its records")
+        if self._displaced:
+            warnings.append(
+                f"clients disagree on the index of the message {shortened(self._displaced[1:])}, because a map field "
+                "or group precedes it; if records have this type, declare it before the map fields and groups"
+            )
+        return warnings
 
     @property
     def serialized(self) -> str:
-        """The FileDescriptorProto in base64."""
-        return base64.b64encode(self.file.SerializeToString()).decode()
+        """The FileDescriptorProto in base64. The position of a message is its index."""
+        return base64.b64encode(self._loadable[0][-1].SerializeToString()).decode()
 
     @cached_property
     def descriptor(self) -> FileDescriptor:
-        """For codecs, in a pool of its own with all imports. Raises InvalidSchema if the library refuses the file."""
-        descriptor: FileDescriptor = pool_of(self.files).FindFileByName(self.file.name)
+        """For codecs, in a pool of its own with all imports. The position of a message is its index. Raises
+        InvalidSchema if the library refuses the file."""
+        descriptor: FileDescriptor = pool_of(self._loadable[0]).FindFileByName(self.file.name)
         return descriptor
 
     def differences(self, writer: Self) -> Sequence[Mismatch]:
         return file_differences(self.files, writer.files)
 
+    @property
+    def _indexed_file(self) -> FileDescriptorProto:
+        return self.file if self._counts_implied else in_index_order(self.file, self._linked.implied)
 
-def _compile_descriptor(text: str, references: Mapping[str, Schema]) -> list[FileDescriptorProto]:
+    @cached_property
+    def _loadable(self) -> tuple[list[FileDescriptorProto], list[str]]:
+        return loadable([*self.files[:-1], self._indexed_file])
+
+    def _shape(self, normalize: bool) -> str:
+        """Returns a text that is equal for the forms of a schema in which each message has the same index.
+
+        Confluent's programs write oneofs after the other fields, and public imports after the other imports.
+        """
+        possible = impliable(self.file)
+        file = in_index_order(self.file, possible)
+        for _, message in messages_of(file):
+            message.field.sort(key=lambda field: oneof_index(field) is not None)
+        imports = file.dependency[: self._linked.written_imports]
+        public = {imports[index] for index in file.public_dependency}
+        imports.sort(key=public.__contains__)
+        file.dependency[:] = imports
+        file.public_dependency[:] = [index for index, name in enumerate(imports) if name in public]
+        indexes = [
+            [index for index, message in enumerate(nested_in(owner)) if not message.options.map_entry]
+            for _, owner in sorted(scopes_of(self._indexed_file), key=lambda scope: scope[0])
+        ]
+        return f"{self._print(possible, normalize, file=file)}{list(filter(None, indexes))}"
+
+    def _print(
+        self,
+        implied: Collection[str],
+        normalize: bool = False,
+        *,
+        gap: bool = True,
+        file: FileDescriptorProto | None = None,
+    ) -> str:
+        written = copy_of(self.file if file is None else file)
+        del written.dependency[self._linked.written_imports :]
+        return ProtoPrinter([*self.files[:-1], written], self._options, implied, normalize, gap).text()
+
+
+def _has_layout(text: str, printed: str) -> bool:
+    """Options are not compared, because their spelling depends on the release of the Protobuf library."""
+    return _OPTIONS.sub("", text).rstrip() == _OPTIONS.sub("", printed).rstrip()
+
+
+def _referenced_files(references: Sequence[tuple[str, ProtobufSchema]]) -> dict[str, FileDescriptorProto]:
+    """Returns the files of the direct and indirect references by name."""
+    schemas = references_by_name(references)
+    files = {}
+    for name, schema in schemas.items():
+        files[name] = copy_of(schema.file)
+        files[name].name = name
+    if len(schemas) < len(list(all_references(references))) or BUILT_IN_FILES & schemas.keys():
+        # A file may now import another version than the one that its names were resolved in.
+        for name in [file.name for file in with_imports(schemas, files) if file.name in schemas]:
+            others = {other: file for other, file in files.items() if other != name}
+            try:
+                files[name] = link(schemas[name].text, others).files[-1]
+            except InvalidSchema as error:
+                raise InvalidSchema(f'in the import "{shortened(name)}": {error.reason}') from None
+            files[name].name = name
+    return files
+
+
+def _implied_by_descriptor(file: FileDescriptorProto) -> set[str]:
+    """Returns the types that the text of a descriptor does not declare: the groups, unless that changes an index."""
+    messages = dict(messages_of(file))
+    groups = {name for name in impliable(file) if not messages[name].options.map_entry}
+    return set() if displaced(file, groups) else groups
+
+
+def _descriptor_text(text: str, references: Mapping[str, FileDescriptorProto]) -> str:
     file = _decode(text)
-    imports = "".join(f"import {string_literal(name)};" for name in file.dependency)
+    files = [*with_imports(file.dependency, references), file]
+    file.name = own_name(file, references)
     try:
-        *files, importing = compile_source(imports, references)
-        file.name = importing.name
-        files.append(file)
-        source = _source(files)
-        check_size(source, "the schema, converted from its Protobuf file descriptor to .proto text,")
-        return compile_source(source, references)
-    except InvalidSchema as error:
-        # The line is one of a text that the sender has never seen.
-        raise InvalidSchema(error.reason, where=error.where and "in the Protobuf descriptor") from None
+        if {*file.dependency} <= {other.name for other in files}:  # else linking names the missing import
+            pool_of(loadable(files)[0])
+        source = ProtoPrinter(files, OptionReader(files), _implied_by_descriptor(file), normalize=False).text()
+    except (LookupError, ValueError, TypeError) as error:
+        problem = (
+            "the schema cannot be converted to .proto text; check its map fields, group fields and names "
+            f"(the converter failed with: {shortened(str(error))})"
+        )
+        raise InvalidSchema(f"in the Protobuf descriptor: {problem}") from None
+    check_size(source, "the schema, converted from its Protobuf file descriptor to .proto text,")
+    return source
 
 
 def _decode(text: str) -> FileDescriptorProto:
@@ -93,15 +237,3 @@ def _decode(text: str) -> FileDescriptorProto:
         problem = f"the fully qualified name of a Protobuf message is longer than {MAX_NAME_LENGTH} characters"
         raise InvalidSchema(f"in the Protobuf descriptor: {problem}")
     return file
-
-
-def _source(files: list[FileDescriptorProto]) -> str:
-    pool_of(files)
-    try:
-        return ProtoPrinter(files, OptionReader(files), normalize=False).text()
-    except (LookupError, ValueError, TypeError) as error:
-        problem = (
-            "the schema cannot be converted to .proto text; check its map fields, group fields and names "
-            f"(the converter failed with: {shortened(str(error))})"
-        )
-        raise InvalidSchema(f"in the Protobuf descriptor: {problem}") from None

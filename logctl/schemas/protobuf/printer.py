@@ -1,14 +1,14 @@
-"""Writes a file descriptor as .proto text that compiles to the same descriptor.
+"""Writes a file descriptor as .proto text that gives the same descriptor.
 
-A record names its message by position among the file's messages and their nested messages. The types that maps and
-groups declare have positions too, so fields and nested messages are interleaved to keep every position.
+The types that maps and groups imply have positions among the nested messages, so fields and nested messages are
+interleaved to keep every position.
 """
 
 from __future__ import annotations
 
 import math
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from itertools import groupby
 from typing import Any
 
@@ -20,14 +20,20 @@ from google.protobuf.descriptor_pb2 import (
     ServiceDescriptorProto,
 )
 
-from logctl.schemas.protobuf.descriptors import messages_of, oneof_index, package_scope, scalar_name
+from logctl.schemas.protobuf.descriptors import (
+    GROUP_OPTION,
+    MAX_ENUM_NUMBER,
+    MAX_FIELD_NUMBER,
+    json_name,
+    messages_of,
+    oneof_index,
+    package_scope,
+    scalar_name,
+)
 from logctl.schemas.protobuf.options import OptionReader, number_literal, string_literal
-from logctl.schemas.schema import InvalidSchema
 
 _Field = FieldDescriptorProto
 _Lines = list[str]
-_MAX_FIELD_NUMBER = 2**29 - 1
-_MAX_ENUM_NUMBER = 2**31 - 1
 _KEYWORD = re.compile(
     r"bool|bytes|double|float|string|s?fixed(32|64)|[su]?int(32|64)|enum|export|extend|extensions|group|local|map"
     r"|message|oneof|option|optional|repeated|required|reserved"
@@ -35,9 +41,22 @@ _KEYWORD = re.compile(
 
 
 class ProtoPrinter:
-    """`files` ends with the file to print. `normalize` sorts whatever has no order, and writes full names."""
+    """`files` ends with the file to print. `normalize` sorts whatever has no order, and writes full names.
 
-    def __init__(self, files: Sequence[FileDescriptorProto], options: OptionReader, normalize: bool) -> None:
+    `implied`: the messages to write as map fields and groups. `gap`: whether a blank line separates them from the next
+    message that is declared, which tells that they do not count in its index.
+    """
+
+    def __init__(
+        self,
+        files: Sequence[FileDescriptorProto],
+        options: OptionReader,
+        implied: Collection[str],
+        normalize: bool,
+        gap: bool = True,
+    ) -> None:
+        self.implied = implied
+        self.gap = gap
         self.file = files[-1]
         self.options = options
         self.normalize = normalize
@@ -62,13 +81,13 @@ class ProtoPrinter:
         return self._ordered(f"import {kinds.get(index, '')}{string_literal(name)};" for index, name in names)
 
     def _body(self, message: DescriptorProto, name: str) -> _Lines:
-        lines = self._option_lines(message, name) + self._reserved(message, 1, _MAX_FIELD_NUMBER)
+        lines = self._option_lines(message, name) + self._reserved(message, 1, MAX_FIELD_NUMBER)
         for block in self._members(name, message.nested_type, self._field_blocks(message, name), message.extension):
             lines += block
         for enum in message.enum_type:
             lines += self._enum(enum, name)
         for span in self._ordered(message.extension_range, lambda span: span.start):
-            numbers = _range(span.start, span.end - 1, _MAX_FIELD_NUMBER)
+            numbers = _range(span.start, span.end - 1, MAX_FIELD_NUMBER)
             lines.append(f"extensions {numbers}{_bracketed(self._options(span, name))};")
         return lines
 
@@ -96,6 +115,7 @@ class ProtoPrinter:
     ) -> list[_Lines]:
         """Fields as early and extensions as late as the positions of the messages allow."""
         positions = {f"{scope}.{message.name}": index for index, message in enumerate(messages)}
+        first_implied = min((index for name, index in positions.items() if name in self.implied), default=math.inf)
         declared = [self._take_positions(fields, positions) for fields, _ in field_blocks]
         free = iter(sorted(position for taken in declared for position in taken))
         placed: list[tuple[float, _Lines]] = []
@@ -107,36 +127,41 @@ class ProtoPrinter:
         for field in reversed(extensions):
             position = min([position, *self._take_positions([field], positions)])
             extends.append((position, field))
+        entries = iter(self._ordered(name for name in positions if self.messages[name].options.map_entry))
         for name, index in positions.items():
-            placed.append((index, _block(f"message {messages[index].name}", self._body(messages[index], name))))
+            shown = next(entries) if self.messages[name].options.map_entry else name
+            lines = _block(f"message {self.messages[shown].name}", self._body(self.messages[shown], shown))
+            if self.gap and index > first_implied:
+                lines, first_implied = ["", *lines], math.inf
+            placed.append((index, lines))
         for (position, extendee), run in groupby(reversed(extends), lambda item: (item[0], item[1].extendee)):
             lines = [line for _, field in run for line in self._field(field, scope)]
             placed.append((position, _block(f"extend {self._full_name(extendee, scope)}", lines)))
         return [lines for _, lines in sorted(placed, key=lambda item: item[0])]
 
     def _take_positions(self, fields: list[_Field], positions: dict[str, int]) -> list[int]:
-        """Removes the types that these maps and groups declare."""
-        declaring = [field for field in fields if field.type == _Field.TYPE_GROUP or self._map_entry(field)]
-        for field in declaring:
-            if field.type_name not in positions:
-                raise InvalidSchema(
-                    f"the field {field.name} has the type of another map field or Protobuf group: {field.type_name}; "
-                    "in a Protobuf file descriptor, each map or group field needs its own nested type"
-                )
-        return [positions.pop(field.type_name) for field in declaring]
+        """Removes the types that these maps and groups imply."""
+        return [positions.pop(field.type_name) for field in fields if self._implies(field)]
 
-    def _map_entry(self, field: _Field) -> DescriptorProto | None:
-        message = self.messages.get(field.type_name)
-        return message if message is not None and message.options.map_entry else None
+    def _implies(self, field: _Field) -> bool:
+        if field.type_name not in self.implied:
+            return False
+        return field.type == _Field.TYPE_GROUP or (
+            self.messages[field.type_name].options.map_entry and field.label == _Field.LABEL_REPEATED
+        )
 
     def _field(self, field: _Field, scope: str) -> _Lines:
-        number = f"= {field.number}{_bracketed(_pseudo_options(field) + self._options(field, scope))}"
-        if entry := self._map_entry(field):
-            key, value = (self._type(member, scope) for member in entry.field)
+        options, implies = _pseudo_options(field) + self._options(field, scope), self._implies(field)
+        is_group = field.type == _Field.TYPE_GROUP
+        number = f"= {field.number}{_bracketed(options + [f'{GROUP_OPTION} = true'] * (is_group and not implies))}"
+        if implies:
+            message = self.messages[field.type_name]
+            if is_group:
+                return _block(
+                    f"{self._label(field)}group {message.name} {number}", self._body(message, field.type_name)
+                )
+            key, value = (self._type(member, scope) for member in message.field)
             return [f"map<{key}, {value}> {field.name} {number};"]
-        if field.type == _Field.TYPE_GROUP:
-            group = self.messages[field.type_name]
-            return _block(f"{self._label(field)}group {group.name} {number}", self._body(group, field.type_name))
         return [f"{self._label(field)}{self._type(field, scope)} {field.name} {number};"]
 
     def _label(self, field: _Field) -> str:
@@ -173,7 +198,7 @@ class ProtoPrinter:
         return not _KEYWORD.fullmatch(first)
 
     def _enum(self, enum: EnumDescriptorProto, scope: str) -> _Lines:
-        lines = self._option_lines(enum, scope) + self._reserved(enum, 0, _MAX_ENUM_NUMBER)
+        lines = self._option_lines(enum, scope) + self._reserved(enum, 0, MAX_ENUM_NUMBER)
         # The first value is the default, and stays first.
         for value in [*enum.value[:1], *self._ordered(enum.value[1:], lambda value: value.number)]:
             lines.append(f"{value.name} = {value.number}{_bracketed(self._options(value, scope))};")
@@ -197,12 +222,14 @@ class ProtoPrinter:
     def _options(self, owner: Any, scope: str) -> list[str]:
         if not owner.HasField("options"):
             return []
-        return [
+        undefined = [option.aggregate_value for option in owner.options.uninterpreted_option if not option.name]
+        defined = [
             f"({self._full_name(f'.{field.full_name}', scope)}) = {value}"
             if field.is_extension
             else f"{field.name} = {value}"
             for field, value in self.options.read(owner.options)
         ]
+        return defined + self._ordered(undefined, lambda option: option.partition(" ")[0])
 
     def _option_lines(self, owner: Any, scope: str) -> _Lines:
         return [f"option {option};" for option in self._options(owner, scope)]
@@ -228,14 +255,9 @@ def _pseudo_options(field: _Field) -> list[str]:
         value = field.default_value  # that of bytes is escaped already
         literals = {_Field.TYPE_STRING: string_literal(value), _Field.TYPE_BYTES: f'"{value}"'}
         options.append(f"default = {literals.get(field.type, number_literal(value))}")
-    if field.HasField("json_name") and field.json_name != _default_json_name(field.name):
+    if field.HasField("json_name") and field.json_name != json_name(field.name):
         options.append(f"json_name = {string_literal(field.json_name)}")
     return options
-
-
-def _default_json_name(name: str) -> str:
-    first, *others = name.split("_")
-    return first + "".join(word[:1].upper() + word[1:] for word in others)
 
 
 def _range(first: int, last: int, highest: int) -> str:
@@ -247,4 +269,4 @@ def _bracketed(options: list[str]) -> str:
 
 
 def _block(head: str, lines: _Lines) -> _Lines:
-    return [f"{head} {{", *(f"  {line}" for line in lines), "}"] if lines else [f"{head} {{}}"]
+    return [f"{head} {{", *(line and f"  {line}" for line in lines), "}"] if lines else [f"{head} {{}}"]

@@ -1,186 +1,128 @@
-"""A pass over the tokens of a .proto text before protoc reads it.
-
-protoc runs in this process and cannot be interrupted. It recurses on nesting, copies a scope's name for each member,
-and reports every pair of overlapping ranges, so such texts are refused here. The pass also finds the imports.
-"""
+"""The tokens of a .proto text, read one at a time."""
 
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass, field
-from itertools import pairwise
-from typing import NamedTuple
+from collections.abc import Iterator
+from contextlib import contextmanager
 
-from logctl.schemas.schema import MAX_NAME_LENGTH, MAX_TEXT_BYTES, InvalidSchema, shortened
+from logctl.schemas.schema import InvalidSchema, shortened
 
-MAX_STATEMENTS = 20_000
-MAX_TYPES = 2_000
-MAX_MEMBERS = 5_000
-"""Statements directly in one message or enum."""
 MAX_DEPTH = 64
-"""Of brackets and of the parts of a name together. Descriptors cannot be read beyond 100 levels."""
-MAX_SCOPE_BYTES = 4 * MAX_TEXT_BYTES
-"""The full names of the enclosing types, summed over all statements."""
-MAX_RANGES_WITH_OPTIONS = 10
-MAX_RANGES = 2_000
-"""Reserved and extension ranges of one message or enum."""
+"""Of brackets and of the parts of an option's name together. Descriptors cannot be read beyond 100 levels."""
+NAME = re.compile(r"\.?[\w-]+(?:\.[\w-]+)*")
 
-_ESCAPE = r"""\\(?:[abfnrtv\\?'"0-7]|[xX][0-9a-fA-F]|u[0-9a-fA-F]{4}|U00[01][0-9a-fA-F]{5})"""
 _TOKEN = re.compile(
-    rf"""[ \t-\r]++|//[^\n\0]*+|/\*[^\0]*?\*/
-    |(?P<token>"(?:[^"\\\n\0]|{_ESCAPE})*+"|'(?:[^'\\\n\0]|{_ESCAPE})*+'|[\w.]++|[-+=:;,(){{}}<>\[\]]|/(?!\*))
-    |(?P<other>.)""",
+    r"""(?>(?:[ \t-\r]++|//[^\n]*+|/\*.*?\*/)*)
+    (?:(?P<token>"(?:[^"\\]++|\\.)*"|'(?:[^'\\]++|\\.)*'|[\d.]++[eE]\+\d++|[\w.][\w.-]*+|[-+=:;,(){}<>\[\]]|/(?!\*)|\Z)
+    |(?P<other>.))""",
     re.VERBOSE | re.ASCII | re.DOTALL,
 )
-_ESCAPED = re.compile(rb"\\(?:([0-7]{1,3})|[xX]([0-9a-fA-F]{1,2})|(.))")
-_RANGE = re.compile(r"(- )?(0[xX][0-9a-fA-F]+|\d+)(?: to (- )?(0[xX][0-9a-fA-F]+|\d+|max))?")
-_UNEXPECTED = {
-    '"': "a Protobuf string is not closed or has an invalid escape",
-    "'": "a Protobuf string is not closed or has an invalid escape",
-    "/": "a Protobuf comment is not closed",
-}
+_ESCAPE = re.compile(
+    rb"\\(?:([0-7]{1,3})|[xX]([0-9a-fA-F]{1,2})|(u[dD][89abAB]\w\w\\u\w{4}|u\w{4}|U\w{8})|(.))", re.DOTALL
+)
+_CONTROLS = dict(zip(b"abfnrtv", b"\a\b\f\n\r\t\v", strict=True))
+_INTEGER = re.compile(r"-?(?:(0[xX][0-9a-fA-F]{1,32})|(0[0-7]{1,32})|\d{1,32})")
+_UNCLOSED = {'"': "string", "'": "string", "/": "comment"}
 
 
-class ScannedSource(NamedTuple):
-    has_syntax: bool
-    imports: dict[str, int]
-    """Each imported name, with its line."""
+class TokenReader:
+    """`token` is the next token, or empty at the end. `position` is its place in the text, `last` the
+    token before it."""
 
+    def __init__(self, text: str) -> None:
+        self.text = text
+        self.token = self.last = ""
+        self.position = 0
+        self._matches = _TOKEN.finditer(text)
+        self._depth = 0
+        self.take()
 
-@dataclass(slots=True)
-class _Block:
-    name_length: int
-    members: int = 0
-    ranges: list[tuple[float, float]] = field(default_factory=list)
+    def take(self) -> str:
+        """Returns the next token and moves past it."""
+        self.last, match = self.token, next(self._matches, None)
+        if match is None:
+            raise self.invalid("the Protobuf schema ends too early")
+        self.token, self.position = match["token"], match.start(match.lastgroup or 0)
+        if character := match["other"]:
+            kind = _UNCLOSED.get(character)
+            raise self.invalid(f"a Protobuf {kind} is not closed" if kind else f"unexpected character {character!a}")
+        return self.last
 
+    def accept(self, *tokens: str) -> str:
+        """Takes the next token if it is one of `tokens`, else returns an empty string."""
+        return self.take() if self.token in tokens else ""
 
-def scan(text: str) -> ScannedSource:
-    scanner = _Scanner()
-    for match in _TOKEN.finditer(text):
-        if match["other"]:
-            raise scanner.invalid(_UNEXPECTED.get(match[0], f"unexpected character {match[0]!a}"))
-        if match["token"]:
-            scanner.add(match[0])
-        else:
-            scanner.line += match[0].count("\n")
-    return ScannedSource(bool(scanner.has_syntax), scanner.imports)
+    def expect(self, token: str) -> None:
+        if not self.accept(token):
+            raise self.expected(f'"{token}"')
 
+    def name(self) -> str:
+        """Takes a name. Blanks may surround its dots, so a keyword before a name must be taken with `take`."""
+        position, parts = self.position, [self.take() if self.token else ""]
+        while self.token[:1] == "." or (parts[-1].endswith(".") and self.token):
+            parts.append(self.take())
+        name = "".join(parts)
+        if not NAME.fullmatch(name):
+            raise self.invalid(f'expected a name, found "{shortened(name)}"', position)
+        return name
 
-class _Scanner:
-    def __init__(self) -> None:
-        self.line = 1
-        self.has_syntax: bool | None = None
-        self.imports: dict[str, int] = {}
-        self.statement: list[str] = []
-        self.blocks = [_Block(0)]
-        self.statements = self.types = self.scope_bytes = self.depth = self.dots = 0
+    def integer(self, lowest: int, highest: int) -> int:
+        position = self.position
+        number = integer_of(self.accept("-") + self.token)
+        if number is None or not lowest <= number <= highest:
+            raise self.invalid(f"expected a number from {lowest} to {highest}", position)
+        self.take()
+        return number
 
-    def add(self, token: str) -> None:
-        if self.has_syntax is None:
-            self.has_syntax = token == "syntax"
-        if token in "{[<":
-            self.depth += 1
-        elif token in "}]>":
-            self.depth = max(self.depth - 1, 0)
-        elif token[0] in "\"'":
-            self._check_string(token)
-        else:
-            self.dots = 0 if token in "=;,:" else self.dots + token.count(".")
-            if len(token) > MAX_NAME_LENGTH:
-                raise self.invalid(f"a Protobuf identifier or number is longer than {MAX_NAME_LENGTH} characters")
-        if self.depth + self.dots > MAX_DEPTH:
-            raise self.invalid(f"the schema is nested deeper than {MAX_DEPTH} levels")
-        if token in "{};":
-            self._end_statement(token)
-        else:
-            self.statement.append(token)
+    def at_string(self) -> bool:
+        return self.token[:1] in ('"', "'")
 
-    def invalid(self, problem: str) -> InvalidSchema:
-        return InvalidSchema(problem, where=f"line {self.line}")
-
-    def _check_string(self, literal: str) -> None:
-        """protoc would log such an option to stderr, and no client could read it."""
-        if "\\" in literal and self.statement[-2:] != ["default", "="]:
+    def string(self) -> bytes:
+        """Takes adjacent string literals, and returns their bytes."""
+        if not self.at_string():
+            raise self.expected("a string")
+        parts = []
+        while self.at_string():
             try:
-                _unquoted(literal).decode()
-            except UnicodeDecodeError:
-                problem = "a Protobuf string is not valid UTF-8; only a field's default may hold other bytes"
-                raise self.invalid(problem) from None
+                parts.append(unescaped(self.token[1:-1]))
+            except ValueError:
+                raise self.invalid("a Protobuf string has an invalid Unicode escape") from None
+            self.take()
+        return b"".join(parts)
 
-    def _end_statement(self, end: str) -> None:
-        words, self.statement = self.statement or [""], []
-        if len(self.blocks) == 1:
-            self._top_level(words)
-        if words[0] in ("reserved", "extensions"):
-            self._add_ranges(words)
-        if end != "}":
-            self._count(words, end)
-        if end == "{":
-            longest = max((len(word) for word in words if word.isidentifier()), default=0)
-            self.blocks.append(_Block(self.blocks[-1].name_length + longest))
-            if self.blocks[-1].name_length > MAX_NAME_LENGTH:
-                subject = "the fully qualified name of a Protobuf message, enum or other declaration"
-                raise self.invalid(f"{subject} is longer than {MAX_NAME_LENGTH} characters")
-        elif end == "}" and len(self.blocks) > 1:
-            self._check_ranges(self.blocks.pop().ranges)
+    @contextmanager
+    def nested(self, levels: int = 1) -> Iterator[None]:
+        self._depth += levels
+        if self._depth > MAX_DEPTH:
+            raise self.invalid(f"the schema is nested deeper than {MAX_DEPTH} levels")
+        yield
+        self._depth -= levels
 
-    def _count(self, words: list[str], end: str) -> None:
-        block = self.blocks[-1]
-        block.members += 1
-        self.statements += 1
-        self.types += (words[0] in ("message", "enum") or "group" in words) if end == "{" else words[:2] == ["map", "<"]
-        self.scope_bytes += block.name_length
-        for count, limit, noun in (
-            (self.types, MAX_TYPES, "types"),
-            (self.statements, MAX_STATEMENTS, "statements"),
-            (block.members, MAX_MEMBERS, "statements in one block"),
-            (self.scope_bytes, MAX_SCOPE_BYTES, "bytes of fully qualified names in total"),
-        ):
-            if count > limit:
-                raise self.invalid(f"the Protobuf schema has more than {limit} {noun}")
+    def expected(self, what: str) -> InvalidSchema:
+        actual = f'"{shortened(self.token)}"' if self.token else "the end of the schema"
+        return self.invalid(f"expected {what}, found {actual}")
 
-    def _top_level(self, words: list[str]) -> None:
-        if words[0] == "edition":
-            raise self.invalid('Protobuf editions are not supported; use syntax = "proto2" or "proto3"')
-        if words[0] == "package":
-            self.blocks[0].name_length = sum(map(len, words[1:]))
-        if words[0] == "import":
-            name = b"".join(_unquoted(word) for word in words if word[0] in ('"', "'"))
-            self.imports.setdefault(name.decode(errors="replace"), self.line)
-
-    def _add_ranges(self, words: list[str]) -> None:
-        ranges = self.blocks[-1].ranges
-        numbers, _, options = " ".join(words[1:]).partition(" [")
-        if options and numbers.count(" , ") >= MAX_RANGES_WITH_OPTIONS:
-            problem = f"may list at most {MAX_RANGES_WITH_OPTIONS} ranges of field numbers"
-            raise self.invalid(f"a Protobuf `{words[0]}` statement with options {problem}")
-        for item in numbers.split(" , "):
-            if found := _RANGE.match(item):
-                first = _number(found[1], found[2])
-                ranges.append((first, _number(found[3], found[4]) if found[4] else first))
-        if len(ranges) > MAX_RANGES:
-            raise self.invalid(f"a Protobuf message or enum has more than {MAX_RANGES} reserved and extension ranges")
-
-    def _check_ranges(self, ranges: list[tuple[float, float]]) -> None:
-        for (_, last), (first, _) in pairwise(sorted(ranges)):
-            if first <= last:
-                problem = "two reserved or extension ranges of a Protobuf message or enum overlap"
-                raise self.invalid(f"{problem} at number {shortened(str(first))}")
+    def invalid(self, problem: str, position: int | None = None) -> InvalidSchema:
+        position = self.position if position is None else position
+        line, column = self.text.count("\n", 0, position) + 1, position - self.text.rfind("\n", 0, position)
+        return InvalidSchema(problem, where=f"line {line}, column {column}")
 
 
-def _number(minus: str | None, digits: str) -> float:
-    if digits == "max":
-        return float("inf")
-    base = 16 if digits[:2] in ("0x", "0X") else 8 if re.fullmatch("0[0-7]+", digits) else 10
-    return -int(digits, base) if minus else int(digits, base)
+def integer_of(literal: str) -> int | None:
+    """Returns the value of a decimal, hexadecimal or octal literal."""
+    match = _INTEGER.fullmatch(literal)
+    return int(literal, 16 if match[1] else 8 if match[2] else 10) if match else None
 
 
-def _unquoted(literal: str) -> bytes:
-    """Resolves numeric escapes and escaped punctuation. An escaped letter stays as it is written."""
+def unescaped(text: str) -> bytes:
+    """Returns the bytes that the text between two quotes stands for. Raises ValueError."""
+    return _ESCAPE.sub(_escaped_bytes, text.encode())
 
-    def byte(found: re.Match[bytes]) -> bytes:
-        if found[3]:
-            return found[0] if found[3].isalpha() else found[3]
-        return bytes([int(found[1], 8) % 256 if found[1] else int(found[2], 16)])
 
-    return _ESCAPED.sub(byte, literal[1:-1].encode())
+def _escaped_bytes(match: re.Match[bytes]) -> bytes:
+    if match[3]:
+        return match[0].decode("unicode_escape").encode("utf-16", "surrogatepass").decode("utf-16").encode()
+    if match[4]:
+        return bytes([_CONTROLS.get(match[4][0], match[4][0])])
+    return bytes([int(match[1], 8) % 256 if match[1] else int(match[2], 16)])

@@ -68,7 +68,7 @@ def test_an_unknown_type_or_level_is_refused():
 
 @pytest.mark.parametrize(
     ("schema_type", "module", "package"),
-    [("JSON", "jsonschema", "jsonschema"), ("PROTOBUF", "grpc_tools", "grpcio-tools")],
+    [("JSON", "jsonschema", "jsonschema"), ("PROTOBUF", "google.protobuf", "protobuf")],
 )
 def test_a_missing_library_is_named_with_its_install_command(schema_type, module, package, monkeypatch):
     monkeypatch.setitem(sys.modules, module, None)

@@ -10,7 +10,6 @@ PACKAGES: Final = {
     "aiohttp": "aiohttp",
     "jsonschema": "jsonschema",
     "google.protobuf": "protobuf",
-    "grpc_tools": "grpcio-tools",
 }
 
 
