@@ -1,4 +1,4 @@
-"""kafkajs for tests: fetched by npm once per version into the user's cache, and run in a process of its own."""
+"""kafkajs and its registry client: fetched by npm once per version into the user's cache, and run in a process."""
 
 from __future__ import annotations
 
@@ -37,8 +37,8 @@ def modules() -> Path:
     for program in ("node", "npm"):
         if shutil.which(program) is None:
             pytest.skip(f"kafkajs needs node and npm, and there is no {program} on PATH")
-    version = json.loads(PACKAGE.read_text(encoding="utf-8"))["dependencies"]["kafkajs"]
-    home = _CACHE / f"kafkajs-{version}"
+    versions = json.loads(PACKAGE.read_text(encoding="utf-8"))["dependencies"].values()
+    home = _CACHE / f"kafkajs-{'-'.join(versions)}"
     if not home.is_dir() and (failure := _install(home)):
         pytest.skip(failure)
     return home / "node_modules"
