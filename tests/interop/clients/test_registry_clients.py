@@ -1,4 +1,4 @@
-"""The registry clients of franz-go and of kafkajs: schemas with references, and records that logctl reads and writes."""
+"""The registry clients of franz-go and kafkajs: schemas with references, and records exchanged with logctl."""
 
 from __future__ import annotations
 
