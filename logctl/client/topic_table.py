@@ -29,8 +29,10 @@ from logctl.client.routing import Cluster, refusal
 from logctl.client.span_reader import Portion, SpanReader, fetch_options
 from logctl.client.transaction_requests import NO_IDENTITY, TransactionRequests
 from logctl.client.transactions import TransactionalProducer
-from logctl.common.errors import Cancelled, LogctlError, OperationFailed, UsageError
+from logctl.common.errors import Cancelled, DeadlineExceeded, LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
+from logctl.wire.errors import WireError
+from logctl.wire.record_list import read_records
 from logctl.wire.records import NewRecord, Record
 from logctl.wire.special_timestamps import LATEST
 
@@ -74,22 +76,36 @@ def create_table(cluster: Cluster, topic: str, deadline: Deadline, settings: Map
 
 def check_table(cluster: Cluster, topic: str, topic_id: bytes | None, deadline: Deadline) -> float:
     """Returns how long the topic keeps tombstones, in seconds. Raises UnsuitableTopic, and the cluster's refusals."""
-    if (partitions := _count_partitions(cluster, topic, topic_id, deadline)) != 1:
-        raise UnsuitableTopic(
-            f"topic {topic} has {partitions} partitions, but must have one, to keep all its records in order",
-            f"replace {topic} with a topic that has one partition; for a schema registry, move the schemas to the new "
-            "topic with `logctl schema export` and `logctl schema import`",
-        )
+    if error := partitions_error(topic, _count_partitions(cluster, topic, topic_id, deadline)):
+        raise error
     names = ("cleanup.policy", "delete.retention.ms")
     values = {
         config.name: config.value for config in describe_settings(cluster, Entity("topic", topic), deadline, names)
     }
-    if {policy.strip() for policy in (values.get("cleanup.policy") or "").split(",")} != {"compact"}:
-        raise UnsuitableTopic(
-            f"topic {topic} has cleanup.policy={values.get('cleanup.policy')}, so retention would delete its records",
-            f"run `logctl topic alter {topic} --config cleanup.policy=compact`",
-        )
+    if error := policy_error(topic, values.get("cleanup.policy")):
+        raise error
     return int(values.get("delete.retention.ms") or 0) / 1000
+
+
+def partitions_error(topic: str, partitions: int) -> UnsuitableTopic | None:
+    """Returns the error for a number of partitions that a table cannot have."""
+    if partitions == 1:
+        return None
+    return UnsuitableTopic(
+        f"topic {topic} has {partitions} partitions, but must have one, to keep all its records in order",
+        f"replace {topic} with a topic that has one partition; for a schema registry, move the schemas to the new "
+        "topic with `logctl schema export` and `logctl schema import`",
+    )
+
+
+def policy_error(topic: str, policy: str | None) -> UnsuitableTopic | None:
+    """Returns the error for a cleanup.policy that a table cannot have."""
+    if {name.strip() for name in (policy or "").split(",")} == {"compact"}:
+        return None
+    return UnsuitableTopic(
+        f"topic {topic} has cleanup.policy={policy}, so retention would delete its records",
+        f"run `logctl topic alter {topic} --config cleanup.policy=compact`",
+    )
 
 
 def _count_partitions(cluster: Cluster, topic: str, topic_id: bytes | None, deadline: Deadline) -> int:
@@ -125,6 +141,9 @@ class TableCursor:
     committed: bool = True
     offset: int = 0
     epoch: int = -1
+    notes_aborted: bool = False
+    aborted: tuple[Record, ...] = ()
+    """With `notes_aborted`: the records of aborted transactions whose keys have no later committed record."""
 
     def read(
         self, cluster: Cluster, held: Range, stop: int | None, timeout_s: float, on_turn: Callable[[], None]
@@ -142,7 +161,11 @@ class TableCursor:
                 if not isinstance(event, Portion):
                     yield None
                     continue
+                if self.notes_aborted:
+                    self._note_aborted(event)
                 for records, header in reader.records(event):
+                    if self.aborted:
+                        self._forget_replaced(records)
                     if records:
                         self.offset, self.epoch = records[-1].offset + 1, header.leader_epoch
                         yield records
@@ -151,6 +174,16 @@ class TableCursor:
             raise self._lost_from(error.offset) from error
         except TopicCreatedAgain as error:
             raise _created_again(self.topic) from error
+
+    def _note_aborted(self, portion: Portion) -> None:
+        for batch, header, is_committed in portion.walked:
+            if not (is_committed or header.is_control) and portion.since <= header.base_offset < portion.until:
+                with suppress(WireError):
+                    self.aborted += tuple(read_records(batch))
+
+    def _forget_replaced(self, records: Sequence[Record]) -> None:
+        offsets = {record.key: record.offset for record in records}
+        self.aborted = tuple(record for record in self.aborted if record.offset > offsets.get(record.key, -1))
 
     def _lost_from(self, offset: int) -> RecordsLost:
         last = max(offset, self.offset - 1)
@@ -162,12 +195,14 @@ class TableReader:
 
     Its methods raise Cancelled when `lifetime` is cancelled, RecordsLost, and the cluster's errors."""
 
-    def __init__(self, topic: str, lifetime: Deadline, clock: Callable[[], float] = boot_time_s) -> None:
+    def __init__(
+        self, topic: str, lifetime: Deadline, clock: Callable[[], float] = boot_time_s, *, notes_aborted: bool = False
+    ) -> None:
         self.topic = topic
         self.topic_id: bytes | None = None
         self.start_offset = 0
         """When reading began."""
-        self._cursor = TableCursor(topic)
+        self._cursor = TableCursor(topic, notes_aborted=notes_aborted)
         self._live_offsets: dict[bytes, int] = {}
         """The last record of each key that has a value. Compaction removes none of them."""
         self._lifetime = lifetime
@@ -179,9 +214,15 @@ class TableReader:
     def position(self) -> int:
         return self._cursor.offset
 
+    @property
+    def aborted(self) -> Sequence[Record]:
+        """As in TableCursor. Any thread may ask."""
+        return self._cursor.aborted
+
     def load(self, cluster: Cluster) -> Iterator[Record]:
         """All records from the beginning to the present end."""
-        self._cursor, self._live_offsets, self._last_read_s = TableCursor(self.topic), {}, self._clock()
+        self._cursor = TableCursor(self.topic, notes_aborted=self._cursor.notes_aborted)
+        self._live_offsets, self._last_read_s = {}, self._clock()
         for records in self._read(cluster, lambda: self._check(cluster), to_end=True):
             self._note_offsets(records or ())
             yield from records or ()
@@ -254,6 +295,7 @@ class TableWriter:
         )
         self._transactions.init(deadline)
         self._producer = self._transactions.topic(topic, deadline)
+        self._plain_producer: Producer | None = None
 
     @property
     def has_predecessor(self) -> bool:
@@ -278,6 +320,24 @@ class TableWriter:
         self._transactions.commit()
         return position
 
+    def cover_marker(self, position: int, record: NewRecord) -> None:
+        """Write a record outside a transaction, behind the commit marker of the write that returned `position`. It is
+        for readers of other programs that wait for a record at the last offset. No epoch fences this write."""
+        deadline, backoff = Deadline(TIMEOUT_S), Backoff(0.002)
+        while table_end(self._cluster, self._topic, deadline) < position:  # the marker follows the commit's response
+            backoff.pause(deadline)
+            if deadline.expired:
+                raise DeadlineExceeded(f"topic {self._topic} got no commit marker within {TIMEOUT_S:g} s")
+        if self._plain_producer is None:
+            options = ProduceOptions(timeout_s=TIMEOUT_S, idempotent=False)
+            self._plain_producer = Producer(self._cluster, self._topic, options, now_ms)
+            self._plain_producer.open(deadline)
+        tally = self._plain_producer.tally
+        self._plain_producer.add(record, 1, 0)
+        self._plain_producer.flush()
+        if tally.acknowledged < tally.taken:
+            raise OperationFailed(f"topic {self._topic} did not take a record: {'; '.join(tally.failures)}")
+
 
 def check_write_rights(cluster: Cluster, topic: str, transactional_id: str, deadline: Deadline) -> None:
     """Raises AccessDenied if a TableWriter would be refused. The present writer is not fenced: the coordinator checks
@@ -287,12 +347,3 @@ def check_write_rights(cluster: Cluster, topic: str, transactional_id: str, dead
     operations = topic_operations(cluster, [topic], deadline)[topic]
     if operations > 0 and not operations & _WRITE_BIT:
         raise refusal(f"topic {topic}", errors.TOPIC_AUTHORIZATION_FAILED, name=topic)
-
-
-def end_with_record(cluster: Cluster, topic: str, key: bytes, deadline: Deadline) -> None:
-    """Write a tombstone outside a transaction, for readers of other programs that wait for a record at the last offset.
-    A transaction leaves a marker there."""
-    producer = Producer(cluster, topic, ProduceOptions(timeout_s=deadline.left_s), now_ms)
-    producer.open(deadline)
-    producer.add(NewRecord(key, None), 1, 0)
-    producer.flush()

@@ -34,7 +34,8 @@ from logctl.client.deadline import Deadline  # noqa: E402
 from logctl.client.routing import Cluster  # noqa: E402
 from logctl.client.topic_table import TableWriter, create_table  # noqa: E402
 from logctl.embedded import Node  # noqa: E402
-from logctl.services.registry.model.records import Content, Key, Version, encode_value  # noqa: E402
+from logctl.services.registry.model.records import BARRIER, Content, Key, Version, encode_value  # noqa: E402
+from logctl.wire.records import NewRecord  # noqa: E402
 
 EMPTY_SERVER = """
 import sys
@@ -88,7 +89,9 @@ def filled(node: Node, folder: Path, count: int) -> RegistryProcess:
         for number in range(count):
             content = Content("AVRO", avro_record(*(f"field_{number}_{field}" for field in range(10))))
             version = Version(f"subject-{number // 10}", number % 10 + 1, number + 1, content, "")
-            writer.write([(Key("SCHEMA", version.subject, version.version).encode(), encode_value(version))])
+            key = Key("SCHEMA", version.subject, version.version)
+            position = writer.write([(key.encode(), encode_value(version))])
+            writer.cover_marker(position, NewRecord(BARRIER.encode(), b"{}"))
     return RegistryProcess(folder, node.bootstrap_servers, "--topic", topic)
 
 

@@ -7,6 +7,10 @@ instance that should write; the transactional epoch of client/topic_table ensure
 a change only when its state has everything up to its own last record, so a change that commits was decided on the
 complete state: no id is given twice. After any failure the epoch is given up, and the next write takes a new one.
 
+Other registries can take the topic over at any time between writes. Karapace starts only if the last offset has a
+record, so each commit marker is covered by a plain record before the write is answered. Confluent's registry reads
+aborted records too, so a new writer replaces these, and does not give their ids again.
+
 When the topic loses records, the state may be their last copy: it is kept as it is, and all writes are refused.
 """
 
@@ -34,23 +38,22 @@ from logctl.client.topic_table import (
     check_table,
     check_write_rights,
     create_table,
-    end_with_record,
     table_end,
 )
 from logctl.client.transaction_errors import CommitUnknown, ProducerFenced, TransactionAbortable
 from logctl.common.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 from logctl.services.registry.model import decisions
+from logctl.services.registry.model.aborted_writes import replace_aborted
 from logctl.services.registry.model.errors import Code, RegistryError, Retriable
 from logctl.services.registry.model.records import BARRIER, Entry, UnusableRecord
 from logctl.services.registry.model.state import DEFAULT_LEVEL, RegistryState
 from logctl.services.registry.server.topic_problems import EXPORT_HINT, check_content, missing_right
 from logctl.wire import errors
-from logctl.wire.records import Record
+from logctl.wire.records import NewRecord, Record
 
 REFRESH_TIMEOUT_S: Final = 1.0
 _RETRY_S: Final = 0.3
 _INSPECTION_INTERVAL_S: Final = 2.0
-_CLOSE_TIMEOUT_S: Final = 5.0
 _LOGGED_SKIPS: Final = 20
 _PERMANENT: Final = frozenset(info.name for info in errors.ERRORS.values() if not info.retriable)
 
@@ -92,7 +95,7 @@ class TopicStore:
         self._new_client = new_client
         self._log = log
         self._lifetime = Deadline(float("inf"))
-        self._reader = TableReader(settings.topic, self._lifetime)
+        self._reader = TableReader(settings.topic, self._lifetime, notes_aborted=True)
         self._threads: list[threading.Thread] = []
         self._changed = asyncio.Event()
         self._skipped = 0
@@ -130,18 +133,9 @@ class TopicStore:
         self._start_thread(self._read)
 
     async def close(self) -> None:
-        was_writer = self.is_writer and self.has_taken_over and self.topic_error is None and not self.failure.done()
         self._lifetime.cancel()
-        if was_writer:
-            with suppress(LogctlError):
-                await self._writing.run(self._end_with_record)
         for close in (*(thread.join for thread in self._threads), self._writing.close, self._asking.close):
             await asyncio.to_thread(close)
-
-    def _end_with_record(self, cluster: Cluster) -> None:
-        deadline = Deadline(_CLOSE_TIMEOUT_S)
-        check_table(cluster, self.settings.topic, self._reader.topic_id, deadline)
-        end_with_record(cluster, self.settings.topic, BARRIER.encode(), deadline)
 
     def _start_thread(self, work: Callable[[Cluster], None]) -> None:
         def run() -> None:
@@ -389,8 +383,10 @@ class TopicStore:
                 "clients register new schemas",
             )
         await self.append([(BARRIER.encode(), None)])
-        if changes := decisions.take_over(self.state, self.settings.default_level):
-            await self.append(self.state.encode(changes))
+        entries = replace_aborted(self.state, [(record.key, record.value) for record in self._reader.aborted])
+        entries += self.state.encode(decisions.take_over(self.state, self.settings.default_level))
+        if entries:
+            await self.append(entries)
         self.has_taken_over = True
         self._notify()
 
@@ -405,12 +401,15 @@ class TopicStore:
             raise Retriable(Code.STORE_FAILED, "This registry instance stopped handling writes during the request")
         self._writer = None
         try:
-            position = await self._writing.run(lambda _: writer.write(entries))
+            position, cover_error = await self._writing.run(lambda _: _write_and_cover(writer, entries))
         except LogctlError as error:
             raise self._write_error(error) from error
         if position <= before or not await self.has_read(position):
             message = "The registry stored the change, but could not read it back from the schemas topic in time"
             raise RegistryError(Code.TIMEOUT, message)
+        if cover_error is not None:  # the change is stored; taking over again covers its marker
+            self._write_error(cover_error)
+            return
         self._logged.pop("writer", None)
         self.write_error = None
         if state is self.state:
@@ -428,6 +427,17 @@ class TopicStore:
             return RegistryError(Code.TIMEOUT, message)
         is_final = _is_permanent(error) and not isinstance(error, ProducerFenced)
         return (RegistryError if is_final else Retriable)(Code.STORE_FAILED, message)
+
+
+def _write_and_cover(writer: TableWriter, entries: Sequence[Entry]) -> tuple[int, LogctlError | None]:
+    """Returns the position behind the entries, and the error of the plain record. One job does both, so that a stop
+    waits for both. The record has a value, because compaction would remove a tombstone."""
+    position = writer.write(entries)
+    try:
+        writer.cover_marker(position, NewRecord(BARRIER.encode(), b"{}"))
+    except LogctlError as error:
+        return position, error
+    return position, None
 
 
 def _is_permanent(error: LogctlError) -> bool:

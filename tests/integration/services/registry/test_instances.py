@@ -21,11 +21,17 @@ from support.waiting import settles, wait_until
 
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.coordinators import Coordinators
-from logctl.client.deadline import Deadline
+from logctl.client.deadline import Deadline, now_ms
 from logctl.client.group_member import ClassicMembership, GroupMember
+from logctl.client.positions import Range
+from logctl.client.producer import ProduceOptions
 from logctl.client.routing import Cluster
-from logctl.client.topic_table import TableOutdated, TableReader, TableWriter
+from logctl.client.topic_table import TableCursor, TableOutdated, TableReader, TableWriter, table_end
+from logctl.client.transactions import TransactionalProducer
 from logctl.common.errors import LogctlError
+from logctl.services.registry.model.records import Key
+from logctl.services.registry.model.state import RegistryState
+from logctl.wire.records import NewRecord
 
 A, AB = avro_record("a"), avro_record("a", "b")
 
@@ -154,8 +160,30 @@ def test_an_id_is_not_given_again_after_deletion_compaction_and_restart(node: No
         registry.kill()
         registry.start()
         assert client.register("new", avro_record("c")) == 3
-        registry.stop()
-    assert stored(node, topic)[-1] == (b'{"keytype":"NOOP","subject":null,"magic":0}', None)
+
+
+def test_another_registry_can_take_the_topic_after_a_kill(node: Node, topic: str, tmp_path: Path) -> None:
+    """Karapace waits for a record at the last offset, and Confluent's registry applies aborted records."""
+    with RegistryProcess(tmp_path, node.address, "--topic", topic) as registry, connected(node) as cluster:
+        registry.client.register("s", A)
+        registry.kill()
+        *_, last = TableReader(topic, Deadline(60)).load(cluster)
+        assert (last.offset + 1, last.value) == (table_end(cluster, topic, Deadline(60)), b"{}")
+        transactions = TransactionalProducer(cluster, f"logctl-registry-{topic}", ProduceOptions(), now_ms, 60_000)
+        transactions.init(Deadline(60))
+        producer = transactions.topic(topic, Deadline(60))
+        transactions.begin()
+        producer.add(NewRecord(Key("SCHEMA", "s", 1).encode(), None), 1, 0)
+        producer.add(NewRecord(Key("SCHEMA", "t", 1).encode(), json.dumps({"id": 2, "schema": AB}).encode()), 2, 0)
+        transactions.flush()
+        registry.start()
+        assert registry.client.register("u", avro_record("c")) == 3
+        cursor, held = TableCursor(topic, committed=False), Range(0, table_end(cluster, topic, Deadline(60)))
+        uncommitted = RegistryState()
+        for records in cursor.read(cluster, held, held.end, 60, lambda: None):
+            for record in records or ():
+                uncommitted.apply(record.key, record.value)
+    assert {schema_id: holders[0].subject for schema_id, holders in uncommitted.by_id.items()} == {1: "s", 3: "u"}
 
 
 def test_damaged_records_do_not_stop_the_start(node: Node, topic: str, tmp_path: Path) -> None:
