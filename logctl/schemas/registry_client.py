@@ -6,7 +6,9 @@ A subject, version or id that does not exist is None or an empty list. A path th
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
+from functools import cached_property
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from urllib.parse import quote, urlencode
@@ -147,8 +149,11 @@ class SchemaRegistryClient:
     def referring_ids(self, subject: str, version: int) -> list[int]:
         return self._list(self._find("GET", f"{_path(subject)}/versions/{version}/referencedby"), int)
 
-    def objections(self, subject: str, source: SchemaSource, *, normalize: bool = False) -> list[str] | None:
-        """Why the registry would refuse the schema as incompatible. None: it has no version to compare with."""
+    def objections(
+        self, subject: str, source: SchemaSource, *, normalize: bool = False, warn: Callable[[str], None] | None = None
+    ) -> list[str] | None:
+        """Why the registry would refuse the schema as incompatible. None: it has no version to compare with. `warn`
+        gets what a logctl registry says it has not checked."""
         path = f"/compatibility{_path(subject)}/versions"
         try:
             found = self._find("POST", path, source.body(), verbose=True, normalize=normalize)
@@ -156,7 +161,11 @@ class SchemaRegistryClient:
             found = self._find("POST", f"{path}/{LATEST}", source.body(), verbose=True, normalize=normalize)
         if found is None:
             return None
-        if self._field(found, "is_compatible", bool):
+        is_compatible = self._field(found, "is_compatible", bool)
+        for sentence in self._list(found.get("unchecked"), str):
+            if warn is not None:
+                warn(sentence)
+        if is_compatible:
             return []
         return self._list(found.get("messages"), str) or ["the schema registry gives no reason for the incompatibility"]
 
@@ -217,7 +226,16 @@ class SchemaRegistryClient:
             found = self._find("GET", _path(subject, "/mode"))
         except PathNotServed:
             return None
-        return None if found is None else str(self._field(found, "mode", str))
+        mode = None if found is None else str(self._field(found, "mode", str))
+        return None if mode == "READWRITE" and self._has_fixed_mode else mode
+
+    @cached_property
+    def _has_fixed_mode(self) -> bool:
+        """Whether modes can only be read. Karapace answers READWRITE for the registry and for each subject."""
+        with suppress(AccessDenied, OperationFailed):
+            response = self.service.call("OPTIONS", "/mode", self.deadline, headers=_HEADERS, repeatable=True)
+            return "GET" in response.allowed and "PUT" not in response.allowed
+        return False
 
     def set_mode(self, subject: str | None, mode: str | None, *, force: bool = False) -> None:
         """`force`: enter IMPORT although schemas exist."""
@@ -225,6 +243,12 @@ class SchemaRegistryClient:
             self._find("DELETE", _path(subject, "/mode"))
         else:
             self._call("PUT", _path(subject, "/mode"), {"mode": mode}, force=force and mode == IMPORT)
+
+    def is_logctl(self) -> bool:
+        """Whether the registry is seen to be logctl's."""
+        with suppress(OperationFailed, AccessDenied):
+            return bool(self._field(self._call("GET", "/v1/metadata/version"), "commitId", str) == "logctl")
+        return False
 
     def write_problem(self) -> OperationFailed | None:
         """Why a logctl registry cannot write. None also from other registries, which have no such status."""
@@ -268,7 +292,7 @@ class SchemaRegistryClient:
         refusal: RegistryRefusal
         if response.status in (405, 501) or (response.status == 404 and response.error_code < 40400):
             message = f"the schema registry at {self.service.url} does not serve {method} {path}: {_reason(response)}"
-            refusal = PathNotServed(message, _URL_HINT)
+            refusal = PathNotServed(message, "" if response.status == 405 and response.allowed else _URL_HINT)
         else:
             refusal = RegistryRefusal(f"the schema registry refused the request: {_reason(response)}")
         refusal.code = response.error_code

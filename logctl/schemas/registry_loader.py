@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from types import MappingProxyType
+
 from logctl.common.errors import OperationFailed
 from logctl.schemas.formats import InvalidSchema, Schema, parse
 from logctl.schemas.registry_client import SchemaReference, SchemaRegistryClient, SchemaSource
@@ -13,10 +16,13 @@ class MissingReference(OperationFailed):
 
 
 class SchemaLoader:
-    """Fetches and parses each referenced version once."""
+    """Fetches and parses each referenced version once. `known`: versions by subject and number that are not fetched."""
 
-    def __init__(self, registry: SchemaRegistryClient) -> None:
+    def __init__(
+        self, registry: SchemaRegistryClient, known: Mapping[tuple[str, int], SchemaSource] = MappingProxyType({})
+    ) -> None:
         self._registry = registry
+        self._known = known
         self._parsed: dict[tuple[str, int], Schema] = {}
 
     def parse(self, source: SchemaSource) -> Schema:
@@ -32,7 +38,7 @@ class SchemaLoader:
             if key not in self._parsed and key not in fetched:
                 if len(fetched) >= MAX_REFERENCES:
                     raise InvalidSchema(f"the schema has more than {MAX_REFERENCES} direct and indirect references")
-                fetched[key] = self._fetch(reference)
+                fetched[key] = self._known.get(key) or self._fetch(reference)
                 pending += fetched[key].references
                 continue
             if key not in self._parsed:

@@ -34,11 +34,13 @@ class TimeLimit(Protocol):
 
 
 class JsonResponse(NamedTuple):
-    """`document`: any JSON value; None for an empty body, and for an error page that is not JSON."""
+    """`document`: any JSON value; None for an empty body, and for an error page that is not JSON. `allowed`: the
+    methods in the header Allow."""
 
     status: int
     reason: str
     document: Any
+    allowed: str = ""
 
     @property
     def ok(self) -> bool:
@@ -158,7 +160,7 @@ class JsonService:
             raise _NotSent(_failure_text(error, deadline)) from error
         return self._connection
 
-    def _response(self, status: int, reason: str, data: bytes) -> JsonResponse:
+    def _response(self, status: int, reason: str, data: bytes, allowed: str) -> JsonResponse:
         service = f"{self.name} at {self.url}"
         if len(data) > _RESPONSE_BYTES_MAX:
             self.close()
@@ -167,11 +169,11 @@ class JsonService:
             hint = f"logctl does not follow HTTP redirects; give the URL that {service} redirects to"
             raise OperationFailed(f"{service} redirects ({status} {reason})", hint)
         try:
-            response = JsonResponse(status, reason, json.loads(data) if data.strip() else None)
+            response = JsonResponse(status, reason, json.loads(data) if data.strip() else None, allowed)
         except (ValueError, RecursionError):
             if status < 300:
                 raise OperationFailed(f"the response of {service} is not JSON", "check the URL") from None
-            response = JsonResponse(status, reason, None)
+            response = JsonResponse(status, reason, None, allowed)
         if status in (401, 403):
             raise AccessDenied(f"{service} refused access: {response.message}", self._login_hint)
         return response
@@ -216,8 +218,8 @@ class HttpConnection:
 
     def exchange(
         self, method: str, path: str, data: bytes | None, headers: Mapping[str, str], deadline: TimeLimit, share: float
-    ) -> tuple[int, str, bytes]:
-        """Status, reason and body. The response must begin within `share` of the time that is left."""
+    ) -> tuple[int, str, bytes, str]:
+        """Status, reason, body and the header Allow. The response must begin within `share` of the time left."""
         if deadline.left_s <= 0:
             raise _NotSent(_failure_text(TimeoutError(), deadline))
         reserve_s = deadline.left_s * (1 - share)
@@ -236,7 +238,7 @@ class HttpConnection:
                     raise TimeoutError
             if response.length and len(body) <= _RESPONSE_BYTES_MAX:
                 raise ConnectionResetError("the HTTP response was cut short")
-            return response.status, response.reason, bytes(body)
+            return response.status, response.reason, bytes(body), response.getheader("Allow", "")
 
 
 def _failure_text(error: Exception, deadline: TimeLimit) -> str:

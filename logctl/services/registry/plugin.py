@@ -65,7 +65,11 @@ PLUGIN = Plugin(
         _kind("schema-usage", observe=".registry.admin.delete:observe_usage"),
         _kind("schema-import", ".registry.admin.import_run", "observe_imports"),
         _kind("schema", ".registry.admin.register"),
-        _kind("registry", ".registry.admin.settings", consequences=(f"{_CONSEQUENCES}:of_settings",)),
+        _kind(
+            "registry",
+            ".registry.admin.settings",
+            consequences=(f"{_CONSEQUENCES}:of_settings", f"{_CONSEQUENCES}:of_overridden_settings"),
+        ),
     ),
     state_sections=(
         StateSection("registry", "the registry's", f"{_STATE}:read_registry", f"{_STATE}:add_operations"),

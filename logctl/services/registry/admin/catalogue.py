@@ -320,8 +320,9 @@ def import_(
 ) -> Unresolved:
     """Add the schemas of an export with their ids and versions, and set its levels and modes.
 
-    Conflicts are found before anything is written. Each subject is in mode IMPORT only while it is written. Repeating
-    the command continues an interrupted import. --timeout is the longest time without progress.
+    Before anything is written, also with --dry-run, all conflicts are named, and so are schemas that logctl cannot
+    parse and settings that the export lacks. Each subject is in mode IMPORT only while it is written. Repeating the
+    command continues an interrupted import. --timeout is the longest time without progress.
     """
     from logctl.services.registry.admin.import_plan import ImportSchemas
 

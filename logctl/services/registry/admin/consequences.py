@@ -5,11 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from logctl.admin.changes.consequence import Consequence, note, notes_only
+from logctl.admin.changes.consequence import Consequence, note, notes_only, warning
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import SnapshotRequest, observe
 from logctl.admin.contexts.session import Session
-from logctl.services.registry.admin.settings import COMPATIBILITY, GLOBAL, guarantees, settings_resource
+from logctl.admin.wording import counted, listed
+from logctl.services.registry.admin.connection import registry_of
+from logctl.services.registry.admin.settings import COMPATIBILITY, GLOBAL, MODE, guarantees, settings_resource
 from logctl.services.registry.admin.subjects import LIVE
 
 _GUARANTEES: Final = {
@@ -40,6 +42,30 @@ def of_settings(plan: Plan, session: Session) -> Iterator[Consequence]:
         elif setting != COMPATIBILITY and new not in (None, "READWRITE"):
             message = f"in mode {new}, a producer that registers a new schema for {owner} fails"
             yield note("registration-refused", message, subject=subject, mode=new)
+
+
+def of_overridden_settings(plan: Plan, session: Session) -> Iterator[Consequence]:
+    """Yield the subjects whose own mode or level defeats a global change: they still accept what the change refuses."""
+    for step in plan.steps:
+        kind, _, setting = step.action.partition(".")
+        if kind != "registry" or step.arguments["subject"] is not None:
+            continue
+        registry, value = registry_of(session), step.arguments["value"]
+        if setting == MODE and value in ("READONLY", "IMPORT"):
+            names = [name for name in registry.subjects(deleted=True) if registry.mode(name) == "READWRITE"]
+            effect = "their own mode READWRITE, and still accept new schemas"
+        elif setting == COMPATIBILITY and (checks := guarantees(value)):
+            levels = {name: registry.level(name) for name in registry.subjects()}
+            names = [name for name, level in levels.items() if level and not checks <= guarantees(level)]
+            effect = f"their own level, which checks less than {value}"
+        else:
+            continue
+        if names:
+            message = f"the global {setting} does not apply to {counted(len(names), 'subject')} ({listed(names, 10)})"
+            advice = f"let subjects follow it with `logctl schema {setting} default SUBJECT...`"
+            advice += ", or use the mode READONLY_OVERRIDE" * (value == "READONLY")
+            report = warning if setting == MODE else note
+            yield report("setting-overridden", f"{message}: such subjects keep {effect}", advice, subjects=names)
 
 
 @notes_only

@@ -30,6 +30,7 @@ from logctl.services.registry.admin.settings import (
     OTHER_CONFIG,
     effective_mode,
     import_mode,
+    lacks_modes,
     mode_refusal,
     own_settings,
     refuse_mode,
@@ -151,6 +152,9 @@ class DeleteSchemas(NamedTuple):
         undo = Undo("subject.restore", f"restore {named}", restoring)
         kept = f"; its subject-level {own_text} will apply to new versions" if own_text and is_last else ""
         step = Step("subject.delete", f"soft-delete {named}{kept}", deleting, Risk.DISRUPTIVE, (resource,), undo)
+        if lacks_modes(snapshot):
+            sentence = f"soft-delete {named}; this schema registry has no modes, so there is no undo"
+            step = Step("subject.delete", sentence, deleting, Risk.DISRUPTIVE, (resource,))
         return Change(resource, before, after), step
 
 

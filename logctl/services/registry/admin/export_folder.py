@@ -13,6 +13,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from hashlib import sha256
 from pathlib import Path
+from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 from urllib.parse import quote
 
@@ -28,6 +29,7 @@ from logctl.services.registry.admin.settings import COMPATIBILITY, MODE, MODES
 MANIFEST: Final = "registry.json"
 _FORMAT_FIELD: Final = "logctl_schema_export"
 _FORMAT: Final = 1
+_LEFT_OUT: Final = "settings_left_out"
 _NAME_CHARACTERS_MAX: Final = 120
 _HINT: Final = "`logctl schema export DIR` exports the registry's schemas to a folder"
 
@@ -44,10 +46,12 @@ class ExportedSubject(NamedTuple):
 
 
 class RegistryExport(NamedTuple):
-    """`settings`: of the whole registry; None in an export of some subjects."""
+    """`settings`: of the whole registry; None in an export of some subjects. `left_out`: the source's other settings,
+    each with its owners."""
 
     subjects: Sequence[ExportedSubject]
     settings: OwnSettings
+    left_out: Mapping[str, Sequence[str]] = MappingProxyType({})
 
     def digest(self) -> str:
         digest = sha256(repr(self.settings).encode())
@@ -103,7 +107,7 @@ def write_export(folder: Path, export: RegistryExport) -> Iterator[ExportedSubje
     try:
         if not (folder / MANIFEST).exists():
             _write(folder / MANIFEST, json.dumps(manifest))
-        manifest |= {**export.settings, "subjects": []}
+        manifest |= {**export.settings, **({_LEFT_OUT: export.left_out} if export.left_out else {}), "subjects": []}
         for subject in export.subjects:
             entries = [_write_version(folder, names[subject.name], subject, entry) for entry in subject.versions]
             manifest["subjects"].append({"name": subject.name, **subject.settings, "versions": entries})
@@ -170,6 +174,7 @@ def read_export(folder: Path) -> RegistryExport:
     position = ""
     try:
         settings = _settings(manifest)
+        left_out = {name: list(map(str, owners)) for name, owners in manifest.get(_LEFT_OUT, {}).items()}
         for index, fields in enumerate(manifest["subjects"]):
             position = f"subjects[{index}]: "
             subject = _subject(folder, fields)
@@ -178,7 +183,7 @@ def read_export(folder: Path) -> RegistryExport:
     except (AttributeError, KeyError, TypeError, ValueError) as error:
         problem = f"the field {error} is missing" if isinstance(error, KeyError) else str(error)
         raise UsageError(f"{where}: {position}{problem}", _HINT) from None
-    return RegistryExport(list(subjects.values()), settings)
+    return RegistryExport(list(subjects.values()), settings, left_out)
 
 
 def _manifest(folder: Path) -> dict[str, Any]:

@@ -40,7 +40,7 @@ def read_registry(
     settings = dict.fromkeys((COMPATIBILITY, MODE)) if patterns else _settings(registry, None, unexported)
     for setting, owners in unexported.items():
         warn(f"the export leaves out the schema registry setting {setting}, which is set for {listed(owners)}")
-    return RegistryExport(sorted(subjects, key=lambda subject: subject.name), settings)
+    return RegistryExport(sorted(subjects, key=lambda subject: subject.name), settings, unexported)
 
 
 def _settings(

@@ -20,6 +20,7 @@ from logctl.schemas.formats import InvalidSchema, MissingLibrary
 from logctl.schemas.registry_client import (
     READ_ONLY_MODES,
     RegisteredVersion,
+    RegistryRefusal,
     SchemaRegistryClient,
     SchemaSource,
     context_of,
@@ -38,15 +39,22 @@ from logctl.services.registry.admin.settings import (
     GLOBAL,
     MODE,
     effective_mode,
+    no_modes_refusal,
     own_settings,
     refuse_mode,
     setting_step,
 )
 from logctl.services.registry.admin.subjects import DELETED, VersionKey, observed, renewing_progress, version_states
+from logctl.services.registry.model.decisions import MAX_RECORD_BYTES
+from logctl.services.registry.model.errors import Code
+from logctl.services.registry.model.records import encode_json
+from logctl.services.registry.model.state import LATEST
 
 IMPORT_KIND: Final = "schema-import"
 _RUN: Final = f"{IMPORT_KIND}.run"
-_SHOWN: Final = 20
+_SHOWN: Final = 100
+_RECORD_FIELDS_BYTES: Final = 120
+"""Version, id, guid and the other small fields of a stored schema."""
 
 
 class RevertArguments(TypedDict):
@@ -81,13 +89,21 @@ class ExportComparison:
 
     def __init__(self, registry: SchemaRegistryClient, export: RegistryExport) -> None:
         self._registry = registry
-        self._loader = SchemaLoader(registry)
         self._global_mode = registry.mode(None)
-        self._exported = {(entry.subject, entry.version) for subject in export.subjects for entry in subject.versions}
+        entries = (entry for subject in export.subjects for entry in subject.versions)
+        self._exported = {(entry.subject, entry.version): entry.source for entry in entries}
+        self._loader = SchemaLoader(registry, self._exported)
+        self._names = {subject.name for subject in export.subjects}
         self._by_id: dict[tuple[str, int], RegisteredVersion] = {}
 
     def gap(self, subject: ExportedSubject) -> SubjectGap:
-        states, conflicts = version_states(self._registry, subject.name), []
+        try:
+            states, conflicts = version_states(self._registry, subject.name), []
+        except RegistryRefusal as refusal:
+            if refusal.code != Code.INVALID_SUBJECT:  # such as a subject in a context
+                raise
+            conflict = f"subject {subject.name} cannot be imported: {refusal.message}"
+            return SubjectGap(subject, (), (), subject.settings, [conflict])
         for entry in subject.versions:
             is_deleted = entry.version in subject.deleted
             state = states.get(entry.version)
@@ -102,11 +118,27 @@ class ExportComparison:
             conflicts.append(f"subject {subject.name} is in the read-only mode {mode}")
         if self._global_mode is None and missing:
             hint = "register the exported schema files with `logctl schema register`, which gives them new schema ids"
-            message = (
-                "the schema registry does not support the mode IMPORT, which is needed to keep schema ids and versions"
-            )
-            raise OperationFailed(message, hint)
+            raise no_modes_refusal("it does not support the mode IMPORT, which keeps schema ids and versions", hint)
         return gap
+
+    def parse_warning(self, entry: RegisteredVersion) -> str | None:
+        """Returns the warning about a version that logctl cannot parse, or would refuse as a new schema."""
+        named = f"{entry.subject}:{entry.version}"
+        try:
+            faults = self._loader.parse(entry.source).faults
+        except (MissingReference, RegistryRefusal):  # a conflict names the reference
+            return None
+        except MissingLibrary as error:
+            return f"schemas of the type {entry.source.schema_type} were not checked: {error.message}"
+        except InvalidSchema as error:
+            return (
+                f"{named} cannot be parsed ({error.message}); a logctl registry stores it and compares no new version "
+                "with it, and other registries may refuse it"
+            )
+        fault = next(iter(faults.values()), None)
+        return (
+            fault and f"{named} is invalid as a new schema ({fault}); a logctl registry stores it, others may refuse it"
+        )
 
     def _differences(self, entry: RegisteredVersion, state: str, is_deleted: bool) -> Iterator[str]:
         found = self._registry.version(entry.subject, entry.version, deleted=True)
@@ -127,8 +159,20 @@ class ExportComparison:
             yield f"and {first.subject}:{first.version} have different schemas with the same id {entry.id}"
         for reference in entry.source.references:
             key = reference.subject, reference.version
-            if key not in self._exported and self._registry.version(*key) is None:
+            is_exported = key in self._exported or (reference.version == LATEST and reference.subject in self._names)
+            if not is_exported and not self._has_version(key):
                 yield f"refers to {reference.subject}:{reference.version}, which is in neither export nor registry"
+        size_bytes = len(encode_json(entry.source.body())) + len(entry.subject) + _RECORD_FIELDS_BYTES
+        if size_bytes > MAX_RECORD_BYTES and self._registry.is_logctl():
+            yield f"takes about {size_bytes:,} bytes, and the registry's limit is {MAX_RECORD_BYTES:,}"
+
+    def _has_version(self, key: VersionKey) -> bool:
+        try:
+            return self._registry.version(*key) is not None
+        except RegistryRefusal as refusal:
+            if refusal.code != Code.INVALID_SUBJECT:
+                raise
+            return False
 
     def _is_same(self, first: SchemaSource, second: SchemaSource) -> bool:
         """Registries differ in how they spell a schema."""
@@ -149,11 +193,11 @@ def refuse_conflicts(gaps: Iterable[SubjectGap], own: frozenset[VersionKey] = fr
         conflicts += gap.conflicts
         conflicts += [f"{gap.subject.name}:{v} is soft-deleted in the export, but active in the registry" for v in live]
     if conflicts:
-        shown = listed(["; ".join(conflicts[:_SHOWN]), *conflicts[_SHOWN:]], 1)
         hint = (
             "either import into an empty schema registry, or resolve the schema conflicts, "
             "or export only the subjects without conflicts"
         )
+        shown = "; ".join(conflicts)
         raise OperationFailed(f"the schema import has {counted(len(conflicts), 'conflict')}: {shown}", hint)
 
 
@@ -162,14 +206,16 @@ def import_order(missing: Sequence[RegisteredVersion]) -> list[RegisteredVersion
     waiting = {(entry.subject, entry.version): entry for entry in missing}
     pairs = zip(waiting, list(waiting)[1:], strict=False)
     predecessors = {key: earlier for earlier, key in pairs if earlier[0] == key[0]}
-    ordered = []
+    latest, ordered = dict(waiting.keys()), []
     stack: list[VersionKey | RegisteredVersion] = list(reversed(waiting))
     while stack:
         top = stack.pop()
         if isinstance(top, RegisteredVersion):
             ordered.append(top)
         elif (entry := waiting.pop(top, None)) is not None:
-            stack += [entry, *((reference.subject, reference.version) for reference in entry.source.references)]
+            stack.append(entry)
+            for _, name, number in entry.source.references:
+                stack.append((name, latest.get(name, number) if number == LATEST else number))
             stack += [predecessors[top]] if top in predecessors else []
     return ordered
 
@@ -201,21 +247,35 @@ class ImportSchemas(NamedTuple):
         """Raises OperationFailed for conflicts."""
         folder = export_path(self.directory)
         export, gaps = read_export(folder), []
+        warnings: list[str | None] = [
+            f"the source's setting {name} is not in the export, and is not imported; it was set for {listed(owners)}"
+            for name, owners in export.left_out.items()
+        ]
         session.deadline.renew()
         comparison = ExportComparison(registry_of(session), export)
         with renewing_progress(session) as report:
             for subject in export.subjects:
                 gaps.append(comparison.gap(subject))
+                for entry in gaps[-1].missing:
+                    warnings.append(comparison.parse_warning(entry))
+                    session.deadline.renew()
                 report(f"{len(gaps):,} of {len(export.subjects):,} subjects compared")
-        refuse_conflicts(gaps)
+        distinct = tuple(dict.fromkeys(filter(None, warnings)))
+        try:
+            refuse_conflicts(gaps)
+        except OperationFailed:
+            for sentence in distinct:
+                session.front_end.warn(sentence)
+            raise
         open_gaps = [gap for gap in gaps if gap.missing or gap.new_settings]
-        return _ComparedImport(self._replace(directory=str(folder)), export, open_gaps)
+        return _ComparedImport(self._replace(directory=str(folder)), export, open_gaps, distinct if open_gaps else ())
 
 
 class _ComparedImport(NamedTuple):
     request: ImportSchemas
     export: RegistryExport
     gaps: Sequence[SubjectGap]
+    warnings: Sequence[str]
 
     def check(self) -> None:
         """The comparison has checked everything."""
@@ -225,7 +285,7 @@ class _ComparedImport(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         directory, found = self.request.directory, observed(snapshot, GLOBAL)
-        changes, steps, warnings = [], [], []
+        changes, steps, warnings = [], [], list(self.warnings)
         if self.gaps:
             changes.append(Change(Resource(IMPORT_KIND, directory), {}, {BY_STEP: True}))
             steps.append(self._step())
@@ -248,7 +308,7 @@ class _ComparedImport(NamedTuple):
             "added": [[entry.subject, entry.version, entry.id] for entry in added],
             "before": {gap.subject.name: _without_none(gap.settings) for gap in self.gaps},
         }
-        lines = [_gap_line(gap) for gap in self.gaps[: 5 * _SHOWN]]
+        lines = [_gap_line(gap) for gap in self.gaps[:_SHOWN]]
         lines += [f"... and {counted(len(self.gaps) - len(lines), 'more subject')}"] * (len(self.gaps) > len(lines))
         arguments: ImportArguments = {
             **undoing,

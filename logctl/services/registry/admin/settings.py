@@ -74,6 +74,15 @@ def mode_refusal(subject: str | None, mode: str | None) -> OperationFailed:
     return OperationFailed(f"{_owner(subject)} is in mode {mode}, which does not allow this change", hint)
 
 
+def lacks_modes(snapshot: Snapshot) -> bool:
+    """Whether the registry was seen to have no modes, like Karapace."""
+    return GLOBAL in snapshot.states and observed(snapshot, GLOBAL)[MODE] is None
+
+
+def no_modes_refusal(consequence: str, hint: str = "") -> OperationFailed:
+    return OperationFailed(f"this schema registry has no modes, so {consequence}", hint)
+
+
 @contextmanager
 def import_mode(registry: SchemaRegistryClient, subject: str, afterwards: str | None) -> Iterator[None]:
     """The subject is in mode IMPORT inside, and has the own mode `afterwards` at the end, also after a failure."""
@@ -84,7 +93,9 @@ def import_mode(registry: SchemaRegistryClient, subject: str, afterwards: str | 
         yield
     except BaseException as failure:
         if isinstance(failure, PathNotServed) and not is_entered:
-            failure.hint = "this schema registry has no mode IMPORT, which is needed to keep schema ids and versions"
+            failure.hint = (
+                "this schema registry has no modes, and keeping schema ids and versions needs the mode IMPORT"
+            )
             raise
         registry.service.close()  # an interrupt may have left a response unread
         try:
@@ -135,6 +146,10 @@ class SetRegistrySetting(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         changes, steps, notes, warnings = [], [], [], []
+        if self.setting == MODE and lacks_modes(snapshot):
+            if self.value not in (None, "READWRITE"):
+                raise no_modes_refusal(f"the mode {self.value} cannot be set")
+            return Plan(f"set the {MODE}", (), (), ("this schema registry has no modes, and always accepts changes",))
         for subject in (None,) if self.subjects is None else dict.fromkeys(self.subjects):
             before = observed(snapshot, settings_resource(subject))[self.setting]
             if before == self.value:
