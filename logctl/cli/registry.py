@@ -9,6 +9,7 @@ import typer
 
 from logctl.cli.service.run_command import Host, Insecure, Port, ServiceCall, service_command
 from logctl.cli.shell.command import add_group
+from logctl.cli.shell.output import Format
 from logctl.common.durations import parse_timeout_s
 from logctl.common.errors import UsageError
 
@@ -91,6 +92,16 @@ _Authority = Annotated[
 _ClientAuth = Annotated[
     bool, typer.Option("--https-client-auth", help="Require a client certificate signed by a CA in --https-ca.")
 ]
+_DryRun = Annotated[
+    bool,
+    typer.Option(
+        "--dry-run",
+        help="Check the existing topic, and start and write nothing. Lists schemas that cannot be parsed, missing "
+        "references, conflicting ids, contexts, unsupported settings, unsuitable topic settings, and other registries "
+        "that are running. Exits with code 1 if a problem is an error. --timeout is the longest time without progress.",
+    ),
+]
+_Output = Annotated[Format | None, typer.Option("-o", "--output", help="With --dry-run: the output format.")]
 
 
 def register(app: typer.Typer) -> None:
@@ -115,6 +126,8 @@ def run_command(
     https_ca: _Authority = None,
     https_client_auth: _ClientAuth = False,
     insecure: Insecure = False,
+    dry_run: _DryRun = False,
+    form: _Output = None,
 ) -> ServiceMain:
     """Run a schema registry for Avro, JSON Schema and Protobuf, with Confluent's REST API.
 
@@ -124,6 +137,7 @@ def run_command(
     \b
     Examples:
       logctl service registry run --detach
+      logctl service registry run --dry-run
       logctl service registry run --host 0.0.0.0 --https-cert registry.pem --login app=env:APP_PASSWORD
     """
     from logctl.services.registry.model.packages import require_registry_packages
@@ -132,11 +146,15 @@ def run_command(
 
     require_registry_packages()
     store = _store_settings(topic, group, session_timeout, compatibility)
+    if form is not None and not dry_run:
+        raise UsageError("--output requires --dry-run")
     is_secured = https_cert is not None and (bool(logins) or https_client_auth)
     check_exposure(host, is_secured=is_secured, insecure=insecure, how_to_secure="give --https-cert and --login")
     url = _checked_url(advertised_url, has_tls=https_cert is not None)
     passwords = read_passwords(logins or [], call.ask)
     tls = tls_contexts(HttpsOptions(https_cert, https_key, https_password, https_ca, https_client_auth), call.ask)
+    if dry_run:
+        raise typer.Exit(_check_topic(call, store, form or Format.TABLE))
 
     from logctl.services.registry.server.server import ServerSettings, serve
 
@@ -145,6 +163,32 @@ def run_command(
         serve(service, ServerSettings(store, host, port, url, passwords, *tls))
 
     return main
+
+
+def _check_topic(call: ServiceCall, store: StoreSettings, form: Format) -> int:
+    """Print the problems of the topic, and return the exit code."""
+    from logctl.admin.contexts.session import FrontEnd, session_with
+    from logctl.admin.wording import counted
+    from logctl.cli.local.terminal import Terminal
+    from logctl.cli.shell import output
+    from logctl.cli.shell.exits import Exit
+    from logctl.services.registry.server.topic_check import TopicCheck
+
+    front_end = FrontEnd(call.ask, output.warn)
+    with (
+        session_with(call.connection_settings, call.target, call.timeout_s, front_end) as session,
+        Terminal().progress() as report,
+    ):
+        view = TopicCheck(session.cluster, store, call.timeout_s, report).view()
+    count, extra = len(list(view.items)), view.extra
+    if count or form not in (Format.TABLE, Format.WIDE):
+        output.show(view, form)
+    output.note(
+        f"topic {store.topic}: {counted(extra['subjects'], 'subject')}, {counted(extra['versions'], 'version')}, "
+        f"next id {extra['next_id']}; {counted(count, 'problem')} found"
+    )
+    output.finish(view.errors)
+    return Exit.DONE if view.outcome == "ok" else Exit.REFUSED
 
 
 def _store_settings(topic: str, group: str | None, session_timeout: str, level: str) -> StoreSettings:

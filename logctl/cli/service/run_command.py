@@ -97,11 +97,12 @@ _NOT_REPEATED: Final = ("detach", "systemd_unit", "timeout", "announce")
 
 
 class ServiceCall(NamedTuple):
-    """The cluster that the options name. `ask` reads a secret that must be typed."""
+    """The cluster that the options name. `ask` reads a secret that must be typed. `timeout_s`: for a dry run."""
 
     target: ClusterTarget
     connection_settings: ConnectionSettings
     ask: Callable[[str], str]
+    timeout_s: float = 60.0
 
 
 class ServiceLaunch(NamedTuple):
@@ -126,15 +127,19 @@ def service_command(
     kind: str, *, writes: bool = True, without: Collection[str] = (), has_metrics_port: bool = True
 ) -> Callable[[Callable[..., ServiceMain]], Command]:
     """(ServiceCall, ...) -> the service's main function. `writes`: a read-only context refuses the service. `without`:
-    as in `with_flags`. `has_metrics_port`: False for a service whose own port serves metrics."""
+    as in `with_flags`. `has_metrics_port`: False for a service whose own port serves metrics. A
+    command with the option `dry_run` raises typer.Exit when it has done that."""
     flags = {name: flag for name, flag in _FLAGS.items() if has_metrics_port or name not in _METRICS_FLAGS}
 
     def decorate(command: Callable[..., ServiceMain]) -> Command:
         def run(common: dict[str, Any], own: dict[str, Any]) -> None:
             def prepare(ask: Callable[[str], str]) -> PreparedService:
-                call = _call(target_of(common), ask, writes)
-                return call, command(call, **own)
+                call = _call(target_of(common), ask, writes and not own.get("dry_run"))
+                return call, command(call._replace(timeout_s=parse_timeout_s(common["timeout"])), **own)
 
+            for name in ("detach", "systemd_unit", "metrics_port") if own.get("dry_run") else ():
+                if common.get(name) is not None and common[name] is not False:
+                    raise UsageError(f"--dry-run starts no service, so it cannot have --{name.replace('_', '-')}")
             _run(kind, common, prepare)
 
         return with_flags(command, flags, run, without)

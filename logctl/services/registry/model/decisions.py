@@ -113,15 +113,7 @@ def versions_to_check(state: RegistryState, subject: str) -> list[Version]:
 
 
 def level_of(state: RegistryState, subject: str) -> str:
-    """Refuses a config from another registry that asks for more than this registry does."""
-    config = state.config(subject)
-    if unsupported := [name for name in UNSUPPORTED_CONFIG if config.get(name)]:
-        raise RegistryError(
-            Code.NOT_PERMITTED,
-            f"The config in force for subject '{subject}' sets {', '.join(unsupported)}, which this registry does not "
-            "support; delete that config and set the compatibility level again",
-        )
-    return str(config["compatibilityLevel"])
+    return str(state.config(subject)["compatibilityLevel"])
 
 
 def _next_version(state: RegistryState, request: Registration) -> Version:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import hashlib
 import json
+import re
 from typing import Any, Final, NamedTuple
 
 from logctl.schemas.compatibility import LEVELS
@@ -17,6 +18,7 @@ MAX_NUMBER: Final = 0x7FFFFFFF
 _SCHEMA_FIELDS: Final = frozenset(
     ("subject", "version", "id", "guid", "schemaType", "references", "metadata", "ruleSet", "schema", "deleted")
 )
+_ID_FIELD: Final = re.compile(rb'"id"\s*:\s*"?(\d{1,10})(?!\d)')
 _compact: Final = json.JSONEncoder(separators=(",", ":"), ensure_ascii=False).encode
 
 Entry = tuple[bytes, bytes | None]
@@ -106,11 +108,13 @@ class TableChange(NamedTuple):
 
 
 class UnusableRecord(Exception):
-    """`schema_id`: an id that the record names, and that must not be given again; else 0."""
+    """`schema_id`: an id that the record names, and that must not be given again; else 0. `context_subject`: the
+    record's subject, if the record is unusable because that is in a context."""
 
-    def __init__(self, reason: str, schema_id: int = 0) -> None:
+    def __init__(self, reason: str, context_subject: str = "") -> None:
         super().__init__(reason)
-        self.schema_id = schema_id
+        self.schema_id = 0
+        self.context_subject = context_subject
 
 
 def is_number(value: object) -> bool:
@@ -139,17 +143,26 @@ def encode_value(value: Version | dict[str, Any] | None) -> bytes | None:
 
 def decode(key_bytes: bytes | None, value_bytes: bytes | None) -> TableChange:
     """Raises UnusableRecord. The text of a schema is not parsed."""
-    value = _object(value_bytes, "value") if value_bytes else None
+    value = None
     try:
+        value = _object(value_bytes, "value") if value_bytes else None
         key = _key(_object(key_bytes or b"", "key"))
         if value is not None and key.keytype == "SCHEMA":
             return TableChange(key, _version(key, value))
         if value is not None:
             _check_value(key, value)
     except UnusableRecord as error:
-        error.schema_id = value["id"] if value is not None and is_number(value.get("id")) else 0
+        error.schema_id = _named_id(key_bytes or b"", value_bytes or b"", value or {})
         raise
     return TableChange(key, value)
+
+
+def _named_id(key_bytes: bytes, value_bytes: bytes, value: dict[str, Any]) -> int:
+    """Returns the id of an unusable record, also from a value that is cut off or has the id as a string; or 0."""
+    schema_id: Any = value.get("id")
+    if not is_number(schema_id) and b"SCHEMA" in key_bytes and (match := _ID_FIELD.search(value_bytes)):
+        schema_id = int(match[1])
+    return int(schema_id) if is_number(schema_id) else 0
 
 
 def _object(data: bytes, part: str) -> dict[str, Any]:
@@ -169,7 +182,7 @@ def _key(fields: dict[str, Any]) -> Key:
     if not isinstance(subject, str) and (subject is not None or keytype in ("SCHEMA", "DELETE_SUBJECT")):
         raise UnusableRecord("its key has no subject")
     if subject is not None and subject.startswith(":.") and keytype != "NOOP":
-        raise UnusableRecord("its subject is in a schema context, and contexts are not supported")
+        raise UnusableRecord("its subject is in a schema context, and contexts are not supported", subject)
     if keytype != "SCHEMA":
         return Key(keytype, subject)
     if not is_number(fields.get("version")):

@@ -239,12 +239,13 @@ async def check_compatibility(registry: Registry, request: web.Request) -> Any:
     elif not (earlier := [version for version in earlier if version.version == number]):
         raise RegistryError(Code.VERSION_NOT_FOUND, f"Version {number} not found in subject '{wanted.subject}'.")
     try:
-        messages = await registry.problems(wanted, earlier)
+        messages, unchecked = await registry.compare(wanted, earlier)
     except RegistryError as error:
         if error.code != Code.INVALID_SCHEMA or not verbose:
             raise
-        messages = [error.message]
-    return {"is_compatible": not messages, **({"messages": messages} if verbose else {})}
+        messages, unchecked = [error.message], []
+    result = {"is_compatible": not messages, **({"messages": messages} if verbose else {})}
+    return result | ({"unchecked": unchecked} if unchecked else {})  # Java's client takes any message for a refusal
 
 
 async def get_config(registry: Registry, request: web.Request) -> Any:

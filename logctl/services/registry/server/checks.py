@@ -4,16 +4,18 @@ worker process can do it."""
 from __future__ import annotations
 
 import hashlib
+import json
 from collections.abc import Sequence
+from contextlib import suppress
 from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
 from logctl.schemas.compatibility import incompatibilities
-from logctl.schemas.formats import InvalidSchema, MissingLibrary, Schema, parse
+from logctl.schemas.formats import PROTOBUF, InvalidSchema, MissingLibrary, Schema, parse
 from logctl.schemas.schema import MAX_REFERENCES
 from logctl.services.registry.model.errors import Code, RegistryError
 from logctl.services.registry.model.records import Content, Reference
-from logctl.services.registry.model.state import RegistryState
+from logctl.services.registry.model.state import LATEST, RegistryState
 
 MAX_REFERENCE_DEPTH: Final = 100
 _MAX_MESSAGES: Final = 100
@@ -52,9 +54,10 @@ class Resolver:
             raise RegistryError(Code.INVALID_SCHEMA, f"Invalid schema: its references exceed {limits}, or form a cycle")
         for reference in content.references:
             if reference[1:] not in self._sources:
-                target = self._state.subjects.get(reference.subject, {}).get(reference.version)
-                if target is None:
-                    raise missing_reference(reference)
+                try:  # other registries store references to the latest version
+                    target = self._state.version(reference.subject, reference.version, reference.version != LATEST)
+                except RegistryError:
+                    raise missing_reference(reference) from None
                 self._sources[reference[1:]] = self._resolve(target.content, depth + 1, max_sources)
         references = [(reference.name, self._sources[reference[1:]]) for reference in content.references]
         return UnparsedSchema(content.schema_type, content.text, references)
@@ -68,52 +71,113 @@ def missing_reference(reference: Reference) -> RegistryError:
     )
 
 
-class TextDigests(NamedTuple):
-    """Digests of a schema's canonical text and of its normalised text."""
+class TextSummary(NamedTuple):
+    """Digests of a schema's canonical text, of its normalised text, and of its JSON value, or else of its text. A text
+    that cannot be parsed has an `error`, and only the last digest. `fault`: what a new schema may not have."""
 
-    canonical: bytes
-    normalized: bytes
+    canonical: bytes | None
+    normalized: bytes | None
+    document: bytes
+    has_sorted_keys: bool
+    error: str = ""
+    fault: str = ""
 
+    def equals(self, other: TextSummary, normalize: bool) -> bool:
+        if self.error or other.error:
+            return self.document == other.document
+        return self.normalized == other.normalized if normalize else self.canonical == other.canonical
 
-def stored_text(source: UnparsedSchema, normalize: bool) -> tuple[str, TextDigests]:
-    """The text to store for a new schema."""
-    schema = _valid(source, "Invalid schema")
-    return schema.normalized_text if normalize else schema.text, _forms(schema)
-
-
-def stored_forms(sources: Sequence[UnparsedSchema]) -> list[TextDigests | None]:
-    """None for a schema that another registry accepted and that is not valid here."""
-    found: list[TextDigests | None] = []
-    for source in sources:
-        try:
-            found.append(_forms(_parsed(source)))
-        except (InvalidSchema, MissingLibrary):
-            found.append(None)
-    return found
+    def is_spelling_of(self, other: TextSummary) -> bool:
+        """Whether the schemas are equal if the order of keys and the spelling of numbers do not count."""
+        return self.document == other.document or self.equals(other, normalize=True)
 
 
-def problems(level: str, new: UnparsedSchema, earlier: Sequence[tuple[int, UnparsedSchema]]) -> list[str]:
-    """Why the new schema is not compatible; empty if it is."""
-    old = [
-        (number, _valid(source, f"Cannot check compatibility, because the subject's version {number} is invalid"))
-        for number, source in earlier
-    ]
-    found = incompatibilities(level, _valid(new, "Invalid schema"), old)
-    messages = [f"{problem.kind}: {problem.message}" for problem in found[:_MAX_MESSAGES]]
-    return messages + ([f"and {len(found) - _MAX_MESSAGES} more"] if len(found) > _MAX_MESSAGES else [])
+class CompatibilityVerdict(NamedTuple):
+    """`problems`: why the new schema is not compatible. `unchecked`: what the verdict leaves out."""
+
+    problems: list[str]
+    unchecked: list[str]
+
+
+def summary(source: UnparsedSchema) -> TextSummary:
+    """Raises RegistryError only for a missing library."""
+    text, has_sorted_keys = source.text, False
+    if source.schema_type != PROTOBUF:
+        with suppress(ValueError, RecursionError):
+            document = json.loads(text)
+            text = json.dumps(document, sort_keys=True)
+            has_sorted_keys = text == json.dumps(document)
+    schema = _parsed_or_error(source)
+    if isinstance(schema, str):
+        return TextSummary(None, None, _digest(text), has_sorted_keys, schema)
+    fault = next(iter(schema.faults.values()), "")
+    return TextSummary(_digest(schema.text), _digest(schema.normalized_text), _digest(text), has_sorted_keys, "", fault)
+
+
+def summaries(sources: Sequence[UnparsedSchema]) -> list[TextSummary]:
+    return [summary(source) for source in sources]
+
+
+def stored_text(source: UnparsedSchema, normalize: bool) -> tuple[str, TextSummary]:
+    """The text to store for a new schema; the given text if it cannot be parsed."""
+    if (text_summary := summary(source)).error:
+        return source.text, text_summary
+    schema = _parsed(source)
+    return schema.normalized_text if normalize else schema.text, text_summary
+
+
+def require_valid(new: UnparsedSchema, earlier: Sequence[UnparsedSchema]) -> None:
+    """Raises RegistryError for a fault that none of the subject's `earlier` versions has."""
+    parsed = (schema for schema in map(_parsed_or_error, earlier) if not isinstance(schema, str))
+    try:
+        _valid(new).require_valid(parsed)
+    except InvalidSchema as error:
+        raise invalid_schema(error.message) from None
+
+
+def compare(level: str, new: UnparsedSchema, earlier: Sequence[tuple[int, UnparsedSchema]]) -> CompatibilityVerdict:
+    """An earlier version that cannot be parsed is left out, unless it has another type."""
+    schema, old, problems, unchecked = _valid(new), [], [], []
+    for number, source in earlier:
+        if not isinstance(parsed := _parsed_or_error(source), str):
+            old.append((number, parsed))
+        elif source.schema_type != new.schema_type:
+            types = f"{new.schema_type} in the new schema and {source.schema_type} in schema version {number}"
+            problems.append(f"SCHEMA_TYPE_CHANGED: the schema type is {types}")
+        else:
+            unchecked.append(not_compared(number, parsed))
+    problems += [f"{problem.kind}: {problem.message}" for problem in incompatibilities(level, schema, old)]
+    if len(problems) > _MAX_MESSAGES:
+        problems[_MAX_MESSAGES:] = [f"and {len(problems) - _MAX_MESSAGES} more"]
+    return CompatibilityVerdict(problems, unchecked)
+
+
+def not_compared(number: int, reason: str) -> str:
+    return f"the schema was not compared with version {number}, which the registry cannot parse: {reason}"
 
 
 def serialized(source: UnparsedSchema) -> str:
-    """A Protobuf schema as a FileDescriptorProto in base64."""
-    schema: Any = _valid(source, "The stored schema cannot be returned with format=serialized")
-    return str(schema.serialized)
+    """A Protobuf schema as a FileDescriptorProto in base64, or as its text if that cannot be parsed: Java's clients
+    read both."""
+    schema: Any = _parsed_or_error(source)
+    return source.text if isinstance(schema, str) else str(schema.serialized)
 
 
-def _valid(source: UnparsedSchema, prefix: str) -> Schema:
+def invalid_schema(reason: str) -> RegistryError:
+    return RegistryError(Code.INVALID_SCHEMA, f"Invalid schema: {reason}")
+
+
+def _valid(source: UnparsedSchema) -> Schema:
+    if isinstance(schema := _parsed_or_error(source), str):
+        raise invalid_schema(schema)
+    return schema
+
+
+def _parsed_or_error(source: UnparsedSchema) -> Schema | str:
     try:
         return _parsed(source)
     except InvalidSchema as error:
-        raise RegistryError(Code.INVALID_SCHEMA, f"{prefix}: {error.message}") from None
+        return error.message
     except MissingLibrary as error:
         raise RegistryError(Code.STORE_FAILED, f"The registry cannot parse this schema type: {error.message}") from None
 
@@ -126,12 +190,8 @@ def _parsed(source: UnparsedSchema) -> Schema:
 def _parse_tree(source: UnparsedSchema, done: dict[UnparsedSchema, Schema]) -> Schema:
     if source not in done:
         references = [(name, _parse_tree(target, done)) for name, target in source.references]
-        done[source] = parse(source.schema_type, source.text, references)
+        done[source] = parse(source.schema_type, source.text, references, existing=True)
     return done[source]
-
-
-def _forms(schema: Schema) -> TextDigests:
-    return TextDigests(_digest(schema.text), _digest(schema.normalized_text))
 
 
 def _digest(text: str) -> bytes:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 import threading
 from concurrent.futures import Future
 
@@ -32,7 +33,8 @@ class RegistryThread:
             raise OperationFailed(f"the schema registry cannot listen on port {port}: {error.strerror}") from error
 
     async def _serve(self, port: int, default_level: str, started: Future[int]) -> None:
-        registry = Registry(MemoryStore(RegistryState(default_level)), WorkerThreads(), WorkerThreads())
+        warn = logging.getLogger(__name__).warning
+        registry = Registry(MemoryStore(RegistryState(default_level)), WorkerThreads(), WorkerThreads(), warn)
         runner = web.AppRunner(application(registry), access_log=None, shutdown_timeout=1.0)
         await runner.setup()
         try:

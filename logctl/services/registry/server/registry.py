@@ -3,17 +3,18 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
-from typing import Any, Final
+from typing import Any, Final, cast
 
+from logctl.schemas.formats import PROTOBUF
 from logctl.services.registry.model import decisions
 from logctl.services.registry.model.decisions import Registration, WriteDecision
 from logctl.services.registry.model.errors import Code, RegistryError
 from logctl.services.registry.model.records import Content, Reference, Version
 from logctl.services.registry.model.state import RegistryState
 from logctl.services.registry.server import checks
-from logctl.services.registry.server.checks import Resolver, TextDigests, UnparsedSchema
+from logctl.services.registry.server.checks import CompatibilityVerdict, Resolver, TextSummary, UnparsedSchema
 from logctl.services.registry.server.store import RegistryStore
 from logctl.services.registry.server.workers import Workers
 
@@ -23,14 +24,17 @@ _MAX_SERIALIZED: Final = 1000
 
 class Registry:
     """In the methods, `request.content` is the schema as the client sent it. `lookup_workers` serialize stored
-    schemas, so that a lookup never waits for checks."""
+    schemas, so that a lookup never waits for checks. `warn` gets what was not checked in a stored registration."""
 
-    def __init__(self, store: RegistryStore, workers: Workers, lookup_workers: Workers) -> None:
+    def __init__(
+        self, store: RegistryStore, workers: Workers, lookup_workers: Workers, warn: Callable[[str], None]
+    ) -> None:
         self.store = store
+        self._warn = warn
         self._workers = workers
         self._lookup_workers = lookup_workers
         self._write_lock = asyncio.Lock()
-        self._forms: dict[Content, TextDigests | None] = {}
+        self._forms: dict[Content, TextSummary] = {}
         self._serialized: dict[Content, str] = {}
         self._cached_for = (store.state, 0)
 
@@ -48,11 +52,12 @@ class Registry:
             await self.store.begin()
             request = await self._parsed(decisions.with_schema(self.state, request), normalize)
             decision = decisions.register(self.state, request)
-            if decision.changes:
-                self._require_live_references(request)
-            if decision.check_against:
-                await self._require_compatible(request, decision.check_against)
+            if not decision.changes:
+                return cast(Version, decision.result)
+            unchecked = await self._check(request, decision.check_against)
             version: Version = await self._store(decision)
+            for sentence in unchecked:
+                self._warn(f"Registered version {version.version} of subject {version.subject}, but {sentence}")
             return version
 
     async def find(self, request: Registration, normalize: bool, deleted: bool = False) -> Version | None:
@@ -62,21 +67,32 @@ class Registry:
         found = decisions.find(self.state, request, deleted)
         return found or decisions.find(self.state, await self._parsed(request, normalize), deleted)
 
-    async def problems(self, request: Registration, earlier: Sequence[Version]) -> list[str]:
-        """The incompatibilities with the `earlier` versions at the subject's level."""
-        level = decisions.level_of(self.state, request.subject)
-        if level == "NONE":
-            earlier = ()
-        resolver = Resolver(self.state)
-        new = resolver.source(self._with_numbered_references(request.content))
-        old = [(version.version, resolver.source(version.content)) for version in earlier]
-        return await self._workers.run(checks.problems, level, new, old)
+    async def compare(self, request: Registration, earlier: Sequence[Version]) -> CompatibilityVerdict:
+        """Compares with the `earlier` versions at the subject's level. Raises RegistryError for an invalid schema."""
+        config = self.state.config(request.subject)
+        level = config["compatibilityLevel"]
+        new = Resolver(self.state).source(self._with_numbered_references(request.content))
+        if (await self._workers.run(checks.summary, new)).fault:
+            stored = [version.content for version in self.state.versions(request.subject, deleted=True)]
+            await self._workers.run(checks.require_valid, new, list(self._sources(stored).values()))
+        earlier = () if level == "NONE" else earlier
+        sources = self._sources([version.content for version in earlier])
+        old = [(version.version, sources[version.content]) for version in earlier if version.content in sources]
+        verdict = await self._workers.run(checks.compare, level, new, old)
+        for version in earlier:
+            if version.content not in sources:
+                verdict.unchecked.append(checks.not_compared(version.version, "its references cannot be resolved"))
+        if names := [name for name in decisions.UNSUPPORTED_CONFIG if config.get(name)]:
+            verdict.unchecked.append(f"the registry does not apply these fields of the config: {', '.join(names)}")
+        return verdict
 
     async def serialized(self, content: Content) -> str:
         self._drop_outdated_caches()
         cache = self._serialized
         if content not in cache:
-            text = await self._lookup_workers.run(checks.serialized, Resolver(self.state).source(content))
+            if (source := self._sources([content]).get(content)) is None:
+                return content.text
+            text = await self._lookup_workers.run(checks.serialized, source)
             if len(cache) >= _MAX_SERIALIZED:
                 del cache[next(iter(cache))]
             cache[content] = text
@@ -87,21 +103,27 @@ class Registry:
             await self.store.append(self.state.encode(decisions.ending_with_highest_id(self.state, decision.changes)))
         return decision.result
 
-    async def _require_compatible(self, request: Registration, earlier: Sequence[Version]) -> None:
-        if problems := await self.problems(request, earlier):
+    async def _check(self, request: Registration, earlier: Sequence[Version]) -> list[str]:
+        """Raises RegistryError for a schema that may not be stored. Returns what could not be checked."""
+        if self.state.mode(request.subject) == "IMPORT":
+            error = (await self._forms_of([request.content]))[request.content].error
+            return [f"the imported schema cannot be parsed: {error}"] if error else []
+        for reference in request.content.references:
+            if self.state.version(reference.subject, reference.version, deleted=True).deleted:
+                raise checks.missing_reference(reference)
+        problems, unchecked = await self.compare(request, earlier)
+        if problems:
             raise RegistryError(
                 Code.INCOMPATIBLE_SCHEMA,
                 f'Schema being registered is incompatible with an earlier schema for subject "{request.subject}" at '
                 f"level {decisions.level_of(self.state, request.subject)}, details: [{'; '.join(problems)}]",
             )
-
-    def _require_live_references(self, request: Registration) -> None:
-        for reference in () if self.state.mode(request.subject) == "IMPORT" else request.content.references:
-            if self.state.version(reference.subject, reference.version, deleted=True).deleted:
-                raise checks.missing_reference(reference)
+        return unchecked
 
     async def _parsed(self, request: Registration, normalize: bool) -> Registration:
-        """With the text to store, and the stored contents that are the same schema."""
+        """With the text to store, and the stored contents that are the same schema. An import keeps the text."""
+        is_import = self.state.mode(request.subject) == "IMPORT"
+        keeps_text = is_import and not normalize
         normalize = normalize or self.state.config(request.subject).get("normalize") is True
         content = self._with_numbered_references(request.content)
         text, forms = await self._workers.run(checks.stored_text, Resolver(self.state).source(content), normalize)
@@ -114,8 +136,26 @@ class Registry:
             if other.schema_type == content.schema_type and _ordered(other.references, normalize) == references
         ]
         known = await self._forms_of(similar)
-        equal = {other for other in similar if (found := known.get(other)) and found[normalize] == forms[normalize]}
+        equal = self._equal(
+            request.subject, forms, {other: known[other] for other in similar if other in known}, normalize
+        )
+        if forms.error and not (equal or is_import):
+            raise checks.invalid_schema(forms.error)
+        is_descriptor = content.schema_type == PROTOBUF and content.text.split() == [content.text.strip()]
+        text = content.text if keeps_text and not is_descriptor else text
         return request._replace(content=content._replace(text=text, references=references), equal=equal)
+
+    def _equal(
+        self, subject: str, wanted: TextSummary, stored: Mapping[Content, TextSummary], normalize: bool
+    ) -> set[Content]:
+        """Karapace stores JSON with sorted keys, while its clients go on sending their own order. Such a text counts
+        only if no live version has the client's order, so that a client keeps the id that it has."""
+        equal = {content for content, summary in stored.items() if summary.equals(wanted, normalize)}
+        if any(version.content in equal for version in self.state.versions(subject)):
+            return equal
+        return equal | {
+            content for content, summary in stored.items() if summary.has_sorted_keys and summary.is_spelling_of(wanted)
+        }
 
     def _with_numbered_references(self, content: Content) -> Content:
         """A reference to version -1 means the latest version at this time."""
@@ -128,18 +168,22 @@ class Registry:
             references.append(reference._replace(version=number))
         return content._replace(references=tuple(references))
 
-    async def _forms_of(self, contents: Sequence[Content]) -> dict[Content, TextDigests | None]:
-        self._drop_outdated_caches()
-        cache, resolver = self._forms, Resolver(self.state)
-        sources: dict[Content, UnparsedSchema] = {}
+    def _sources(self, contents: Iterable[Content]) -> dict[Content, UnparsedSchema]:
+        """Leaves out stored schemas that have lost their references."""
+        resolver, sources = Resolver(self.state), {}
         for content in contents:
-            if content not in cache:
-                with suppress(RegistryError):  # a soft-deleted version may have lost its references
-                    sources[content] = resolver.source(content)
+            with suppress(RegistryError):
+                sources[content] = resolver.source(content)
+        return sources
+
+    async def _forms_of(self, contents: Sequence[Content]) -> dict[Content, TextSummary]:
+        self._drop_outdated_caches()
+        cache = self._forms
+        sources = self._sources(content for content in contents if content not in cache)
         unknown = list(sources)
         for start in range(0, len(unknown), _FORMS_PER_JOB):
             batch = unknown[start : start + _FORMS_PER_JOB]
-            found = await self._workers.run(checks.stored_forms, [sources[content] for content in batch])
+            found = await self._workers.run(checks.summaries, [sources[content] for content in batch])
             cache.update(zip(batch, found, strict=True))
         return cache
 

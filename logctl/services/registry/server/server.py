@@ -61,7 +61,8 @@ async def _serve(service: Service, settings: ServerSettings, listener: socket.so
     store = TopicStore(settings.store, url, service.new_client, service.log)
     middlewares = _middlewares(service, store, settings.passwords)
     workers, lookup_workers = WorkerProcesses(), WorkerProcesses(count=1)
-    registry, forwarder = Registry(store, workers, lookup_workers), Forwarder(store, settings.forwarding_tls)
+    registry = Registry(store, workers, lookup_workers, lambda message: service.log("warning", message))
+    forwarder = Forwarder(store, settings.forwarding_tls)
     ends: list[asyncio.Future[Any]] = [asyncio.create_task(service.until_stopping()), store.failure]
     async with AsyncExitStack() as stack:
         stack.push_async_callback(store.close)

@@ -49,7 +49,9 @@ class ScriptedStore(MemoryStore):
 async def served(store: ScriptedStore | None) -> AsyncIterator[TestClient]:
     """Without a store: a program that is no registry."""
     forwarder = Forwarder(store, None)
-    app = application(Registry(store, WorkerThreads(), WorkerThreads()), forwarder) if store else web.Application()
+    app = (
+        application(Registry(store, WorkerThreads(), WorkerThreads(), print), forwarder) if store else web.Application()
+    )
     async with TestClient(TestServer(app)) as client:
         yield client
     await forwarder.close()

@@ -206,10 +206,12 @@ def test_a_start_on_a_trimmed_topic_is_refused_or_warns_and_has_the_highest_id()
     assert outcomes == {"warned", "refused"}
 
 
-def test_a_stored_config_that_cannot_be_carried_out_refuses_registrations() -> None:
-    state = replayed([record({"keytype": "CONFIG", "subject": "s"}, {"compatibilityGroup": "major"})])
-    with pytest.raises(RegistryError, match="compatibilityGroup"):
-        decisions.register(state, Registration("s", Content("AVRO", "x")))
+@pytest.mark.parametrize("value", [b'{"id":9,"schema":"{\\"id\\":70', b'{"id": "9"}', b'{"id":9,"schema":"\xff"}'])
+def test_the_id_of_a_damaged_record_is_not_given_again(value: bytes) -> None:
+    state = RegistryState()
+    with pytest.raises(UnusableRecord):
+        state.apply(Key("SCHEMA", "s", 1).encode(), value)
+    assert decisions.register(state, Registration("t", Content("AVRO", "x"))).result.id == 10
 
 
 @pytest.mark.parametrize(

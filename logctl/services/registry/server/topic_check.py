@@ -1,0 +1,207 @@
+"""The check of a schemas topic before the registry takes it over. It only reads."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from typing import Annotated, Final, TypedDict
+
+from logctl.admin.listings.columns import DETAIL, USEFUL, plain
+from logctl.admin.listings.listing import Listing, View
+from logctl.admin.wording import listed
+from logctl.client.admin.cluster import topic_operations
+from logctl.client.admin.configs import Entity, describe_settings
+from logctl.client.admin.groups import list_broker_groups
+from logctl.client.deadline import Deadline
+from logctl.client.positions import ranges
+from logctl.client.routing import Cluster, refusal
+from logctl.client.topic_table import TableCursor, UnsuitableTopic, partitions_error, policy_error, table_end
+from logctl.common.errors import LogctlError
+from logctl.services.registry.model.decisions import MAX_RECORD_BYTES
+from logctl.services.registry.model.records import UnusableRecord, decode
+from logctl.services.registry.model.state import RegistryState
+from logctl.services.registry.server.content_check import ERROR, WARNING, TopicProblem, content_problems
+from logctl.services.registry.server.topic_problems import check_content
+from logctl.services.registry.server.topic_store import StoreSettings
+from logctl.wire import errors
+from logctl.wire.records import Record
+
+_OTHER_REGISTRY: Final = "sr"
+"""The protocol type of the groups of Confluent's registry and Karapace."""
+_WRITE_BIT: Final = 1 << 4
+
+
+class ListedTopicProblem(TypedDict):
+    name: Annotated[str, "what has the problem: the topic, a group, a subject, SUBJECT:VERSION, an id or an offset"]
+    severity: Annotated[str, "error: something that worked before would not work; warning: look before you start"]
+    kind: Annotated[str, "stable name of the problem, such as unparsable"]
+    message: str
+    hint: str
+
+
+class TopicCheckSummary(TypedDict):
+    topic: str
+    subjects: int
+    versions: int
+    next_id: int
+
+
+_PROBLEMS: Final = Listing(
+    "problems",
+    ListedTopicProblem,
+    (
+        plain("SEVERITY", "severity"),
+        plain("KIND", "kind", spare=DETAIL),
+        plain("WHERE", "name", spare=USEFUL),
+        plain("PROBLEM", "message", prose=True)._replace(
+            value=lambda item: "; ".join(filter(None, (item["message"], item["hint"])))
+        ),
+    ),
+    also=TopicCheckSummary,
+)
+
+
+class TopicCheck:
+    """`timeout_s`: the longest time without progress."""
+
+    def __init__(
+        self, cluster: Cluster, settings: StoreSettings, timeout_s: float, report: Callable[[str], None]
+    ) -> None:
+        self._cluster = cluster
+        self._settings = settings
+        self._topic = settings.topic
+        self._timeout_s = timeout_s
+        self._report = report
+        self._state = RegistryState(settings.default_level)
+        self._errors: dict[str, LogctlError] = {}
+
+    def view(self) -> View:
+        """Returns the problems, errors first. Raises the cluster's error if the topic cannot be read."""
+        problems = [*self._of_topic(), *self._of_groups(), *content_problems(self._state, self._report)]
+        problems.sort(key=lambda problem: problem.severity != ERROR)
+        state = self._state
+        view = _PROBLEMS.view(
+            [problem._asdict() for problem in problems],
+            self._errors,
+            topic=self._topic,
+            subjects=len(state.subjects),
+            versions=sum(map(len, state.subjects.values())),
+            next_id=state.highest_id + 1,
+        )
+        return view._replace(outcome="failed" if problems and problems[0].severity == ERROR else "ok")
+
+    def _deadline(self) -> Deadline:
+        return Deadline(self._timeout_s)
+
+    def _of_topic(self) -> Iterator[TopicProblem]:
+        topic = self._topic
+        metadata = self._cluster.refresh(self._deadline(), (topic,))
+        [described] = metadata.topics
+        if described.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
+            message = f"topic {topic} does not exist; the registry would create it, and start without schemas"
+            yield TopicProblem(topic, WARNING, "topic-missing", message, "name another registry's topic with --topic")
+            return
+        if described.error_code:
+            raise refusal(f"topic {topic}", described.error_code, name=topic)
+        if error := partitions_error(topic, len(described.partitions)):
+            yield TopicProblem(topic, ERROR, "partitions", f"{error.message}; only partition 0 was checked", error.hint)
+        if len(described.partitions[0].replica_nodes) == 1 < len(metadata.brokers):
+            message = f"topic {topic} has one replica, so the loss of one broker loses all schemas"
+            yield TopicProblem(topic, WARNING, "replicas", message, "add replicas with `logctl reassign`")
+        operations = topic_operations(self._cluster, [topic], self._deadline())[topic]
+        if operations > 0 and not operations & _WRITE_BIT:
+            message = f"this login may not write to topic {topic}"
+            yield TopicProblem(topic, ERROR, "rights", message, "grant the right write with `logctl acl grant`")
+        yield from self._of_settings()
+        yield from self._of_records()
+
+    def _of_settings(self) -> Iterator[TopicProblem]:
+        topic, names = self._topic, ("cleanup.policy", "unclean.leader.election.enable", "max.message.bytes")
+        try:
+            settings = describe_settings(self._cluster, Entity("topic", topic), self._deadline(), names)
+        except LogctlError as error:
+            self._errors["settings"] = error
+            return
+        values = {setting.name: setting.value for setting in settings}
+        policy, unclean, max_bytes = map(values.get, names)
+        if unsuitable := policy_error(topic, policy):
+            yield TopicProblem(topic, ERROR, "topic-setting", unsuitable.message, unsuitable.hint)
+        alter = f"run `logctl topic alter {topic} --config"
+        if unclean == "true":
+            message = f"topic {topic} allows unclean leader elections, which can lose schemas and reuse their ids"
+            yield TopicProblem(topic, WARNING, "topic-setting", message, f"{alter} {names[1]}=false`")
+        if max_bytes is not None and int(max_bytes) < MAX_RECORD_BYTES:
+            message = f"topic {topic} has max.message.bytes={max_bytes}, so larger schemas cannot be registered"
+            yield TopicProblem(topic, WARNING, "topic-setting", message, f"{alter} {names[2]}=1048588`")
+
+    def _of_records(self) -> Iterator[TopicProblem]:
+        """Loads the state."""
+        topic, state, skipped = self._topic, self._state, list[TopicProblem]()
+        held = ranges(self._cluster, [(topic, 0)], False, self._deadline())[topic, 0]
+        end, cursor = table_end(self._cluster, topic, self._deadline()), TableCursor(topic, notes_aborted=True)
+        for records in cursor.read(self._cluster, held, end, self._timeout_s, lambda: None):
+            for record in records or ():
+                try:
+                    state.apply(record.key, record.value)
+                except UnusableRecord as error:
+                    skipped.append(_skipped(record, error))
+            self._report(f"{cursor.offset - held.first:,} of {end - held.first:,} offsets read")
+        try:
+            if warning := check_content(state, topic, held.first, len(skipped)):
+                yield TopicProblem(topic, WARNING, "trimmed", warning)
+        except UnsuitableTopic as error:
+            yield TopicProblem(topic, ERROR, "unusable-topic", error.message, error.hint)
+        if state.has_records:
+            yield from {problem.name: problem for problem in skipped}.values()
+        yield from filter(None, map(self._of_aborted, cursor.aborted))
+        if end < held.end:
+            message = f"a transaction is open at offset {end}, so the records from there on were not checked"
+            yield TopicProblem(topic, WARNING, "open-transaction", message, "repeat the check in a minute")
+        if state.has_records and not state.has_origin and not state.configs.get(None, {}).get("compatibilityLevel"):
+            message = f"the topic stores no global compatibility level, so {state.default_level} would apply"
+            hint = "if the other registry was configured with another level, give that level as --compatibility"
+            yield TopicProblem(topic, WARNING, "default-level", message, hint)
+
+    def _of_aborted(self, record: Record) -> TopicProblem | None:
+        try:
+            key = decode(record.key, record.value).key
+        except UnusableRecord:
+            return None
+        message = f"the change of subject {key.subject} at this offset was aborted; Confluent's registry would apply it"
+        problem = TopicProblem(
+            f"offset {record.offset}", WARNING, "aborted", message, "the registry's start revokes it"
+        )
+        return problem if key.keytype == "SCHEMA" else None
+
+    def _of_groups(self) -> Iterator[TopicProblem]:
+        """Each broker is asked, because a search for a coordinator would create __consumer_offsets."""
+        own_group = self._settings.group
+        gathered = list_broker_groups(self._cluster, self._cluster.brokers, self._deadline())
+        failures = dict(gathered.missing)
+        for node, (groups, error_code) in gathered.answers.items():
+            if error_code:
+                failures[node] = refusal(f"the groups of broker {node}", error_code)
+            for group in groups:
+                if group.protocol_type != _OTHER_REGISTRY or group.state in ("Empty", "Dead"):
+                    continue
+                message = f"another schema registry is running in group {group.name}"
+                if group.name == own_group:
+                    severity, hint = ERROR, "until that registry stops, logctl's registry serves only reads"
+                else:
+                    severity = WARNING
+                    hint = f"if it uses topic {self._topic}, stop it first: both registries would give the same ids"
+                yield TopicProblem(group.name, severity, "other-registry", message, hint)
+        if failures:
+            self._errors[f"groups of broker {listed(failures)}"] = next(iter(failures.values()))
+
+
+def _skipped(record: Record, error: UnusableRecord) -> TopicProblem:
+    """All records of a subject in a context give one problem."""
+    if error.context_subject:
+        message = "the subject is in a schema context, so its schemas and settings would not be served"
+        hint = "keep the other registry for the clients of that context, on a copy of the topic"
+        return TopicProblem(error.context_subject, ERROR, "context", message, hint)
+    message = f"the record would be skipped, because {error}"
+    if not error.schema_id:
+        return TopicProblem(f"offset {record.offset}", WARNING, "skipped-record", message)
+    message += f"; its schema id {error.schema_id} would not be served, and not be given again"
+    return TopicProblem(f"offset {record.offset}", ERROR, "skipped-record", message)
