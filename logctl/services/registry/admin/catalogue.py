@@ -34,6 +34,13 @@ _References = Annotated[
         "NAME=SUBJECT[:VERSION]",
     ),
 ]
+_Strict = Annotated[
+    bool,
+    Argument(
+        "Fail on a compatible change that can corrupt values, such as a decimal's scale, a timestamp's unit, a field "
+        "number that is swapped or used again, or a default. Default: a warning."
+    ),
+]
 _Globally = Annotated[
     bool, Argument("Apply the change to the whole schema registry, not to single subjects.", option="--global")
 ]
@@ -122,7 +129,7 @@ def diff(
     return diff_view(session, file_diff(session, subject, old, file, file_format, reference or {}), exit_code)
 
 
-@read(CHECKED, example="order.avsc --subject orders-value\nnew.proto --against old.proto --level FULL")
+@read(CHECKED, example="order.avsc --subject orders-value\nnew.proto --against old.proto --level FULL --strict")
 def check(
     session: Session,
     file: _SchemaFile,
@@ -152,10 +159,12 @@ def check(
             "NAME=SUBJECT[:VERSION]",
         ),
     ] = None,
+    strict: _Strict = False,
 ) -> View:
     """Check that a schema is compatible with earlier versions, and name the fields that break readers.
 
-    Exits with code 1 if the schema is incompatible, and with code 2 if the schema is invalid. Nothing is changed.
+    Warns of compatible changes that can corrupt values. Exits with code 1 if the schema is incompatible, and with code
+    2 if the schema is invalid. Nothing is changed.
     """
     from logctl.services.registry.admin.reads import files_check_view, subject_check_view
 
@@ -165,8 +174,8 @@ def check(
             "--against FILE checks against an earlier schema file, without a schema registry",
         )
     if subject is None:
-        return files_check_view(session, file, against, level or "BACKWARD", file_format, reference or {})
-    return subject_check_view(session, file, subject, level, file_format, reference or {})
+        return files_check_view(session, file, against, level or "BACKWARD", file_format, reference or {}, strict)
+    return subject_check_view(session, file, subject, level, file_format, reference or {}, strict)
 
 
 @read(SETTINGS, example="\norders-value")
@@ -217,6 +226,7 @@ def register(
     file_format: _Format = None,
     reference: _References = None,
     normalize: Annotated[bool, Argument("Let the registry normalize the schema before registering it.")] = False,
+    strict: _Strict = False,
 ) -> Unresolved:
     """Register a schema as the next version of a subject, unless the subject has that schema.
 
@@ -226,7 +236,7 @@ def register(
     from logctl.services.registry.admin.register import RegisterFile
     from logctl.services.registry.admin.schema_files import parse_references
 
-    return RegisterFile(subject, file, file_format, parse_references(reference or {}), normalize)
+    return RegisterFile(subject, file, file_format, parse_references(reference or {}), normalize, strict)
 
 
 @change(

@@ -56,9 +56,17 @@ class ListedIncompatibility(TypedDict):
     message: str
 
 
+class ListedHazard(TypedDict):
+    name: Annotated[str, "path of the field in the schema; empty for the schema as a whole"]
+    version: Annotated[int, "the newest earlier version whose values the new schema changes"]
+    kind: Annotated[str, "such as DECIMAL_SCALE_CHANGED or NUMBER_REUSED"]
+    message: str
+
+
 class CheckSummary(TypedDict):
     level: str
     compatible: bool
+    hazards: Annotated[list[ListedHazard], "changes that the compatibility rules allow, but that can corrupt values"]
 
 
 class ListedRegistrySettings(TypedDict):

@@ -12,7 +12,6 @@ from logctl.admin.wording import counted
 from logctl.common.errors import OperationFailed, UsageError
 from logctl.common.files.text import source_name
 from logctl.common.patterns import EVERYTHING, matches, report_listed
-from logctl.schemas.compatibility import Incompatibility
 from logctl.schemas.formats import InvalidSchema, MissingLibrary
 from logctl.schemas.registry_client import RegisteredVersion, SchemaSource
 from logctl.schemas.registry_loader import SchemaLoader
@@ -29,7 +28,7 @@ from logctl.services.registry.admin.subjects import (
     versions_by_subject,
 )
 from logctl.services.registry.admin.texts import diff_lines, schema_lines
-from logctl.services.registry.admin.verdict import judge, judge_files, with_numbered_references
+from logctl.services.registry.admin.verdict import SchemaVerdict, judge, judge_files, with_numbered_references
 
 
 def subjects_view(session: Session, patterns: Sequence[str], deleted: bool) -> View:
@@ -154,17 +153,21 @@ def diff_view(session: Session, lines: list[str], exit_code: bool) -> View:
 
 
 def subject_check_view(
-    session: Session, file: str, subject: str, level: str | None, format_name: str | None, references: Mapping[str, str]
+    session: Session,
+    file: str,
+    subject: str,
+    level: str | None,
+    format_name: str | None,
+    references: Mapping[str, str],
+    is_strict: bool,
 ) -> View:
     source, name = read_schema(file, format_name, parse_references(references)), source_name(file)
     verdict = judge(registry_of(session), subject, source, name, level=level)
-    for warning in verdict.warnings:
-        session.front_end.warn(warning)
     if verdict.latest is None:
         session.front_end.warn(f"subject {subject} has no versions, so {name} would be its first version")
     elif verdict.registered is not None:
         session.front_end.note(f"subject {subject} already has this schema as version {verdict.registered.version}")
-    return _check_view(session, name, f"subject {subject}", verdict.level, verdict.problems)
+    return _check_view(session, name, f"subject {subject}", verdict, is_strict)
 
 
 def files_check_view(
@@ -174,18 +177,19 @@ def files_check_view(
     level: str,
     format_name: str | None,
     references: Mapping[str, str],
+    is_strict: bool,
 ) -> View:
     verdict = judge_files(file, earlier, format_name, references, level)
-    for warning in verdict.warnings:
-        session.front_end.warn(warning)
     compared = list(enumerate(earlier, 1))[0 if level.endswith("_TRANSITIVE") else -1 :]
     if len(compared) < len(earlier):
         session.front_end.warn(f"compatibility level {level} checks the schema only against the last --against file")
     target = ", ".join(f"{source_name(path)} (version {number})" for number, path in compared)
-    return _check_view(session, source_name(file), target, level, verdict.problems)
+    return _check_view(session, source_name(file), target, verdict, is_strict)
 
 
-def _check_view(session: Session, name: str, target: str, level: str, problems: Sequence[Incompatibility]) -> View:
+def _check_view(session: Session, name: str, target: str, verdict: SchemaVerdict, is_strict: bool) -> View:
+    for warning in (*verdict.warnings, *(hazard.message for hazard in verdict.hazards)):
+        session.front_end.warn(warning)
     items: list[listing.ListedIncompatibility] = [
         {
             "name": problem.path,
@@ -194,13 +198,21 @@ def _check_view(session: Session, name: str, target: str, level: str, problems: 
             "kind": problem.kind or None,
             "message": problem.message,
         }
-        for problem in problems
+        for problem in verdict.problems
     ]
-    view = listing.CHECKED.view(items, level=level, compatible=not items)
-    if not items:
-        return view._replace(plain=f"{name} is compatible with {target} at the level {level}")
-    session.front_end.note(f"{name} is not {level} compatible with {target}: {counted(len(items), 'problem')}")
-    return view._replace(outcome="failed")
+    hazards: list[listing.ListedHazard] = [
+        {"name": hazard.path, "version": hazard.version, "kind": hazard.kind, "message": hazard.message}
+        for hazard in verdict.hazards
+    ]
+    level = verdict.level
+    view = listing.CHECKED.view(items, level=level, compatible=not items, hazards=hazards)
+    if items:
+        session.front_end.note(f"{name} is not {level} compatible with {target}: {counted(len(items), 'problem')}")
+        return view._replace(outcome="failed")
+    result = f"{name} is compatible with {target} at the level {level}"
+    if hazards:
+        result += f", but {counted(len(hazards), 'change')} can corrupt values"
+    return view._replace(plain=result, outcome="failed" if hazards and is_strict else "ok")
 
 
 def settings_view(session: Session, subjects: Sequence[str]) -> View:

@@ -54,7 +54,8 @@ class RegisterArguments(SchemaArguments):
 class RegisterSchema(NamedTuple):
     """`origin` names the schema in messages. For a plan with earlier steps: `level` is the level that they give the
     subject, and `pending` are the subjects that they register; a schema that refers to one of these is checked only by
-    the registry, when its step runs. `is_declared`: by a state file, which expects the schema to be the latest."""
+    the registry, when its step runs. `is_declared`: by a state file, which expects the schema to be the latest.
+    `is_strict`: a hazard refuses the schema."""
 
     subject: str
     source: SchemaSource
@@ -63,6 +64,7 @@ class RegisterSchema(NamedTuple):
     level: str | None = None
     pending: frozenset[str] = frozenset()
     is_declared: bool = False
+    is_strict: bool = False
 
     def check(self) -> None:
         check_subject(self.subject)
@@ -95,13 +97,17 @@ class RegisterSchema(NamedTuple):
                 "change the schema, or change the compatibility level with `logctl schema compatibility`; "
                 "`logctl schema check` lists all incompatibilities",
             )
+        if self.is_strict and verdict["hazards"]:
+            raise OperationFailed(
+                f"{self.origin} can corrupt values of subject {self.subject}: {_joined(verdict['hazards'])}",
+                "add a new field instead of changing a field, or accept the change by registering without --strict",
+            )
         version = max([latest or 0, *state["stored"]]) + 1
         before = {"latest": latest, "id": state["id"]} if latest else {"latest": None}
         change = Change(resource, before, {"latest": version, BY_STEP: True})
         step = self._step(verdict, latest, version)
-        return Plan(
-            title, (change,), (step,), warnings=tuple(verdict["warnings"]), wants=SnapshotRequest(resources=(resource,))
-        )
+        warnings = (*verdict["warnings"], *(f"subject {self.subject}: {hazard}" for hazard in verdict["hazards"]))
+        return Plan(title, (change,), (step,), warnings=warnings, wants=SnapshotRequest(resources=(resource,)))
 
     def _step(self, verdict: Mapping[str, Any], latest: int | None, version: int) -> Step:
         schema = {**self.source.body(), "references": verdict["references"]}
@@ -124,13 +130,14 @@ class RegisterFile(NamedTuple):
     file_format: str | None
     references: tuple[SchemaReference, ...]
     normalize: bool
+    is_strict: bool
 
     def check(self) -> None:
         check_subject(self.subject)
 
     def resolve(self, session: Session) -> RegisterSchema:
         source = read_schema(self.file, self.file_format, self.references)
-        return RegisterSchema(self.subject, source, source_name(self.file), self.normalize)
+        return RegisterSchema(self.subject, source, source_name(self.file), self.normalize, is_strict=self.is_strict)
 
 
 def _joined(problems: list[str]) -> str:
@@ -148,7 +155,7 @@ def observe_verdicts(session: Session, names: tuple[str, ...]) -> ObservedStates
 def _verdict_state(registry: SchemaRegistryClient, name: str) -> dict[str, Any]:
     subject, body, origin, normalize, level, is_pending = json.loads(name)
     source = SchemaSource.from_body(body)
-    state: dict[str, Any] = {"registered": None, "problems": [], "warnings": []}
+    state: dict[str, Any] = {"registered": None, "problems": [], "warnings": [], "hazards": []}
     if is_pending:
         latest = registry.version(subject)
     else:
@@ -157,6 +164,7 @@ def _verdict_state(registry: SchemaRegistryClient, name: str) -> dict[str, Any]:
         state["registered"] = verdict.registered and [verdict.registered.version, verdict.registered.id]
         state |= {"level": verdict.level, "warnings": list(verdict.warnings)}
         state["problems"] = [problem.message for problem in verdict.problems]
+        state["hazards"] = [hazard.message for hazard in verdict.hazards]
     if latest is None:
         diff = diff_lines(None, source, "(no version)", origin)
     else:

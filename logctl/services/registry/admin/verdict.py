@@ -7,15 +7,20 @@ rules name the fields. At a given level, and between files, logctl's rules decid
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import NamedTuple
+from contextlib import suppress
+from typing import Final, NamedTuple
 
+from logctl.admin.wording import counted, listed
 from logctl.common.errors import LogctlError, UsageError
 from logctl.common.files.text import source_name
 from logctl.schemas.compatibility import Incompatibility, incompatibilities
 from logctl.schemas.formats import InvalidSchema, MissingLibrary, Schema, parse
+from logctl.schemas.hazards import SchemaHazard, hazards
 from logctl.schemas.registry_client import RegisteredVersion, RegistryRefusal, SchemaRegistryClient, SchemaSource
-from logctl.schemas.registry_loader import SchemaLoader, missing_reference
+from logctl.schemas.registry_loader import MissingReference, SchemaLoader, missing_reference
 from logctl.services.registry.admin.schema_files import format_of, read_schema
+
+_MAX_HAZARD_VERSIONS: Final = 200
 
 
 class SchemaVerdict(NamedTuple):
@@ -28,6 +33,7 @@ class SchemaVerdict(NamedTuple):
     latest: RegisteredVersion | None = None
     registered: RegisteredVersion | None = None
     warnings: Sequence[str] = ()
+    hazards: Sequence[SchemaHazard] = ()
 
 
 def with_numbered_references(registry: SchemaRegistryClient, source: SchemaSource) -> SchemaSource:
@@ -63,6 +69,8 @@ def judge(
     if latest is None:
         return verdict
     verdict = verdict._replace(registered=registry.lookup(subject, source, normalize=normalize))
+    if verdict.registered is None:
+        verdict = _with_hazards(verdict, registry, loader, latest, schema)
     if level is not None:
         return verdict._replace(problems=_local_problems(registry, loader, latest, level, schema))
     if verdict.registered is not None:
@@ -98,7 +106,41 @@ def _of_registry_alone(
         raise error
     problems = [] if registered else _as_problems(objections or ())
     warning = f"only the registry checked compatibility, because logctl cannot parse the schema: {error.message}"
-    return verdict._replace(problems=problems, registered=registered, warnings=[warning])
+    verdict = verdict._replace(problems=problems, registered=registered, warnings=[warning])
+    if verdict.latest is None or registered is not None:
+        return verdict
+    return verdict._replace(hazards=[_not_compared(verdict.latest.version, "the new schema")])
+
+
+def _with_hazards(
+    verdict: SchemaVerdict,
+    registry: SchemaRegistryClient,
+    loader: SchemaLoader,
+    latest: RegisteredVersion,
+    schema: Schema,
+) -> SchemaVerdict:
+    """Return the verdict with the hazards against the live versions. A latest version that cannot be compared counts
+    as a hazard, so that --strict does not pass unchecked; other such versions give a warning."""
+    numbers, earlier = registry.versions(latest.subject), {}
+    for number in numbers[-_MAX_HAZARD_VERSIONS:]:
+        entry = latest if number == latest.version else registry.version(latest.subject, number)
+        if entry is not None:
+            with suppress(InvalidSchema, MissingLibrary, MissingReference):
+                earlier[number] = loader.parse(entry.source)
+        registry.deadline.renew()
+    unchecked = [] if latest.version in earlier else [_not_compared(latest.version, f"version {latest.version}")]
+    if omitted := [str(number) for number in numbers if number not in earlier and number != latest.version]:
+        warning = (
+            f"changes that corrupt values were not looked for in {counted(len(omitted), 'version')} "
+            f"({listed(omitted, 5)}): logctl compares the latest {_MAX_HAZARD_VERSIONS} versions that it can parse"
+        )
+        verdict = verdict._replace(warnings=[*verdict.warnings, warning])
+    return verdict._replace(hazards=[*unchecked, *hazards(schema, list(earlier.items()))])
+
+
+def _not_compared(version: int, unparsed: str) -> SchemaHazard:
+    message = f"changes that corrupt values were not looked for, because logctl cannot parse {unparsed}"
+    return SchemaHazard(version, "NOT_COMPARED", "", message)
 
 
 def _local_problems(
@@ -140,8 +182,9 @@ def judge_files(
         schema.require_valid(schemas)
     except InvalidSchema as error:
         raise _in_file(origin, error) from None
-    problems = incompatibilities(level, schema, list(enumerate(schemas, 1)))
-    return SchemaVerdict(source, level, problems, warnings=_warnings(origin, schema))
+    versions = list(enumerate(schemas, 1))
+    problems = incompatibilities(level, schema, versions)
+    return SchemaVerdict(source, level, problems, warnings=_warnings(origin, schema), hazards=hazards(schema, versions))
 
 
 def _warnings(origin: str, schema: Schema) -> list[str]:
