@@ -72,24 +72,11 @@ class ContentRules:
         return self.workspace.guarantees(filter(None, nodes))
 
     def _written_property(self, name: str) -> Guarantees:
-        self.workspace.spend(len(self.writer.parts) / 10)
-        return self.workspace.guarantees(
-            node for part in self.writer.parts for node in self._applying(part, name, when_undecided=False)
-        )
-
-    def _applying(self, owner: Subschema, name: str, when_undecided: bool) -> list[Subschema]:
-        """The subschemas for a property. An undecided pattern gives a reader too many and a writer too few."""
-        patterns = owner.named("patternProperties").items()
-        matches = [(self.workspace.matches(pattern, name), node) for pattern, node in patterns]
-        nodes = [node for match, node in matches if match or (match is None and when_undecided)]
-        if name in owner.named("properties"):
-            return [owner.named("properties")[name], *nodes]
-        is_further = not any(match or (match is None and not when_undecided) for match, _ in matches)
-        return nodes + list(owner.named("additionalProperties").values() if is_further else ())
+        return written_property(self.writer, name, self.workspace)
 
     def _property(self, name: str, is_declared: bool) -> Steps:
         path, written, found = pointer_below("", "properties", name), self._written_property(name), []
-        for node in self._applying(self.reader, name, when_undecided=True):
+        for node in _applying(self.reader, name, self.workspace, when_undecided=True):
             if name not in self.reader.named("properties"):
                 found += yield from self._removed("PROPERTY", path, node, written)
             elif is_declared:
@@ -220,6 +207,25 @@ class ContentRules:
 
     def _dependency_path(self, keyword: str, name: str) -> str:
         return pointer_below("", keyword if keyword in self.reader.source else "dependencies", name)
+
+
+def written_property(writer: Guarantees, name: str, workspace: Workspace) -> Guarantees:
+    """What the writer guarantees about the value of a property."""
+    workspace.spend(len(writer.parts) / 10)
+    return workspace.guarantees(
+        node for part in writer.parts for node in _applying(part, name, workspace, when_undecided=False)
+    )
+
+
+def _applying(owner: Subschema, name: str, workspace: Workspace, when_undecided: bool) -> list[Subschema]:
+    """The subschemas for a property. An undecided pattern gives a reader too many and a writer too few."""
+    patterns = owner.named("patternProperties").items()
+    matches = [(workspace.matches(pattern, name), node) for pattern, node in patterns]
+    nodes = [node for match, node in matches if match or (match is None and when_undecided)]
+    if name in owner.named("properties"):
+        return [owner.named("properties")[name], *nodes]
+    is_further = not any(match or (match is None and not when_undecided) for match, _ in matches)
+    return nodes + list(owner.named("additionalProperties").values() if is_further else ())
 
 
 def _summary(kind: str, path: str, found: Sequence[Mismatch]) -> list[Mismatch]:

@@ -55,6 +55,23 @@ def limit_differences(reader: Subschema, writer: Guarantees, workspace: Workspac
         yield _changed("UNIQUE_ITEMS", "ADDED", "uniqueItems", reader, writer)
 
 
+def has_crossed_bounds(value: Guarantees, type_name: str) -> bool:
+    """Whether a lower and an upper bound leave no value of this type."""
+    lower, upper = (
+        [
+            (limit, keyword.startswith("exclusive"))
+            for keyword, bound in _BOUNDS.items()
+            if type_name in bound.types and bound.sign == sign
+            for limit in value.values(keyword)
+        ]
+        for sign in (-1, 1)
+    )
+    if not lower or not upper:
+        return False
+    (least, least_excluded), (most, most_excluded) = max(lower), min(upper, key=lambda end: (end[0], not end[1]))
+    return bool(least > most or (least == most and (least_excluded or most_excluded)))
+
+
 def _types(reader: Subschema, writer: Guarantees) -> Iterator[Mismatch]:
     lost = writer.types - reader.types
     if not lost:

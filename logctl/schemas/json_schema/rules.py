@@ -3,7 +3,8 @@
 The reader is taken apart: each subschema of `allOf` and `$ref` must accept the value, and so must one branch of each
 `anyOf` and `oneOf`. The writer is gathered into `Guarantees`, and split into the branches of one of its choices only if
 that is needed. A change that the rules cannot prove safe is incompatible. Two rules are lenient, as Confluent's are: a
-property with a default may become required, and the branches of a `oneOf` are taken not to overlap.
+property with a default may become required, and the branches of a `oneOf` are taken not to overlap, unless it replaces
+an `anyOf`, a list of types or an enum.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ from logctl.schemas.comparison import READER, TOO_COMPLEX, WRITER, Mismatch, Ste
 from logctl.schemas.json_schema.content import ContentRules
 from logctl.schemas.json_schema.graph import Subschema
 from logctl.schemas.json_schema.limits import limit_differences
+from logctl.schemas.json_schema.overlap import is_impossible
 from logctl.schemas.json_schema.written import Guarantees, OutOfSteps, Workspace, has_own_keywords, has_unevaluated
 
 _OWN = ""
@@ -75,8 +77,9 @@ class _Rules:
         reported: list[Mismatch] = []
         for node, keyword in writer.choices:
             split: list[Mismatch] = []
+            split_from = keyword if len(node.inner[keyword]) > 1 else writer.split_from
             for branch in node.inner[keyword].values():
-                split += yield demand, self.workspace.guarantees([branch], writer.parts)
+                split += yield demand, self.workspace.branch(branch, writer, split_from)
             if not split:
                 return []
             reported = reported or split
@@ -108,7 +111,7 @@ class _Rules:
             failures[key] = yield branches[key], writer
             if not failures[key]:
                 self.last_accepted[demand] = key
-                return []
+                return self._overlap(demand, key, writer)
         if cases := self._cases(writer):
             found: list[Mismatch] = []
             for case in cases:
@@ -118,6 +121,22 @@ class _Rules:
         closest = yield from below(f"/{demand.keyword}/{key}", branches[key], writer)
         problem = f"no branch of {demand.keyword} in {READER} accepts all values that {WRITER} allows"
         return [Mismatch("COMBINED_TYPE_SUBSCHEMAS_CHANGED", "", problem), *closest]
+
+    def _overlap(self, demand: _Demand, accepting: int, writer: Guarantees) -> list[Mismatch]:
+        """`oneOf` refuses a value that matches a second branch, which the writer's `anyOf` allowed."""
+        if (demand.keyword, writer.split_from) != ("oneOf", "anyOf"):
+            return []
+        for key, branch in demand.node.inner["oneOf"].items():
+            if key != accepting and not is_impossible(
+                self.workspace.guarantees([branch], writer.parts), self.workspace
+            ):
+                first, second = sorted((accepting, key))
+                problem = (
+                    f"a value of {WRITER} may match the branches {first} and {second} of oneOf in {READER}, which then "
+                    "refuses the value; use anyOf, or make the branches exclude each other"
+                )
+                return [Mismatch("COMBINED_TYPE_CHANGED", "", problem)]
+        return []
 
     def _likely_branches(self, demand: _Demand, writer: Guarantees) -> list[int]:
         """Branches spelled like a part of the writer, and the branch after the last accepted one.
@@ -140,7 +159,7 @@ class _Rules:
         else:
             cases = {("enum", key): {"enum": [value]} for key, value in (writer.enum or {}).items()}  # type: ignore[misc]
         nodes = [self.narrowings.setdefault(key, Subschema.of(**values)) for key, values in cases.items()]
-        return [self.workspace.guarantees([node], writer.parts) for node in nodes] if len(nodes) > 1 else []
+        return [self.workspace.branch(node, writer, "anyOf") for node in nodes] if len(nodes) > 1 else []
 
     def _not(self, reader: Subschema, writer: Guarantees) -> Steps:
         node = reader.one("not")

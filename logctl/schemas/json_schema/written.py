@@ -21,11 +21,13 @@ class OutOfSteps(Exception):
 
 
 class Guarantees:
-    """The value satisfies the own keywords of all `parts`, and a branch of each of the `choices`."""
+    """The value satisfies the own keywords of all `parts`, and a branch of each of the `choices`. `split_from` is
+    `anyOf` or `oneOf` if the writer's schema has other branches for this value."""
 
-    def __init__(self, parts: tuple[Subschema, ...], choices: tuple[Choice, ...]) -> None:
+    def __init__(self, parts: tuple[Subschema, ...], choices: tuple[Choice, ...], split_from: str) -> None:
         self.parts = parts
         self.choices = choices
+        self.split_from = split_from
 
     @property
     def is_unconstrained(self) -> bool:
@@ -71,13 +73,20 @@ class Workspace:
         if self._spent > MAX_STEPS:
             raise OutOfSteps
 
-    def guarantees(self, nodes: Iterable[Subschema], known: tuple[Subschema, ...] = ()) -> Guarantees:
+    def guarantees(
+        self, nodes: Iterable[Subschema], known: tuple[Subschema, ...] = (), split_from: str = ""
+    ) -> Guarantees:
         """Of a value that satisfies all `nodes`, and the own keywords of the `known` parts."""
         applied = dict.fromkeys(part for node in nodes for part in self.closure(node))
         choices = tuple((part, keyword) for part in applied for keyword in ("anyOf", "oneOf") if keyword in part.inner)
         parts = tuple(dict.fromkeys([*known, *filter(has_own_keywords, applied)]))
         self.spend((1 + len(applied) + len(known)) / 4)
-        return self._guarantees.setdefault((frozenset(parts), frozenset(choices)), Guarantees(parts, choices))
+        key = (frozenset(parts), frozenset(choices), split_from)
+        return self._guarantees.setdefault(key, Guarantees(parts, choices, split_from))
+
+    def branch(self, node: Subschema, writer: Guarantees, keyword: str) -> Guarantees:
+        """Of the writer's values that satisfy one branch of its `keyword`. Within a `oneOf`, that keyword counts."""
+        return self.guarantees([node], writer.parts, "oneOf" if writer.split_from == "oneOf" else keyword)
 
     def closure(self, node: Subschema) -> list[Subschema]:
         """The subschema and all that `allOf` and `$ref` add to it."""
