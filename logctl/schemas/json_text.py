@@ -6,11 +6,14 @@ import json
 import math
 import re
 from json.encoder import encode_basestring
-from typing import Any, NoReturn
+from typing import Any
 
+from logctl.schemas.remarks import SchemaRemarks
 from logctl.schemas.schema import MAX_NESTING, InvalidSchema, shortened
 
 _TOKEN = re.compile(r'"(?:[^"\\]++|\\.)*+"?|[\[\]{}]|[-\w.+]++', re.DOTALL)
+_STRING_OR_COMMENT = re.compile(r'"(?:[^"\\]++|\\.)*+"?|//[^\r\n]*+|/\*.*?(?:\*/|\Z)', re.DOTALL)
+_SPACE = " \t\r\n"
 _MAX_NUMBER_LENGTH = 400
 
 
@@ -20,22 +23,32 @@ class _Fraction(float):
     spelling: str
 
 
-class _BadNumber(Exception):
-    """The argument is the number's spelling."""
+def without_comments(text: str) -> str:
+    """Returns the text with spaces in place of `//` and `/* */` comments, so that lines and columns stay."""
+
+    def blanked(token: re.Match[str]) -> str:
+        is_comment = token[0].startswith("//") or (token[0].startswith("/*") and token[0].endswith("*/", 2))
+        return re.sub(r"[^\n]", " ", token[0]) if is_comment else token[0]
+
+    return _STRING_OR_COMMENT.sub(blanked, text) if "/" in text else text
 
 
-def read_json(text: str) -> Any:
-    _check_nesting(text)
+def read_json(text: str, remarks: SchemaRemarks, *, ignore_rest: bool = False) -> Any:
+    """Returns the JSON value. `ignore_rest`: text after an object is a warning, not an error."""
+    check_nesting(text)
+    numbers = _NumberReader(text, remarks)
+    decoder = json.JSONDecoder(parse_float=numbers.fraction, parse_int=numbers.integer, parse_constant=numbers.fraction)
     try:
-        document = json.loads(text, parse_float=_fraction, parse_int=_integer, parse_constant=_refuse)
+        document, end = decoder.raw_decode(text, len(text) - len(text.lstrip(_SPACE)))
+        if rest := text[end:].lstrip(_SPACE):
+            if not (ignore_rest and isinstance(document, dict)):
+                raise json.JSONDecodeError("Extra data", text, len(text) - len(rest))
+            problem = f"the schema ends before {quoted(rest.strip())}, and this text is ignored"
+            remarks.warn(_invalid(text, len(text) - len(rest), problem).message)
         if "\\ud" in text or "\\uD" in text:
             write_json(document).encode()
     except json.JSONDecodeError as error:
         raise InvalidSchema(f"line {error.lineno}, column {error.colno}: the schema is not JSON: {error.msg}") from None
-    except _BadNumber as error:
-        number = error.args[0]
-        offset = next((token.start() for token in _TOKEN.finditer(text) if token[0].startswith(number)), 0)
-        raise _invalid(text, offset, f"the number {shortened(number)} in the schema is out of range") from None
     except UnicodeEncodeError as error:
         offset = text.lower().find(ascii(error.object[error.start])[1:-1])
         raise _invalid(text, offset, "a JSON string has half of a UTF-16 surrogate pair") from None
@@ -64,7 +77,7 @@ def quoted(value: Any) -> str:
     return shortened(write_json(value))
 
 
-def _check_nesting(text: str) -> None:
+def check_nesting(text: str) -> None:
     if text.count("{") + text.count("[") <= MAX_NESTING:
         return
     depth = 0
@@ -74,22 +87,31 @@ def _check_nesting(text: str) -> None:
             raise _invalid(text, token.start(), f"the schema is nested deeper than {MAX_NESTING} levels")
 
 
-def _fraction(spelling: str) -> float:
-    number = _Fraction(spelling)
-    if len(spelling) > _MAX_NUMBER_LENGTH or not math.isfinite(number):
-        _refuse(spelling)
-    number.spelling = spelling
-    return number
+class _NumberReader:
+    """A number that is not finite is a fault, since Python's registries store `NaN`."""
 
+    def __init__(self, text: str, remarks: SchemaRemarks) -> None:
+        self._text = text
+        self._remarks = remarks
 
-def _integer(spelling: str) -> int:
-    if len(spelling) > _MAX_NUMBER_LENGTH:
-        _refuse(spelling)
-    return int(spelling)
+    def fraction(self, spelling: str) -> float:
+        number = _Fraction(self._short(spelling))
+        number.spelling = spelling
+        if not math.isfinite(number) and "number out of range" not in self._remarks.faults:
+            self._remarks.fault("number out of range", self._out_of_range(spelling).message)
+        return number
 
+    def integer(self, spelling: str) -> int:
+        return int(self._short(spelling))
 
-def _refuse(spelling: str) -> NoReturn:
-    raise _BadNumber(spelling)
+    def _short(self, spelling: str) -> str:
+        if len(spelling) > _MAX_NUMBER_LENGTH:
+            raise self._out_of_range(spelling)
+        return spelling
+
+    def _out_of_range(self, number: str) -> InvalidSchema:
+        offset = next((token.start() for token in _TOKEN.finditer(self._text) if token[0].startswith(number)), 0)
+        return _invalid(self._text, offset, f"the number {shortened(number)} in the schema is out of range")
 
 
 def _invalid(text: str, offset: int, problem: str) -> InvalidSchema:

@@ -105,7 +105,11 @@ def _fields(reader: AvroType, writer: AvroType) -> Steps:
     found: list[Mismatch] = []
     written = {field.name: field for field in writer.fields}
     for field in reader.fields:
-        sources = [written[name] for name in (field.name, *field.aliases) if name in written]
+        sources = [written[name] for name in dict.fromkeys((field.name, *field.aliases)) if name in written]
+        if len(sources) > 1:
+            names = shortened(" and ".join(source.name for source in sources))
+            problem = f"by its name and aliases, the field in {READER} matches the fields {names} of {WRITER}"
+            found.append(Mismatch("AMBIGUOUS_FIELD_ALIAS", f".{field.name}", problem))
         for source in sources:
             found += yield from below(f".{field.name}", field.type, source.type)
         if not sources:
@@ -116,7 +120,7 @@ def _fields(reader: AvroType, writer: AvroType) -> Steps:
 def _default(field: AvroField) -> list[Mismatch]:
     if field.default is NO_DEFAULT:
         problem = f"the field has no default in {READER} and is missing in {WRITER}"
-    elif not _fits(field.default, field.type, {}):
+    elif not fits_default(field):
         problem = (
             f"the field is missing in {WRITER}, and its default {quoted(field.default)} in {READER} "
             "does not fit the field's type"
@@ -124,6 +128,10 @@ def _default(field: AvroField) -> list[Mismatch]:
     else:
         return []
     return [Mismatch("READER_FIELD_MISSING_DEFAULT_VALUE", f".{field.name}", problem)]
+
+
+def fits_default(field: AvroField) -> bool:
+    return _fits(field.default, field.type, {})
 
 
 def _fits(value: Any, node: AvroType, checked: dict[tuple[int, AvroType], bool]) -> bool:

@@ -3,15 +3,24 @@
 from __future__ import annotations
 
 from collections.abc import Container, Iterable
+from dataclasses import replace
 from typing import Any
 
 from logctl.schemas.avro.types import NO_DEFAULT, PRIMITIVES, AvroField, AvroType
 from logctl.schemas.json_text import with_sorted_keys
 
+_RESERVED = frozenset({"doc", "fields", "items", "name", "namespace", "size", "symbols", "values", "aliases"})
+"""Java drops these attributes from the types that do not define them."""
+
 
 def as_json(root: AvroType, define: Container[str] | None, normalize: bool = False) -> Any:
     """Named types outside `define` appear by name only; None defines all. `normalize` sorts properties and aliases."""
     return _Writer(define, normalize).write(root, "")
+
+
+def identity_json(root: AvroType) -> Any:
+    """Returns a value that is equal for the schemas that Java's library calls equal, docs and aliases included."""
+    return _IdentityWriter(None, normalize=True).write(root, "")
 
 
 class _Writer:
@@ -69,6 +78,26 @@ class _Writer:
 
     def _value(self, value: Any) -> Any:
         return with_sorted_keys(value) if self.normalize else value
+
+
+class _IdentityWriter(_Writer):
+    def write(self, node: AvroType, namespace: str) -> Any:
+        if node.is_error or node.doc == "" or not _RESERVED.isdisjoint(node.properties):
+            properties = {key: value for key, value in node.properties.items() if key not in _RESERVED}
+            node = replace(node, is_error=False, doc=node.doc or None, properties=properties)
+        return super().write(node, namespace)
+
+    def _field(self, field: AvroField, namespace: str) -> dict[str, Any]:
+        if field.type.kind in ("float", "double") and type(field.default) is int and abs(field.default) <= 2**53:
+            field = replace(field, default=float(field.default))
+        return super()._field(field, namespace)
+
+    def _value(self, value: Any) -> Any:
+        if isinstance(value, dict):
+            return {key: self._value(value[key]) for key in sorted(value)}
+        if isinstance(value, list):
+            return [self._value(item) for item in value]
+        return float(value) if isinstance(value, float) else value
 
 
 def _relative(name: str, namespace: str) -> str:

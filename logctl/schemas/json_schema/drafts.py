@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import math
 import re
 from collections.abc import Iterator
 from functools import cache, lru_cache
@@ -67,22 +68,22 @@ class JsonDraft:
         """Each direct subschema, after its keyword and its name or index below that keyword."""
         for keyword, value in schema.items() if isinstance(schema, dict) else ():
             if keyword in self.keywords or keyword in self.containers:
-                yield from ((keyword, key, inner) for key, inner in _parts(keyword, value) if _is_schema(inner))
+                yield from ((keyword, key, inner) for key, inner in _parts(keyword, value) if is_schema(inner))
 
-    def check(self, schema: Any, pointer: str) -> None:
-        """Checks one schema without its subschemas.
+    def problem(self, keyword: str, schema: dict[str, Any]) -> str:
+        """Returns what the metaschema objects to in one keyword, without its subschemas; empty if nothing.
 
         The library takes about a millisecond for each subschema, so each keyword is checked alone and remembered.
         """
-        if not _is_schema(schema):
-            raise invalid_at(pointer, f"a JSON schema must be an object or a boolean, not {quoted(schema)}")
-        for keyword, value in schema.items() if isinstance(schema, dict) else ():
-            if keyword not in _DEFINED:
-                continue
-            text = json.dumps(self._sample(keyword, value, schema))
-            check = _cached_problem if len(text) <= _MAX_CACHED_LENGTH else _problem
-            if problem := check(self, text):
-                raise invalid_at(pointer_below(pointer, keyword), problem)
+        value = schema[keyword]
+        if keyword not in _DEFINED:
+            return ""
+        if keyword == "$ref" and not isinstance(value, str):  # the metaschema of draft 4 lacks this keyword
+            return f"{quoted(value)} is not of type 'string'"
+        if keyword in self.keywords and keyword != "const" and isinstance(value, float) and not math.isfinite(value):
+            return f"{quoted(value)} is not a finite number"
+        text = json.dumps(self._sample(keyword, value, schema))
+        return (_cached_problem if len(text) <= _MAX_CACHED_LENGTH else _problem)(self, text)
 
     def _sample(self, keyword: str, value: Any, schema: dict[str, Any]) -> dict[str, Any]:
         """A small schema that is valid if the keyword is."""
@@ -122,7 +123,7 @@ def invalid_at(pointer: str, problem: str) -> InvalidSchema:
     return InvalidSchema(f"{shortened(pointer, 300)}: {problem}")
 
 
-def _is_schema(value: Any) -> bool:
+def is_schema(value: Any) -> bool:
     return isinstance(value, dict | bool)
 
 

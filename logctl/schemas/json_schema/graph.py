@@ -10,16 +10,18 @@ from typing import Any
 
 from referencing.exceptions import Unresolvable
 
-from logctl.schemas.json_schema.drafts import JsonDraft, draft_of, invalid_at, pointer_below
-from logctl.schemas.json_schema.patterns import syntax_problem
+from logctl.schemas.json_schema.drafts import JsonDraft, draft_of, invalid_at, is_schema, pointer_below
+from logctl.schemas.json_schema.loose_refs import LooseReferences
+from logctl.schemas.json_schema.patterns import is_only_java, syntax_problem
+from logctl.schemas.json_schema.repairs import SchemaRepairs, short_pointer
 from logctl.schemas.json_text import quoted, write_json
 from logctl.schemas.schema import shortened
 
-MAX_SUBSCHEMAS = 20_000
-MAX_ID_LENGTH = 4096
-
 ALL_TYPES = frozenset({"null", "boolean", "integer", "fraction", "string", "array", "object"})
 """A number is an integer or a fraction."""
+
+UNRESOLVED = "unresolved $ref"
+"""The key in `Subschema.values` of a reference without a target."""
 
 _TYPE_NAMES = {"number": {"integer", "fraction"}, "any": ALL_TYPES}
 _REFERENCES = ("$ref", "$dynamicRef", "$recursiveRef")
@@ -90,39 +92,29 @@ def type_of(value: Any) -> str:
     return {bool: "boolean", int: "integer", str: "string", list: "array", dict: "object"}.get(type(value), "null")
 
 
-def build_graph(document: Any, resolver: Any, checked: set[int]) -> list[Subschema]:
-    """All subschemas, the root first. `resolver` is that of `referencing` for the document."""
-    builder = _Builder(checked)
-    builder.node(document, "#", draft_of(document), resolver)
+def build_graph(document: Any, resolver: Any, repairs: SchemaRepairs, loose: LooseReferences) -> list[Subschema]:
+    """The subschemas that can apply to a value, the root first. `resolver` is that of `referencing` for the document,
+    which `repairs` has checked."""
+    builder = _Builder(repairs, loose)
+    applied = [builder.node(document, "#", draft_of(document), resolver)]
     while builder.pending:
         builder.fill(*builder.pending.popleft())
-    nodes = list(builder.nodes.values())
-    _check_no_loop(nodes)
-    return nodes
-
-
-def check_tree(schema: Any, pointer: str, draft: JsonDraft, checked: set[int], id_length: int = 0) -> None:
-    """Checks a schema and its subschemas against the metaschema and the limits, and adds them to `checked`."""
-    checked.add(id(schema))
-    draft.check(schema, pointer)
-    if isinstance(schema, dict):
-        ids = [str(schema.get(keyword, "")) for keyword in ("$id", "id")]
-        id_length += sum(len(text) for text in ids if not text.startswith("#"))
-    if id_length > MAX_ID_LENGTH:
-        ids_named = "the $id values of this subschema and its enclosing schemas"
-        raise invalid_at(pointer, f"{ids_named} together exceed {MAX_ID_LENGTH} characters")
-    if len(checked) > MAX_SUBSCHEMAS:
-        raise invalid_at(pointer, f"the schema has more than {MAX_SUBSCHEMAS} subschemas")
-    for keyword, key, inner in draft.subschemas(schema):
-        if id(inner) not in checked:
-            check_tree(inner, _short_pointer(pointer, keyword, key), draft_of(inner, draft), checked, id_length)
+    seen = set(applied)
+    for node in applied:
+        unseen = {inner: None for nodes in node.inner.values() for inner in nodes.values() if inner not in seen}
+        seen.update(unseen)
+        applied += unseen
+    repairs.report_faults({id(node.source) for node in applied})
+    return applied
 
 
 class _Builder:
-    def __init__(self, checked: set[int]) -> None:
+    def __init__(self, repairs: SchemaRepairs, loose: LooseReferences) -> None:
         self.nodes: dict[int, Subschema] = {}
         self.pending: deque[tuple[Subschema, JsonDraft, Any]] = deque()
-        self.checked = checked
+        self.repairs = repairs
+        self.loose = loose
+        self.own = frozenset(repairs.checked)
 
     def node(self, source: Any, pointer: str, draft: JsonDraft, resolver: Any) -> Subschema:
         if id(source) not in self.nodes:
@@ -135,7 +127,7 @@ class _Builder:
         source = node.source
         node.values = {keyword: value for keyword, value in source.items() if keyword in draft.keywords}
         for keyword, key, inner in draft.subschemas(source):
-            inner_draft, pointer = draft_of(inner, draft), _short_pointer(node.pointer, keyword, key)
+            inner_draft, pointer = draft_of(inner, draft), short_pointer(node.pointer, keyword, key)
             child = self.node(inner, pointer, inner_draft, _resolver_in(inner, inner_draft, resolver, pointer))
             if keyword not in draft.containers:
                 node.inner.setdefault(_RENAMED.get(keyword, keyword), {})[key] = child
@@ -145,21 +137,53 @@ class _Builder:
         else:
             _respell(node, draft)
         for keyword in _REFERENCES:
-            if keyword in node.values:
-                node.inner.setdefault("allOf", {})[keyword] = self._target(node, keyword, draft, resolver)
-        _check_patterns(node)
+            if keyword in node.values and (target := self._target(node, keyword, draft, resolver)):
+                node.inner.setdefault("allOf", {})[keyword] = target
+        self._check_patterns(node, draft)
 
-    def _target(self, node: Subschema, keyword: str, draft: JsonDraft, resolver: Any) -> Subschema:
+    def _target(self, node: Subschema, keyword: str, draft: JsonDraft, resolver: Any) -> Subschema | None:
         reference, pointer = node.values.pop(keyword), pointer_below(node.pointer, keyword)
-        try:
-            resolved = resolver.lookup(reference)
-            draft = draft_of(resolved.contents, draft_of(resolved.resolver.lookup("#").contents, draft))
-        except (Unresolvable, ValueError, TypeError, AttributeError):
-            problem = f"the {keyword} target {quoted(reference)} is not in this schema or its references"
-            raise invalid_at(pointer, f"{problem}; logctl fetches no URL or file") from None
-        if id(resolved.contents) not in self.checked:
-            check_tree(resolved.contents, reference, draft, self.checked)
+        resolved = _lookup(resolver, reference) or self._loose_target(node, keyword, resolver)
+        if resolved is None or not is_schema(resolved.contents):
+            node.values[UNRESOLVED] = reference
+            if resolved is None:
+                problem = f"the {keyword} target {quoted(reference)} is not in this schema or its references"
+                self.repairs.fault(node.source, draft, pointer, f"{problem}; logctl fetches no URL or file")
+            else:
+                problem = f"a JSON schema must be an object or a boolean, not {quoted(resolved.contents)}"
+                self.repairs.fault(node.source, draft, reference, problem)
+            return None
+        root = _lookup(resolved.resolver, "#")
+        draft = draft_of(resolved.contents, draft_of(root and root.contents, draft))
+        if id(resolved.contents) not in self.repairs.checked:
+            self.repairs.check_tree(resolved.contents, reference, draft)
         return self.node(resolved.contents, reference, draft, resolved.resolver)
+
+    def _loose_target(self, node: Subschema, keyword: str, resolver: Any) -> Any:
+        """Also rewrites the reference, for the validator."""
+        reference = node.source[keyword]
+        for spelling in self.loose.spellings(reference) if id(node.source) in self.own else ():
+            if resolved := _lookup(resolver, spelling):
+                node.source[keyword] = spelling
+                problem = f"other validators do not find the target {quoted(reference)}"
+                self.repairs.warn(pointer_below(node.pointer, keyword), problem)
+                return resolved
+        return None
+
+    def _check_patterns(self, node: Subschema, draft: JsonDraft) -> None:
+        for pattern in patterns_of(node):
+            named = f"the JSON schema pattern {quoted(pattern)}"
+            if problem := syntax_problem(pattern):
+                self.repairs.fault(node.source, draft, node.pointer, f"{named} is invalid: {shortened(problem)}")
+            elif is_only_java(pattern):
+                self.repairs.warn(node.pointer, f"{named} has Java's syntax, which other validators may refuse")
+
+
+def _lookup(resolver: Any, reference: str) -> Any:
+    try:
+        return resolver.lookup(reference)
+    except (Unresolvable, ValueError, TypeError, AttributeError):
+        return None
 
 
 def _resolver_in(schema: Any, draft: JsonDraft, resolver: Any, pointer: str) -> Any:
@@ -169,11 +193,6 @@ def _resolver_in(schema: Any, draft: JsonDraft, resolver: Any, pointer: str) -> 
         )
     except ValueError as error:
         raise invalid_at(pointer, f"the id of the subschema is not a URI: {shortened(str(error))}") from None
-
-
-def _short_pointer(pointer: str, keyword: str, key: str | int | None) -> str:
-    pointer = pointer_below(pointer, keyword, key)
-    return pointer if len(pointer) <= 300 else shortened(pointer, 290)
 
 
 def _respell(node: Subschema, draft: JsonDraft) -> None:
@@ -198,7 +217,9 @@ def _respell(node: Subschema, draft: JsonDraft) -> None:
 
 def _respell_draft_3(node: Subschema) -> None:
     properties = node.source.get("properties", {})
-    node.values["required"] = [name for name, inner in properties.items() if inner.get("required")]
+    node.values["required"] = [
+        name for name, inner in properties.items() if isinstance(inner, dict) and inner.get("required")
+    ]
     if "divisibleBy" in node.values:
         node.values["multipleOf"] = node.values.pop("divisibleBy")
     if "anyOf" in node.inner:
@@ -211,17 +232,12 @@ def patterns_of(node: Subschema) -> list[str]:
     return [*node.named("patternProperties"), *([node.values["pattern"]] if "pattern" in node.values else [])]
 
 
-def _check_patterns(node: Subschema) -> None:
-    for pattern in patterns_of(node):
-        if problem := syntax_problem(pattern):
-            message = f"the JSON schema pattern {quoted(pattern)} is invalid: {shortened(problem)}"
-            raise invalid_at(node.pointer, message)
-
-
-def _check_no_loop(nodes: list[Subschema]) -> None:
+def endless_subschema(nodes: list[Subschema]) -> Subschema | None:
+    """Returns a subschema whose `$ref` leads back to it without entering a property or an item."""
     applied = {node: [inner for keyword in _IN_PLACE for inner in node.named(keyword).values()] for node in nodes}
     try:
         TopologicalSorter({node: inner for node, inner in applied.items() if inner}).prepare()
     except CycleError as error:
-        problem = "$ref leads back to this subschema without entering a property or item, so validation would never end"
-        raise invalid_at(error.args[1][0].pointer, problem) from None
+        looping: Subschema = error.args[1][0]
+        return looping
+    return None

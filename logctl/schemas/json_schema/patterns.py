@@ -12,6 +12,7 @@ from functools import lru_cache
 from importlib import import_module
 from typing import Any
 
+from logctl.schemas.json_schema.java_regex import UntranslatablePattern, translate
 from logctl.schemas.schema import ignoring
 
 MAX_PATTERN_LENGTH = 10_000
@@ -27,20 +28,45 @@ class _Undecided(Exception):
     """The pattern has a construct that the matcher lacks."""
 
 
+class _Translated(str):
+    """A pattern for Python that the validator's messages show as it was written."""
+
+    written: str
+
+    def __repr__(self) -> str:
+        return repr(self.written)
+
+
 def syntax_problem(pattern: str) -> str:
-    """Empty for a valid pattern. Syntax that ECMA-262 has and Python lacks is accepted."""
+    """Empty for a valid pattern. Syntax that ECMA-262 or Java has and Python lacks is accepted."""
     if len(pattern) > MAX_PATTERN_LENGTH:
         return f"it is longer than {MAX_PATTERN_LENGTH} characters"
-    if _tree(pattern) is not None:
-        return ""
     try:
-        _parse(_ONLY_ECMA.sub(_stand_in, pattern))
+        if is_only_java(pattern):
+            _parse(translate(pattern, only_syntax=True))
     except re.error as error:
         return str(error.msg)
     return ""
 
 
-def runs_in_python(pattern: str) -> bool:
+def is_only_java(pattern: str) -> bool:
+    """Whether a pattern, if it is valid at all, needs syntax that Python and ECMA-262 lack."""
+    return _tree(pattern) is None and _tree(_ONLY_ECMA.sub(_stand_in, pattern)) is None
+
+
+def for_python(pattern: str) -> str | None:
+    """Returns a pattern with the same meaning that `re` can run, or None."""
+    if _compiles(pattern):
+        return pattern
+    try:
+        translated = _Translated(translate(pattern))
+    except UntranslatablePattern:
+        return None
+    translated.written = pattern
+    return translated if _compiles(translated) else None
+
+
+def _compiles(pattern: str) -> bool:
     try:
         with ignoring(Warning):
             re.compile(pattern)

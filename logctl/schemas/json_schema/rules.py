@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 from logctl.schemas.comparison import READER, TOO_COMPLEX, WRITER, Mismatch, Steps, below, compare
 from logctl.schemas.json_schema.content import ContentRules
-from logctl.schemas.json_schema.graph import Subschema
+from logctl.schemas.json_schema.graph import UNRESOLVED, Subschema
 from logctl.schemas.json_schema.limits import limit_differences
 from logctl.schemas.json_schema.overlap import is_impossible
 from logctl.schemas.json_schema.written import Guarantees, OutOfSteps, Workspace, has_own_keywords, has_unevaluated
@@ -219,6 +219,8 @@ class _Rules:
         keywords = []
         if "disallow" in reader.values and reader.values["disallow"] not in writer.values("disallow"):
             keywords.append("disallow")
+        if UNRESOLVED in reader.values and reader.values[UNRESOLVED] not in writer.values(UNRESOLVED):
+            keywords.append("$ref")
         if has_unevaluated(reader) and self.workspace.is_conditional(reader):
             applying = {"unevaluatedProperties": "object", "unevaluatedItems": "array"}
             restricting = [key for key in applying if (node := reader.one(key)) and node.source is not True]

@@ -45,7 +45,7 @@ def reasons(reader, writer):
         (record(lines=array(record("Line", sku=7))), r"Order.lines\[\].sku: an Avro type must be a name"),
         (record(id=["int", "int"]), "Order.id: the Avro union branch of type int occurs 2 times"),
         (record(id=["int", ["null"]]), "Order.id: an Avro union cannot have a union"),
-        (record(a=fixed(1), b=fixed(1)), 'Order.b: the Avro type "Hash" is already defined'),
+        (record(a=fixed(1), b=fixed(2)), 'Order.b: the Avro type "Hash" is already defined'),
         (record(a=fixed(-1)), "Order.a: the size -1"),
         (record(a=fixed(True)), "Order.a: the size true"),
         (record(a={"type": "map"}), 'Order.a: the Avro attribute "values" is missing'),
@@ -63,6 +63,58 @@ def reasons(reader, writer):
 def test_an_invalid_schema_is_refused_with_its_path(document, message):
     with pytest.raises(InvalidSchema, match=message):
         avro(document)
+
+
+@pytest.mark.parametrize(
+    ("document", "warning"),
+    [
+        (record(a="Hash", b=fixed(1)), 'Order.a: the type "Hash" is used before'),
+        (record(a=fixed(1), b=fixed(1)), 'Order.b: the type "Hash" is defined again'),
+        (record(a=("string", {"default": None})), "Order.a: the default null does not fit"),
+        (record("db-1.Order"), '"db-1"'),
+        (record(größe="int"), '"größe"'),
+    ],
+)
+def test_what_other_parsers_refuse_gives_one_warning(document, warning):
+    (message,) = avro(document).warnings
+    assert warning in message
+
+
+def test_comments_and_the_place_of_a_definition_are_not_stored():
+    plain = avro(record(a=(fixed(1), {"doc": "// /* */"}), b="Hash"))
+    other = json.dumps(record(a=("Hash", {"doc": "// /* */"}), b=fixed(1)))
+    assert plain.warnings == ()
+    assert parse("AVRO", f'/* "Licence\n */ {other[:-1]} // last\n}}').text == plain.text
+    with pytest.raises(InvalidSchema, match="line 3, column 4"):
+        parse("AVRO", "/*\n\n*/ x")
+
+
+@pytest.mark.parametrize("count", [100, 3000])
+def test_a_chain_of_later_definitions_that_is_too_deep_to_store_is_refused(count):
+    with pytest.raises(InvalidSchema, match="nested"):
+        avro([*(record(f"T{level}", a=f"T{level + 1}") for level in range(count)), record(f"T{count}")])
+
+
+@pytest.mark.parametrize(
+    "fields",
+    [
+        {"a-b": "int"},
+        {"a": enum("A", default="B")},
+        {"a": ("int", {"aliases": "b"})},
+        {"a": ("double", {"default": float("nan")})},
+    ],
+)
+def test_an_existing_schema_may_have_a_fault_and_pass_it_on(fields):
+    def existing(**more):
+        return parse("AVRO", json.dumps(record(**fields, **more)), existing=True)
+
+    old, new = existing(), existing(c=("int", {"default": 0}))
+    new.require_valid([old])
+    assert reasons(new, old) == []
+    with pytest.raises(InvalidSchema):
+        new.require_valid()
+    with pytest.raises(InvalidSchema, match="c-d"):
+        existing(**{"c-d": "int"}).require_valid([old])
 
 
 def test_the_stored_text_is_compact_and_has_the_attribute_order_of_the_java_library():
@@ -116,6 +168,7 @@ def test_two_references_may_not_define_one_name_differently():
         (record(), record(a=(record("B", b=array("int")), {"default": {"b": [1]}})), []),
         (record(a="int"), record(b=("long", {"aliases": ["a"]})), []),
         (record(a="string"), record(b=("long", {"aliases": ["a"], "default": 0})), ["TYPE_MISMATCH b"]),
+        (record(a="int", b="int"), record(b=("int", {"aliases": ["a"]})), ["AMBIGUOUS_FIELD_ALIAS b"]),
         (record("A"), record("B"), ["NAME_MISMATCH"]),
         (record("x.A"), record("y.A"), []),
         (record("x.A"), ["null", {**record("x.B"), "aliases": ["A"]}], []),

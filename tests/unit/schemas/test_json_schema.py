@@ -46,10 +46,10 @@ def reasons(reader, writer):
         ([], "#: a JSON schema must be an object or a boolean"),
         (having(a={"type": "text"}), "#/properties/a/type: 'text' is not one of"),
         (having(a="string"), "#/properties: a: 'string' is not of type"),
-        ({"oneOf": [TEXT, {"minLength": -1}]}, "#/oneOf/1/minLength: -1 is less than"),
-        ({"allOf": []}, "#/allOf"),
+        ({"oneOf": [TEXT, {"minLength": "1"}]}, "#/oneOf/1/minLength: '1' is not of type"),
+        ({"allOf": {}}, "#/allOf"),
         ({"required": "a"}, "#/required"),
-        ({"definitions": {"a/b": {"items": 1}}}, "#/definitions/a~1b/items"),
+        ({"$ref": "#/definitions/a~1b", "definitions": {"a/b": {"items": 1}}}, "#/definitions/a~1b/items"),
         ({**DRAFT_2020, "items": [TEXT]}, "#/items"),
         ({**DRAFT_4, "exclusiveMinimum": 1, "minimum": 0}, "#/exclusiveMinimum"),
         (having(a={"pattern": "("}), '#/properties/a: the JSON schema pattern "\\(" is invalid'),
@@ -62,7 +62,6 @@ def reasons(reader, writer):
             {"$id": "a" * 3000, "not": {"$id": "b" * 3000}},
             r"#/not: the \$id values of this subschema and its enclosing",
         ),
-        ({"anyOf": [TEXT, {"$ref": "#"}]}, "leads back to this subschema"),
     ],
 )
 def test_an_invalid_schema_is_refused_with_its_path(document, message):
@@ -103,10 +102,74 @@ def test_references_are_used_by_the_validator_and_by_the_rules(identity, name):
     assert reasons(order(INTEGER), order(NUMBER)) == ["TYPE_NARROWED #/properties/line/properties/price"]
 
 
-def test_a_pattern_that_only_python_lacks_is_accepted_but_has_no_validator():
-    parsed = schema(having(name={"pattern": r"^(?<first>\p{L})+$"}))
-    with pytest.raises(InvalidSchema, match=r"#/properties/name: the pattern .* Python cannot run"):
+@pytest.mark.parametrize(
+    ("document", "place", "valid", "invalid"),
+    [
+        ({**DRAFT_4, **having(), "required": []}, "#/required", {}, 1),
+        ({**TEXT, "examples": "a"}, "#/examples", "a", 1),
+        ({**TEXT, "pattern": r"\A[a-z]+\z"}, "#", "ab", "ab\n"),
+        ({"patternProperties": {r"^[\w-.]+$": INTEGER}} | CLOSED, "#", {"a-.": 1}, {"a/": 1}),
+        ({**TEXT, "definitions": {"a": {"$ref": "#/gone"}}}, "#/definitions/a/$ref", "a", 1),
+        ({"$ref": "#/$defs/a", "definitions": {"a": TEXT}}, "#/$ref", "a", 1),
+        ({"items": {"$ref": "#t"}, "$defs": {"a": {"$id": "#t", **TEXT}}}, "#/items/$ref", ["a"], [1]),
+        (having(a={"anyOf": []}), "#/properties/a/anyOf", {}, {"a": 1}),
+        ({"multipleOf": -2}, "#/multipleOf", 4, 3),
+        ({**DRAFT_3, "required": ["a"]}, "#/$schema", {"a": 1}, {}),
+    ],
+)
+def test_what_confluent_tolerates_gives_a_warning_and_is_validated(document, place, valid, invalid):
+    parsed = schema(document)
+    assert [warning.partition(": ")[0] for warning in parsed.warnings] == [place]
+    for validator in (parsed.validator, schema({"$ref": "other.json"}, ("other.json", parsed)).validator):
+        assert validator.is_valid(valid)
+        assert not validator.is_valid(invalid)
+    assert json.loads(parsed.text) == json.loads(parsed.normalized_text) == document
+
+
+@pytest.mark.parametrize(
+    ("pattern", "matching", "other"),
+    [
+        (r"^(?<first>\p{Lu})[\p{Ll}\d]+\k<first>$", "Éé1É", "Éé1E"),
+        (r"^\P{Alpha}\h\x{41}\Q.*\E$", "1 A.*", "1 Aab"),
+        (r"^a(?i)b|c", "C", "Ab"),
+        (r"^(a(?i)b)c$", "aBc", "aBC"),
+    ],
+)
+def test_patterns_of_java_and_ecmascript_are_run(pattern, matching, other):
+    validator = schema({"pattern": pattern}).validator
+    assert validator.is_valid(matching)
+    assert repr(pattern) in next(validator.iter_errors(other)).message
+
+
+@pytest.mark.parametrize(
+    ("document", "message"),
+    [
+        (having(name={"pattern": r"\p{IsLatin}"}), r"#/properties/name: the pattern .* Python cannot run"),
+        ({"anyOf": [TEXT, {"$ref": "#"}]}, "leads back to this subschema"),
+    ],
+)
+def test_a_schema_that_cannot_validate_is_accepted_and_compared(document, message):
+    parsed = schema(document)
+    assert reasons(schema({}), parsed) == []
+    with pytest.raises(InvalidSchema, match=message):
         _ = parsed.validator
+
+
+@pytest.mark.parametrize(
+    "faulty", [{"$ref": "gone.json"}, {"type": "text"}, {"pattern": "("}, {"maximum": float("inf")}]
+)
+def test_an_existing_schema_may_have_a_fault_and_pass_it_on(faulty):
+    old, new = (parse("JSON", json.dumps(having(a=faulty, b=kind)), existing=True) for kind in (INTEGER, NUMBER))
+    new.require_valid([old])
+    assert reasons(new, old) == []
+    assert reasons(old, new) == ["TYPE_NARROWED #/properties/b"]
+    with pytest.raises(InvalidSchema):
+        new.require_valid()
+
+
+def test_an_unresolved_ref_is_compatible_only_with_itself():
+    old, new = (parse("JSON", json.dumps({"$ref": name}), existing=True) for name in ("a.json", "b.json"))
+    assert reasons(new, old) == ["SCHEMA_CHANGED #/$ref"]
 
 
 def test_the_bounded_matcher_agrees_with_the_library():
@@ -154,6 +217,8 @@ COMPATIBLE = [
     (TEXT, {"not": NULL}),
     (TEXT, {"oneOf": [NULL, TEXT]}),
     ({"oneOf": [TEXT, INTEGER]}, {"anyOf": [NUMBER, NULL, TEXT]}),
+    ({"anyOf": [event("a"), event("b")]}, {"oneOf": [event("a"), event("b"), NULL]}),
+    ({"oneOf": [having(a=TEXT), having(b=TEXT)]}, {"oneOf": [having(a=TEXT), having(b=TEXT), having(c=TEXT)]}),
     ({"oneOf": [TEXT, NULL]}, {"type": ["string", "null"]}),
     ({"type": ["string", "null"]}, {"oneOf": [TEXT, NULL]}),
     ({"enum": ["a", "b"]}, {"oneOf": [{"const": "b"}, {"const": "a"}]}),
@@ -220,6 +285,9 @@ INCOMPATIBLE = [
     (pair(TEXT), pair(TEXT, TEXT), "ITEM_ADDED_TO_OPEN_CONTENT_MODEL #/items/1"),
     (pair(TEXT, TEXT, rest=False), pair(TEXT, rest=False), "ITEM_REMOVED_FROM_CLOSED_CONTENT_MODEL #/items/1"),
     (pair(TEXT), pair(TEXT, rest=False), "ADDITIONAL_ITEMS_REMOVED #/additionalItems"),
+    ({"anyOf": [INTEGER, NUMBER]}, {"oneOf": [INTEGER, NUMBER]}, "COMBINED_TYPE_CHANGED #/"),
+    ({"anyOf": [having(a=TEXT), having()]}, {"oneOf": [having(a=TEXT), having()]}, "COMBINED_TYPE_CHANGED #/"),
+    ({"type": ["integer", "null"]}, {"oneOf": [INTEGER, NUMBER, NULL]}, "COMBINED_TYPE_CHANGED #/"),
     ({"not": INTEGER}, {"not": NUMBER}, "NOT_TYPE_EXTENDED #/not"),
     ({"oneOf": [TEXT, NULL]}, {"oneOf": [TEXT]}, "SUM_TYPE_NARROWED #/, TYPE_CHANGED #/oneOf/0"),
     (
