@@ -81,6 +81,12 @@ class Schema:
         identities = self.identities(normalize)
         return RequestedSchema(identities[0], identities)
 
+    @property
+    def identity(self) -> str:
+        """A text that is equal for schemas that Confluent's registry finds by each other within a subject, whether
+        their types are referenced or written out. Empty if the format has no such text."""
+        return ""
+
     def differences(self, writer: Self) -> Sequence[Mismatch]:
         """The reasons why a reader with this schema cannot read all data written with `writer`."""
         raise NotImplementedError

@@ -113,10 +113,10 @@ class SchemaTypes:
             return self._of_item(message.fields_by_name["value"], outer)
         return _JSON if message.file.package == "google.protobuf" else self.of_message(message, outer)
 
-    def of_json_schema(self, node: Any, outer: tuple[Any, ...] = ()) -> ColumnType:
-        """`node`: a Subschema."""
+    def of_json_schema(self, node: Any, outer: tuple[Any, ...] = (), choices_taken: int = 0) -> ColumnType:
+        """`node`: a Subschema. A choice may lead back to itself, so `choices_taken` is limited."""
         parts = _conjuncts(node)
-        if self._is_cut(parts[-1], outer):
+        if self._is_cut(parts[-1], outer) or choices_taken > _DEPTH_MAX:
             return _JSON
         kinds = frozenset.intersection(*(part.types for part in parts)) - {"null"}
         inner = (*outer, parts[-1])
@@ -127,7 +127,7 @@ class SchemaTypes:
         for part in parts:
             choices = (*part.named("oneOf").values(), *part.named("anyOf").values())
             if len(others := [choice for choice in choices if choice.types != {"null"}]) == 1:
-                return self.of_json_schema(others[0], inner if outer else ())
+                return self.of_json_schema(others[0], inner if outer else (), choices_taken + 1)
             for kind, keyword, name in (("array", "items", "ARRAY"), ("object", "additionalProperties", "MAP")):
                 if kinds == {kind} and part.one(keyword) and not part.named("prefixItems"):
                     return ColumnType(name, (self.of_json_schema(part.one(keyword), inner),))
