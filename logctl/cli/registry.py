@@ -172,6 +172,8 @@ def _check_topic(call: ServiceCall, store: StoreSettings, form: Format) -> int:
     from logctl.cli.local.terminal import Terminal
     from logctl.cli.shell import output
     from logctl.cli.shell.exits import Exit
+    from logctl.services.registry.admin.listing import TOPIC_PROBLEMS
+    from logctl.services.registry.server.content_check import ERROR
     from logctl.services.registry.server.topic_check import TopicCheck
 
     front_end = FrontEnd(call.ask, output.warn)
@@ -179,16 +181,19 @@ def _check_topic(call: ServiceCall, store: StoreSettings, form: Format) -> int:
         session_with(call.connection_settings, call.target, call.timeout_s, front_end) as session,
         Terminal().progress() as report,
     ):
-        view = TopicCheck(session.cluster, store, call.timeout_s, report).view()
-    count, extra = len(list(view.items)), view.extra
-    if count or form not in (Format.TABLE, Format.WIDE):
+        check = TopicCheck(session.cluster, store, call.timeout_s, report)
+        problems = check.problems()
+    subjects, next_id = check.state.subjects, check.state.highest_id + 1
+    counts = {"subjects": len(subjects), "versions": sum(map(len, subjects.values())), "next_id": next_id}
+    view = TOPIC_PROBLEMS.view([problem._asdict() for problem in problems], check.errors, topic=store.topic, **counts)
+    if problems or form not in (Format.TABLE, Format.WIDE):
         output.show(view, form)
     output.note(
-        f"topic {store.topic}: {counted(extra['subjects'], 'subject')}, {counted(extra['versions'], 'version')}, "
-        f"next id {extra['next_id']}; {counted(count, 'problem')} found"
+        f"topic {store.topic}: {counted(len(subjects), 'subject')}, {counted(counts['versions'], 'version')}, "
+        f"next id {next_id}; {counted(len(problems), 'problem')} found"
     )
-    output.finish(view.errors)
-    return Exit.DONE if view.outcome == "ok" else Exit.REFUSED
+    output.finish(check.errors)
+    return Exit.REFUSED if any(problem.severity == ERROR for problem in problems) else Exit.DONE
 
 
 def _store_settings(topic: str, group: str | None, session_timeout: str, level: str) -> StoreSettings:

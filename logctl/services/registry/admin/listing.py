@@ -86,6 +86,21 @@ class ListedExport(TypedDict):
     deleted_versions: int
 
 
+class ListedTopicProblem(TypedDict):
+    name: Annotated[str, "what has the problem: the topic, a group, a subject, SUBJECT:VERSION, an id or an offset"]
+    severity: Annotated[str, "error, for what the registry would not serve or accept; or warning"]
+    kind: Annotated[str, "stable name of the problem, such as unparsable"]
+    message: str
+    hint: str
+
+
+class TopicCheckSummary(TypedDict):
+    topic: str
+    subjects: int
+    versions: int
+    next_id: int
+
+
 def _references(item: Mapping[str, Any]) -> str | None:
     return " ".join(f"{entry['name']}={entry['subject']}:{entry['version']}" for entry in item["references"]) or None
 
@@ -142,6 +157,17 @@ SETTINGS = Listing(
         plain("MODE", "mode"),
         plain("OWN", "own"),
     ),
+)
+TOPIC_PROBLEMS = Listing(
+    "problems",
+    ListedTopicProblem,
+    (
+        plain("SEVERITY", "severity"),
+        plain("KIND", "kind", spare=DETAIL),
+        plain("WHERE", "name"),
+        Column("PROBLEM", lambda item: "; ".join(filter(None, (item["message"], item["hint"]))), prose=True),
+    ),
+    also=TopicCheckSummary,
 )
 EXPORTED = Listing(
     "exports",

@@ -3,11 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from typing import Annotated, Final, TypedDict
+from typing import Final
 
-from logctl.admin.listings.columns import DETAIL, USEFUL, plain
-from logctl.admin.listings.listing import Listing, View
-from logctl.admin.wording import listed
 from logctl.client.admin.cluster import topic_operations
 from logctl.client.admin.configs import Entity, describe_settings
 from logctl.client.admin.groups import list_broker_groups
@@ -30,38 +27,8 @@ _OTHER_REGISTRY: Final = "sr"
 _WRITE_BIT: Final = 1 << 4
 
 
-class ListedTopicProblem(TypedDict):
-    name: Annotated[str, "what has the problem: the topic, a group, a subject, SUBJECT:VERSION, an id or an offset"]
-    severity: Annotated[str, "error: something that worked before would not work; warning: look before you start"]
-    kind: Annotated[str, "stable name of the problem, such as unparsable"]
-    message: str
-    hint: str
-
-
-class TopicCheckSummary(TypedDict):
-    topic: str
-    subjects: int
-    versions: int
-    next_id: int
-
-
-_PROBLEMS: Final = Listing(
-    "problems",
-    ListedTopicProblem,
-    (
-        plain("SEVERITY", "severity"),
-        plain("KIND", "kind", spare=DETAIL),
-        plain("WHERE", "name", spare=USEFUL),
-        plain("PROBLEM", "message", prose=True)._replace(
-            value=lambda item: "; ".join(filter(None, (item["message"], item["hint"])))
-        ),
-    ),
-    also=TopicCheckSummary,
-)
-
-
 class TopicCheck:
-    """`timeout_s`: the longest time without progress."""
+    """`timeout_s`: the longest time without progress. `errors`: what could not be checked, by name."""
 
     def __init__(
         self, cluster: Cluster, settings: StoreSettings, timeout_s: float, report: Callable[[str], None]
@@ -71,23 +38,13 @@ class TopicCheck:
         self._topic = settings.topic
         self._timeout_s = timeout_s
         self._report = report
-        self._state = RegistryState(settings.default_level)
-        self._errors: dict[str, LogctlError] = {}
+        self.state = RegistryState(settings.default_level)
+        self.errors: dict[str, LogctlError] = {}
 
-    def view(self) -> View:
-        """Returns the problems, errors first. Raises the cluster's error if the topic cannot be read."""
-        problems = [*self._of_topic(), *self._of_groups(), *content_problems(self._state, self._report)]
-        problems.sort(key=lambda problem: problem.severity != ERROR)
-        state = self._state
-        view = _PROBLEMS.view(
-            [problem._asdict() for problem in problems],
-            self._errors,
-            topic=self._topic,
-            subjects=len(state.subjects),
-            versions=sum(map(len, state.subjects.values())),
-            next_id=state.highest_id + 1,
-        )
-        return view._replace(outcome="failed" if problems and problems[0].severity == ERROR else "ok")
+    def problems(self) -> list[TopicProblem]:
+        """Loads `state`, and returns the problems, errors first. Raises the error of a topic that cannot be read."""
+        problems = [*self._of_topic(), *self._of_groups(), *content_problems(self.state, self._report)]
+        return sorted(problems, key=lambda problem: problem.severity != ERROR)
 
     def _deadline(self) -> Deadline:
         return Deadline(self._timeout_s)
@@ -119,7 +76,7 @@ class TopicCheck:
         try:
             settings = describe_settings(self._cluster, Entity("topic", topic), self._deadline(), names)
         except LogctlError as error:
-            self._errors["settings"] = error
+            self.errors["settings"] = error
             return
         values = {setting.name: setting.value for setting in settings}
         policy, unclean, max_bytes = map(values.get, names)
@@ -135,7 +92,7 @@ class TopicCheck:
 
     def _of_records(self) -> Iterator[TopicProblem]:
         """Loads the state."""
-        topic, state, skipped = self._topic, self._state, list[TopicProblem]()
+        topic, state, skipped = self._topic, self.state, list[TopicProblem]()
         held = ranges(self._cluster, [(topic, 0)], False, self._deadline())[topic, 0]
         end, cursor = table_end(self._cluster, topic, self._deadline()), TableCursor(topic, notes_aborted=True)
         for records in cursor.read(self._cluster, held, end, self._timeout_s, lambda: None):
@@ -190,8 +147,7 @@ class TopicCheck:
                     severity = WARNING
                     hint = f"if it uses topic {self._topic}, stop it first: both registries would give the same ids"
                 yield TopicProblem(group.name, severity, "other-registry", message, hint)
-        if failures:
-            self._errors[f"groups of broker {listed(failures)}"] = next(iter(failures.values()))
+        self.errors |= {f"groups of broker {node}": error for node, error in failures.items()}
 
 
 def _skipped(record: Record, error: UnusableRecord) -> TopicProblem:
