@@ -64,9 +64,10 @@ class Source(NamedTuple):
                     if not interrupts.pending:
                         yield [(self._whole(value, name), number)]
                     continue
-                for lines in intake.lines(
+                groups = intake.lines(
                     descriptor, interrupts, name=source_name(name), document=self.document, patience_s=patience_s
-                ):
+                )
+                for lines in _without_last_empty(groups) if self._refuses_empty_line() else groups:
                     if lines is None:
                         yield None
                         continue
@@ -74,6 +75,15 @@ class Source(NamedTuple):
                     yield from [LineRun(run, number + 1)] if run else self._parsed(lines, number, name, first)
                     number += len(lines)
                     meter.read_bytes += sum(map(len, lines)) + len(lines)
+
+    def _refuses_empty_line(self) -> bool:
+        try:
+            parsed = self.plain.parse(b"", 0) if self.parse is None else None
+            if parsed is not None and self.encode is not None:
+                self.encode(parsed, 0)
+        except UsageError:
+            return True
+        return False
 
     def _whole(self, value: bytes, name: str) -> Parsed:
         record = self.plain.whole(value)
@@ -101,6 +111,21 @@ class Source(NamedTuple):
             raise InputStopped(error) from None
         finally:
             yield parsed
+
+
+def _without_last_empty(groups: Iterator[list[bytes] | None]) -> Iterator[list[bytes] | None]:
+    """Yield the groups of lines without the empty lines at the end of the input, where an empty line is invalid."""
+    is_holding = False
+    for lines in groups:
+        if lines is None:
+            yield None
+            continue
+        end = len(lines)
+        while end and not lines[end - 1]:
+            end -= 1
+        if end:
+            yield [b""] * is_holding + lines[:end]  # the first empty line stops the input, so one stands for all
+        is_holding = end < len(lines)
 
 
 def produce(session: Session, topic: str, options: ProduceOptions, source: Source) -> int:

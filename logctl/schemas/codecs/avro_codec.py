@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import json
 from collections.abc import Mapping, Sequence
 from typing import Any
@@ -9,7 +10,7 @@ from typing import Any
 from logctl.schemas.codecs import avro_types as types
 from logctl.schemas.codecs.avro_logical import annotated
 from logctl.schemas.codecs.avro_types import AvroReader, AvroWriter, TypeCodec
-from logctl.schemas.codecs.codec import DecodedData, from_base64, zigzag
+from logctl.schemas.codecs.codec import DecodedData, read_zigzag, zigzag
 
 
 class AvroCodec:
@@ -20,6 +21,14 @@ class AvroCodec:
         names = _Names()
         self._root = [names.type_of(json.loads(text), "") for text in texts][-1]
         self._is_bytes = has_id and isinstance(self._root, types.BytesType) and self._root.size is None
+        self._has_id = has_id
+        self._is_avro_json = False
+
+    def in_avro_json(self) -> AvroCodec:
+        """Return a codec of this schema that decodes to and encodes from Avro's own JSON encoding."""
+        codec = copy.copy(self)
+        codec._is_avro_json = True
+        return codec
 
     def decode(self, payload: bytes) -> DecodedData:
         return DecodedData(self._read(payload, exact=True))
@@ -28,14 +37,14 @@ class AvroCodec:
         return self._read(payload, exact=False)
 
     def encode(self, document: Any, message: str = "") -> bytes:
-        if self._is_bytes:
-            return from_base64(document)
-        writer = AvroWriter()
+        writer = AvroWriter(is_avro_json=self._is_avro_json)
         self._root.write(writer, document)
-        return bytes(writer.data)
+        data = bytes(writer.data)
+        return data[read_zigzag(data, 0)[1] :] if self._is_bytes else data
 
     def _read(self, payload: bytes, *, exact: bool) -> Any:
-        reader = AvroReader(zigzag(len(payload)) + payload if self._is_bytes else payload, exact=exact)
+        data = zigzag(len(payload)) + payload if self._is_bytes else payload
+        reader = AvroReader(data, exact=exact, is_strict=not self._has_id, is_avro_json=self._is_avro_json)
         try:
             document = self._root.read(reader)
             if reader.position < len(reader.data):

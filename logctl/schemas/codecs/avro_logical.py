@@ -1,7 +1,8 @@
 """Avro's logical types as JSON strings: decimals, UUIDs, and dates and times in ISO 8601. Pure.
 
 A date or time may also be given as its number, and is printed so where ISO 8601 has no text for it. Other logical types
-keep the form of the type that they annotate.
+keep the form of the type that they annotate. Values are validated only for writing: Java's writer stores any string as
+a UUID and any number of digits as a decimal.
 """
 
 from __future__ import annotations
@@ -18,6 +19,8 @@ from logctl.schemas.codecs.avro_types import AvroReader, AvroWriter, BytesType, 
 from logctl.schemas.codecs.codec import DataMisfit, expected
 
 _DIGITS_MAX: Final = 1000
+_READ_BITS_MAX: Final = 13_000
+"""Python turns at most 4,300 digits into text."""
 _EPOCH: Final = datetime(1970, 1, 1)
 _DAY: Final = timedelta(days=1)
 _UNITS: Final = {"date": _DAY, "millis": timedelta(milliseconds=1), "micros": timedelta(microseconds=1)}
@@ -49,18 +52,10 @@ def annotated(base: TypeCodec, schema: Mapping[str, Any]) -> TypeCodec:
 
 
 class _UuidType(StringType):
-    def read(self, reader: AvroReader) -> str:
-        text = reader.string()
-        try:
-            parsed = UUID(text)
-        except ValueError:
-            raise DataMisfit("the string is not a UUID") from None
-        return text if reader.exact else str(parsed)
-
     def write(self, writer: AvroWriter, value: Any) -> None:
         data = codec.utf8(value)
         try:
-            if not writer.in_default:
+            if not writer.has_base_types:
                 UUID(value)
         except ValueError:
             raise expected("a UUID", value) from None
@@ -73,24 +68,29 @@ class _DecimalType(TypeCodec):
         self._base = base
         self._precision = precision
         self._scale = scale
-        self._limit = 10**precision
 
     def read(self, reader: AvroReader) -> str:
+        if reader.is_avro_json:
+            return self._base.read(reader)
         unscaled = int.from_bytes(self._base.read_bytes(reader), signed=True)
-        if abs(unscaled) >= self._limit:
-            raise DataMisfit(f"the Avro decimal has more than {self._precision} digits, the maximum precision")
+        if unscaled.bit_length() > _READ_BITS_MAX:
+            raise DataMisfit(f"the Avro decimal has more than {_READ_BITS_MAX:,} bits, logctl's safety limit")
         reader.spend(0, self._scale)
         number = Decimal(f"{unscaled}E-{self._scale}")
         return f"{number:f}" if reader.exact else str(number)
 
     def write(self, writer: AvroWriter, value: Any) -> None:
-        if writer.in_default:
+        if writer.has_base_types:
             self._base.write(writer, value)
             return
         unscaled = self._unscaled(value)
         size = (unscaled if unscaled >= 0 else ~unscaled).bit_length() // 8 + 1
         writer.spend(0, self._base.size or 0)
         self._base.write_bytes(writer, unscaled.to_bytes(max(size, self._base.size or 0), signed=True))
+
+    def may_be_avro_json(self, text: str, needs_name: bool) -> bool:
+        fraction = rf"\.[0-9]{{{self._scale}}}" if self._scale else ""
+        return not (needs_name and re.fullmatch(f"-?(0|[1-9][0-9]*){fraction}", text))
 
     def _unscaled(self, value: Any) -> int:
         sign, digits, exponent = codec.exact_number(value, "a decimal", quoted=True).as_tuple()
@@ -118,6 +118,8 @@ class _TemporalType(TypeCodec):
 
     def read(self, reader: AvroReader) -> str | int:
         number = self._base.read(reader)
+        if reader.is_avro_json:
+            return number
         try:
             moment = _EPOCH + number * self._unit
         except OverflowError:
@@ -129,7 +131,7 @@ class _TemporalType(TypeCodec):
         return moment.replace(tzinfo=UTC if self._kind == "timestamp" else None).isoformat()
 
     def write(self, writer: AvroWriter, value: Any) -> None:
-        if isinstance(value, str):
+        if isinstance(value, str) and not writer.is_avro_json:
             number, rest = divmod(self._since_epoch(value), self._unit)
             if rest or _BELOW_MICROSECONDS.search(value):
                 raise DataMisfit(f"{codec.shown(value)} is more precise than the type {self._logical} allows")

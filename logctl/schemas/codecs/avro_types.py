@@ -5,6 +5,9 @@ by trial, drop unknown fields, and do not name the field that does not fit.
 
 A union's value is plain if encoding would choose the same branch again, and `{"BRANCH": value}` otherwise, as in Avro's
 own JSON encoding. The branch is chosen without looking inside nested values, so that time stays linear.
+
+With `is_avro_json`, documents are in Avro's own JSON encoding, as Java's JsonEncoder and JsonDecoder have it: every
+union names its branch, bytes are Latin-1, and logical types have the form of the type that they annotate.
 """
 
 from __future__ import annotations
@@ -13,8 +16,10 @@ import base64
 import math
 import struct
 from collections.abc import Iterator, Mapping, Sequence
+from decimal import Decimal
 from typing import Any, Final
 
+from logctl.common.files import exact_json
 from logctl.schemas.codecs import codec
 from logctl.schemas.codecs.codec import DEPTH_MAX, DataMisfit, expected, zigzag
 
@@ -22,13 +27,15 @@ _VALUE_COST: Final = 16
 _COST_MIN: Final = 4 << 20
 _COST_MAX: Final = 96 << 20
 _COST_PER_BYTE: Final = 256
+_SHORT_INFINITIES: Final = {"INF": "Infinity", "-INF": "-Infinity"}
 
 
 class _Walk:
     """Nulls and empty records take no bytes, and defaults may nest. So each value costs about the characters of its
     JSON, and a record has a budget."""
 
-    def __init__(self, budget: int) -> None:
+    def __init__(self, budget: int, is_avro_json: bool) -> None:
+        self.is_avro_json = is_avro_json
         self._budget = budget
         self._depth = 0
 
@@ -47,10 +54,14 @@ class _Walk:
 
 
 class AvroReader(_Walk):
-    """`exact`: the document is reversible. Otherwise bytes are text or hexadecimal, and unions name no branch."""
+    """`exact`: the document is reversible. Otherwise bytes are text or hexadecimal, and unions name no branch.
 
-    def __init__(self, data: bytes, *, exact: bool) -> None:
-        super().__init__(min(_COST_MAX, _COST_MIN + _COST_PER_BYTE * len(data)))
+    `is_strict`: refuse invalid UTF-8, booleans above 1 and repeated map keys. Java's reader accepts these, but for
+    data without a schema id they are the evidence of a wrong schema."""
+
+    def __init__(self, data: bytes, *, exact: bool, is_strict: bool, is_avro_json: bool) -> None:
+        super().__init__(min(_COST_MAX, _COST_MIN + _COST_PER_BYTE * len(data)), is_avro_json)
+        self.is_strict = is_strict
         self.data = data
         self.position = 0
         self.exact = exact
@@ -67,7 +78,7 @@ class AvroReader(_Walk):
 
     def string(self) -> str:
         try:
-            return self.take(self.long()).decode()
+            return self.take(self.long()).decode(errors="strict" if self.is_strict else "replace")
         except UnicodeDecodeError:
             raise DataMisfit("an Avro string is not valid UTF-8") from None
 
@@ -83,10 +94,15 @@ class AvroReader(_Walk):
 class AvroWriter(_Walk):
     """`in_default`: the value is a default of the schema, where bytes are Latin-1 and logical types have no form."""
 
-    def __init__(self) -> None:
-        super().__init__(_COST_MAX)
+    def __init__(self, *, is_avro_json: bool = False) -> None:
+        super().__init__(_COST_MAX, is_avro_json)
         self.data = bytearray()
         self.in_default = False
+
+    @property
+    def has_base_types(self) -> bool:
+        """Whether bytes are Latin-1, and logical types have the form of the type that they annotate."""
+        return self.in_default or self.is_avro_json
 
     def sized(self, data: bytes) -> None:
         self.spend(0, len(data) if self.in_default else 0)
@@ -107,6 +123,11 @@ class TypeCodec:
     def has_kind(self, value: Any) -> bool:
         """Whether the value is of a JSON type that this type takes."""
         return isinstance(value, str)
+
+    def may_be_avro_json(self, text: str, needs_name: bool) -> bool:
+        """Whether this text under the name of its branch may be Avro's JSON encoding of other data. `needs_name`:
+        without the name, the union would choose another branch."""
+        return False
 
     def fits(self, value: Any, in_default: bool) -> bool:
         """Whether a union may choose this branch. Nested values are not examined."""
@@ -138,9 +159,9 @@ class BooleanType(TypeCodec):
 
     def read(self, reader: AvroReader) -> bool:
         byte = reader.take(1)[0]
-        if byte > 1:
+        if byte > 1 and reader.is_strict:
             raise DataMisfit("the byte of an Avro boolean is neither 0 nor 1")
-        return bool(byte)
+        return byte == 1
 
     def write(self, writer: AvroWriter, value: Any) -> None:
         if not isinstance(value, bool):
@@ -174,24 +195,44 @@ class FloatingType(TypeCodec):
         self.name = name
         self._layout = struct.Struct("<f" if name == "float" else "<d")
 
-    def read(self, reader: AvroReader) -> float | str:
+    def read(self, reader: AvroReader) -> Any:
         number: float = self._layout.unpack(reader.take(self._layout.size))[0]
         if not reader.exact:
             return number
         if not math.isfinite(number):
             return "NaN" if math.isnan(number) else "Infinity" if number > 0 else "-Infinity"
+        if reader.is_avro_json:
+            return exact_json.Number(_java_text(number))
         return codec.shortest_float(number) if self.name == "float" else number
 
     def write(self, writer: AvroWriter, value: Any) -> None:
-        if not (writer.in_default and isinstance(value, float)):
-            value = codec.floating(value, 8 * self._layout.size)
+        number = value
+        if writer.is_avro_json and isinstance(value, str):
+            number = codec.floating(_SHORT_INFINITIES.get(value, value), 64)
+        elif (
+            writer.is_avro_json
+            and not writer.in_default
+            and math.isfinite(float(codec.exact_number(value, "a number")))
+        ):
+            number = float(codec.exact_number(value, "a number"))  # rounded, as by Java
+        elif not (writer.in_default and isinstance(value, float)):
+            number = codec.floating(value, 8 * self._layout.size)
         try:
-            writer.data += self._layout.pack(value)
+            writer.data += self._layout.pack(number)
         except OverflowError:
-            raise DataMisfit("the field's default value is too large for a float") from None
+            what = "the field's default value" if writer.in_default else codec.shown(value)
+            raise DataMisfit(f"{what} is too large for a float") from None
 
     def has_kind(self, value: Any) -> bool:
         return codec.is_number(value) or (isinstance(value, str) and value in codec.NOT_FINITE)
+
+
+def _java_text(number: float) -> str:
+    """Return a finite number in the notation of Java's Double.toString."""
+    if not number or 1e-3 <= abs(number) < 1e7:
+        return repr(number)
+    digits, _, exponent = f"{Decimal(repr(number)).normalize():E}".partition("E")
+    return f"{digits}{'' if '.' in digits else '.0'}E{int(exponent)}"
 
 
 class StringType(TypeCodec):
@@ -216,6 +257,8 @@ class BytesType(TypeCodec):
 
     def read(self, reader: AvroReader) -> str:
         data = self.read_bytes(reader)
+        if reader.is_avro_json:
+            return data.decode("latin-1")
         if reader.exact:
             return base64.b64encode(data).decode()
         try:
@@ -233,12 +276,17 @@ class BytesType(TypeCodec):
             raise DataMisfit(f"expected {self.size:,} bytes, found {len(data):,}")
 
     def write(self, writer: AvroWriter, value: Any) -> None:
-        if not writer.in_default:
+        if not writer.has_base_types:
             self.write_bytes(writer, codec.from_base64(value))
         elif isinstance(value, str) and max(value, default="") <= "\xff":
             self.write_bytes(writer, value.encode("latin-1"))
-        else:
+        elif writer.in_default:
             raise expected("Latin-1 characters in the Avro field's default value", value)
+        else:
+            raise expected("bytes as a string of the characters U+0000 to U+00FF", value)
+
+    def may_be_avro_json(self, text: str, needs_name: bool) -> bool:
+        return not needs_name
 
 
 class EnumType(TypeCodec):
@@ -308,7 +356,7 @@ class MapType(TypeCodec):
         found: dict[str, Any] = {}
         for _ in reader.items():
             key = reader.string()
-            if key in found and reader.exact:
+            if key in found and reader.exact and reader.is_strict:
                 raise DataMisfit("the Avro map has a duplicate key").within(key)
             found[key] = _read(self._values, reader, key)
         reader.leave()
@@ -393,7 +441,7 @@ class UnionType(TypeCodec):
         value = branch.read(reader)
         if value is None or not reader.exact:
             return value
-        if self._named(value) is None and (self._is_optional or self._chosen(value, reader, False) == index):
+        if not reader.is_avro_json and self._named(value) is None and not self._needs_name(value, reader, index):
             return value
         reader.spend(1, len(branch.name))
         return codec.NamedBranch({branch.name: value})
@@ -402,11 +450,31 @@ class UnionType(TypeCodec):
         index = None if writer.in_default else self._named(value)
         if index is not None:
             (value,) = value.values()
+            if isinstance(value, str) and not writer.is_avro_json:
+                self._refuse_avro_json(value, writer, index)
+        elif writer.is_avro_json and not writer.in_default:
+            if value not in (None, {"null": None}) or (index := self._chosen(None, writer, False)) is None:
+                raise expected(f'{{"BRANCH": value}} with a branch of the union [{self._names()}]', value)
+            value = None
         elif (index := self._chosen(value, writer, writer.in_default)) is None:
-            names = codec.shortened(", ".join(branch.name for branch in self._branches), 200)
-            raise DataMisfit(f"{codec.shown(value)} fits no branch of the union [{names}]")
+            raise DataMisfit(f"{codec.shown(value)} fits no branch of the union [{self._names()}]")
         writer.data += zigzag(index)
         self._branches[index].write(writer, value)
+
+    def _refuse_avro_json(self, text: str, writer: AvroWriter, index: int) -> None:
+        branch = self._branches[index]
+        if branch.may_be_avro_json(text, self._needs_name(text, writer, index)):
+            raise DataMisfit(
+                f'{{"{branch.name}": {codec.shown(text)}}} may be in Avro\'s JSON encoding, where each character is a '
+                "byte; give `record produce --avro-json` for that encoding, or else give bytes as plain base64 and a "
+                "decimal as a number"
+            )
+
+    def _needs_name(self, value: Any, walk: _Walk, index: int) -> bool:
+        return not self._is_optional and self._chosen(value, walk, False) != index
+
+    def _names(self) -> str:
+        return codec.shortened(", ".join(branch.name for branch in self._branches), 200)
 
     def _named(self, value: Any) -> int | None:
         return self._indexes.get(next(iter(value))) if isinstance(value, dict) and len(value) == 1 else None

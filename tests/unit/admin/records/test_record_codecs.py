@@ -131,10 +131,9 @@ def doubling(levels):
         (doubling(40), b"", "expands to more values than"),
         ("string", zigzag(2**60), "the Avro data ends too early"),
         (LIST, b"\2" * 100_000, "nested more than 100 levels deep"),
-        (MONEY, zigzag(9999) + b"\1" * 9999, "more than 30 digits"),
-        ({"type": "map", "values": "int"}, b"\4\2k\2\2k\4\0", "the Avro map has a duplicate key"),
+        (MONEY, zigzag(9999) + b"\1" * 9999, "more than 13,000 bits"),
     ],
-    ids=range(6),
+    ids=range(5),
 )
 def test_hostile_avro_is_refused(schema, payload, message):
     with pytest.raises(ValueError, match=message):
